@@ -16,9 +16,12 @@ public record CallExecutors(Executor background, Executor computations)
         implements ServerCallExecutorSupplier {
     @Override
     public <Q, R> @Nullable Executor getExecutor(ServerCall<Q, R> call, Metadata metadata) {
-        String method = call.getMethodDescriptor().getFullMethodName();
+        return of(call.getMethodDescriptor().getFullMethodName());
+    }
+
+    /** The executor for a method; null to stay on the thread that has received the call. */
+    @Nullable Executor of(String method) {
         if (Services.runsOnEventLoop(method)) {
-            // gRPC then stays on the thread that has received the call.
             return null;
         }
         return Services.computesForLong(method) ? computations : background;

@@ -40,7 +40,8 @@ public final class LongReply extends InputStream implements Drainable, KnownLeng
     @Override
     public int drainTo(OutputStream target) throws IOException {
         isTaken = true;
-        return reply.writeTo(target);
+        reply.writeTo(target);
+        return reply.size();
     }
 
     /**

@@ -1,8 +1,7 @@
 package dev.plinth.server.api;
 
+import dev.plinth.server.http2.RequestHandler;
 import io.netty.channel.ChannelPipeline;
-import io.netty.handler.codec.http2.Http2ConnectionHandler;
-import io.netty.handler.codec.http2.Http2FrameListener;
 
 /** Handles requests to the client port that do not use gRPC. */
 public interface PlainHttp {
@@ -15,11 +14,6 @@ public interface PlainHttp {
     /** Adds the handlers for an HTTP/2 connection. Its data starts with the client's preface. */
     void serveHttp2(ChannelPipeline pipeline);
 
-    /**
-     * Handles the HTTP requests on a connection that gRPC uses too.
-     *
-     * @param connection gRPC's handler of the connection
-     * @return receives the frames of these requests, on the connection's event loop
-     */
-    Http2FrameListener share(Http2ConnectionHandler connection);
+    /** Handles the HTTP requests on an HTTP/2 connection that gRPC uses too. */
+    RequestHandler sharedRequests();
 }

@@ -11,10 +11,10 @@ import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Charges requests to the memory budget while they are being received. gRPC keeps a message's bytes
- * in memory until it is complete. So with many large requests at once, all of them would be in
- * memory before the first one reaches a method. The network buffers would run out, and every call
- * on the connection would fail.
+ * Charges requests to the memory budget while they are being received. A call keeps a message's
+ * bytes in memory until it is complete. So with many large requests at once, all of them would be
+ * in memory before the first one reaches a method. The network buffers would run out, and every
+ * call on the connection would fail.
  *
  * <p>A request that does not fit is rejected before it is complete, and its memory is released.
  * Messages on streams (watches and lease renewals) are charged but never rejected, because a lease
@@ -27,7 +27,7 @@ final class ReceivedBytes extends ServerStreamTracer.Factory {
     private static final Context.Key<Stream> STREAM = Context.key("plinth.received-bytes");
     private static final int SMALL_BYTES = 1024;
 
-    /** Memory that gRPC needs for each part of a message, in addition to its bytes. */
+    /** What each part of a message is charged in addition to its bytes, for their buffers. */
     private static final int PIECE_BYTES = 128;
 
     private final MemoryBudget memory;

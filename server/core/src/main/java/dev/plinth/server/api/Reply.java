@@ -4,6 +4,7 @@ import com.google.protobuf.CodedOutputStream;
 import com.google.protobuf.WireFormat;
 import dev.plinth.api.etcdserverpb.ResponseHeader;
 import dev.plinth.server.member.ResponseBody;
+import dev.plinth.server.rpc.EncodableMessage;
 import java.io.IOException;
 import java.io.OutputStream;
 
@@ -20,9 +21,9 @@ import java.io.OutputStream;
  * <p>It is written once, directly to the socket's buffer, without creating a header object. The
  * term is the current one at the time of creation.
  */
-public final class Reply {
+public final class Reply implements EncodableMessage {
     private static final int HEADER_FIELD = 1;
-    private static final int BUFFER_BYTES = 512;
+    private static final int BUFFER_BYTES = 4096;
 
     /** Largest size of the header's field: its tag and length, and four numbers with their tags. */
     static final int HEADER_BYTES_MAX = 2 + 4 * (1 + 10);
@@ -68,7 +69,8 @@ public final class Reply {
         return new Reply(false, 0, 0, 0, 0, body);
     }
 
-    int size() {
+    @Override
+    public int size() {
         return size;
     }
 
@@ -85,14 +87,11 @@ public final class Reply {
                 .build();
     }
 
-    /** Writes the message. Returns its size. */
-    int writeTo(OutputStream stream) throws IOException {
-        // No larger than necessary, but never of size 0.
-        CodedOutputStream out =
-                CodedOutputStream.newInstance(stream, Math.min(Math.max(size, 1), BUFFER_BYTES));
+    @Override
+    public void writeTo(OutputStream stream) throws IOException {
+        CodedOutputStream out = CodedOutputStream.newInstance(stream, BUFFER_BYTES);
         writeTo(out);
         out.flush();
-        return size;
     }
 
     /** Writes a possibly long message as fast as the receiver accepts it. */
@@ -113,8 +112,8 @@ public final class Reply {
         return body instanceof PacedRange;
     }
 
-    /** Releases the resources of a reply that will not be written completely. */
-    void release() {
+    @Override
+    public void release() {
         if (body instanceof PacedRange range) {
             range.close();
         }
@@ -123,14 +122,19 @@ public final class Reply {
     /** The message as a new array. */
     byte[] toByteArray() {
         byte[] bytes = new byte[size];
-        CodedOutputStream out = CodedOutputStream.newInstance(bytes);
+        writeTo(bytes, 0);
+        return bytes;
+    }
+
+    @Override
+    public void writeTo(byte[] target, int offset) {
+        CodedOutputStream out = CodedOutputStream.newInstance(target, offset, size);
         try {
             writeTo(out);
         } catch (IOException e) {
             throw new IllegalStateException("the size of a reply differs from what it declared", e);
         }
         out.checkNoSpaceLeft();
-        return bytes;
     }
 
     /** Writes the message as a part of a larger one. */

@@ -100,6 +100,7 @@ public final class Services {
     private final Callers callers;
     private final LeaderWatch leaderWatch;
     private final int messageBytesMax;
+    private final List<ServerServiceDefinition> own;
 
     /** Reports "serving" from the start, because the port only opens when the member is ready. */
     private final HealthStatusManager health = new HealthStatusManager();
@@ -145,6 +146,7 @@ public final class Services {
         this.auth = new AuthService(context.state(), context.passwords(), proposer, identities);
         this.leaderWatch = new LeaderWatch(context.state().member());
         this.messageBytesMax = context.limits().messageBytesMax();
+        this.own = bind();
         leaderWatch.start(context.threads().timer(), context.limits().electionTimeoutNanos());
     }
 
@@ -160,15 +162,13 @@ public final class Services {
 
     /** The services for sockets. These include gRPC's health service, which has no JSON form. */
     public List<ServerServiceDefinition> definitions() {
-        return Stream.concat(
-                        definitions(ReplyMarshaller.DRAINING).stream(),
-                        Stream.of(health.getHealthService().bindService()))
+        return Stream.concat(own.stream(), Stream.of(health.getHealthService().bindService()))
                 .toList();
     }
 
-    /** The services for the in-process transport, which reads replies later. */
+    /** The services for the in-process transport. */
     public List<ServerServiceDefinition> inProcessDefinitions() {
-        return definitions(ReplyMarshaller.COPYING);
+        return own;
     }
 
     /** Adds the checks at the start of every call to other services. */
@@ -178,9 +178,9 @@ public final class Services {
                 .toList();
     }
 
-    private List<ServerServiceDefinition> definitions(ReplyMarshaller replies) {
+    private List<ServerServiceDefinition> bind() {
         return List.of(
-                new Binder(KVGrpc.SERVICE_NAME, replies)
+                new Binder(KVGrpc.SERVICE_NAME)
                         .unary(
                                 KVGrpc.getRangeMethod(),
                                 decoding(RangeRequest.parser()),
@@ -214,14 +214,14 @@ public final class Services {
                                 decoding(CompactionRequest.parser()),
                                 kv::compact)
                         .build(),
-                new Binder(WatchGrpc.SERVICE_NAME, replies)
+                new Binder(WatchGrpc.SERVICE_NAME)
                         .stream(
                                         WatchGrpc.getWatchMethod(),
                                         decoding(WatchRequest.parser()),
                                         new WatchHandler(context, guard, leaderWatch, callers))
                                 .build(),
-                lease(replies),
-                new Binder(ClusterGrpc.SERVICE_NAME, replies)
+                lease(),
+                new Binder(ClusterGrpc.SERVICE_NAME)
                         .unary(
                                 ClusterGrpc.getMemberListMethod(),
                                 decoding(MemberListRequest.parser()),
@@ -243,12 +243,12 @@ public final class Services {
                                 decoding(MemberPromoteRequest.parser()),
                                 cluster::memberPromote)
                         .build(),
-                maintenance(replies),
-                auth(replies));
+                maintenance(),
+                auth());
     }
 
-    private ServerServiceDefinition lease(ReplyMarshaller replies) {
-        return new Binder(LeaseGrpc.SERVICE_NAME, replies)
+    private ServerServiceDefinition lease() {
+        return new Binder(LeaseGrpc.SERVICE_NAME)
                         .unary(
                                 LeaseGrpc.getLeaseGrantMethod(),
                                 decoding(LeaseGrantRequest.parser()),
@@ -272,8 +272,8 @@ public final class Services {
                         .build();
     }
 
-    private ServerServiceDefinition maintenance(ReplyMarshaller replies) {
-        return new Binder(MaintenanceGrpc.SERVICE_NAME, replies)
+    private ServerServiceDefinition maintenance() {
+        return new Binder(MaintenanceGrpc.SERVICE_NAME)
                 .unary(
                         MaintenanceGrpc.getAlarmMethod(),
                         decoding(AlarmRequest.parser()),
@@ -311,9 +311,9 @@ public final class Services {
                 .build();
     }
 
-    private ServerServiceDefinition auth(ReplyMarshaller replies) {
+    private ServerServiceDefinition auth() {
         Binder binder =
-                new Binder(AuthGrpc.SERVICE_NAME, replies)
+                new Binder(AuthGrpc.SERVICE_NAME)
                         .unary(
                                 AuthGrpc.getAuthenticateMethod(),
                                 decoding(AuthenticateRequest.parser()),
@@ -417,11 +417,9 @@ public final class Services {
     /** Collects the methods of one service. */
     private final class Binder {
         private final ServerServiceDefinition.Builder service;
-        private final ReplyMarshaller replies;
 
-        Binder(String name, ReplyMarshaller replies) {
+        Binder(String name) {
             this.service = ServerServiceDefinition.builder(name);
-            this.replies = replies;
         }
 
         <Q> Binder unary(
@@ -437,7 +435,7 @@ public final class Services {
                 CallGuard.LearnerRule<? super Q> learnerRule,
                 UnaryHandler.Method<Q> start) {
             service.addMethod(
-                    method.toBuilder(requests, replies).build(),
+                    method.toBuilder(requests, ReplyMarshaller.INSTANCE).build(),
                     new UnaryHandler<>(
                             context.state().member(),
                             context.measurements().slowCalls(),
@@ -454,7 +452,7 @@ public final class Services {
                 boolean allowedOnLearner,
                 ServerStreamHandler.Method<Q> run) {
             service.addMethod(
-                    method.toBuilder(requests, replies).build(),
+                    method.toBuilder(requests, ReplyMarshaller.INSTANCE).build(),
                     new ServerStreamHandler<>(
                             guard, allowedOnLearner, callers, context.threads().background(), run));
             return this;
@@ -464,7 +462,8 @@ public final class Services {
                 MethodDescriptor<?, ?> method,
                 RequestMarshaller<Q> requests,
                 ServerCallHandler<ReceivedMessage<Q>, Reply> handler) {
-            service.addMethod(method.toBuilder(requests, replies).build(), handler);
+            service.addMethod(
+                    method.toBuilder(requests, ReplyMarshaller.INSTANCE).build(), handler);
             return this;
         }
 

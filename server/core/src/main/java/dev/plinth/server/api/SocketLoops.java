@@ -1,6 +1,8 @@
 package dev.plinth.server.api;
 
+import io.netty.bootstrap.ServerBootstrap;
 import io.netty.channel.Channel;
+import io.netty.channel.ChannelFuture;
 import io.netty.channel.ChannelOption;
 import io.netty.channel.EventLoopGroup;
 import io.netty.channel.IoHandlerFactory;
@@ -20,12 +22,14 @@ import io.netty.channel.socket.nio.NioServerSocketChannel;
 import io.netty.channel.socket.nio.NioSocketChannel;
 import io.netty.channel.unix.DomainSocketAddress;
 import io.netty.util.concurrent.DefaultThreadFactory;
+import java.io.IOException;
 import java.net.InetSocketAddress;
 import java.net.SocketAddress;
 import java.net.StandardSocketOptions;
 import java.net.UnixDomainSocketAddress;
 import java.util.Map;
 import java.util.concurrent.TimeUnit;
+import org.jspecify.annotations.Nullable;
 
 /**
  * The event loops for sockets. Uses native epoll if its library can be loaded, otherwise NIO.
@@ -49,6 +53,8 @@ public record SocketLoops(
      */
     public static final long UNSENT_BYTES_MAX = 128 << 10;
 
+    private static final int BACKLOG = 4096;
+
     /** Starts event loops. Their listeners do not share ports with other processes. */
     public static SocketLoops open(int loops) {
         return open(loops, false);
@@ -66,6 +72,46 @@ public record SocketLoops(
                 epoll ? EpollServerSocketChannel.class : NioServerSocketChannel.class,
                 epoll ? EpollSocketChannel.class : NioSocketChannel.class,
                 sharesPorts);
+    }
+
+    /**
+     * Prepares a listener for clients. The caller adds the handlers of its connections.
+     *
+     * @param connections counts the connections; null for no limit
+     */
+    public ServerBootstrap bootstrap(SocketAddress address, @Nullable ConnectionLimit connections) {
+        ServerBootstrap bootstrap =
+                new ServerBootstrap()
+                        .group(group)
+                        .channelFactory(
+                                ConnectionLimit.sockets(serverChannel(address), connections));
+        if (!(address instanceof LocalAddress)) {
+            bootstrap.option(ChannelOption.SO_BACKLOG, BACKLOG);
+        }
+        if (address instanceof InetSocketAddress) {
+            bootstrap
+                    .childOption(ChannelOption.TCP_NODELAY, true)
+                    .childOption(ChannelOption.SO_KEEPALIVE, true);
+            if (isNative()) {
+                bootstrap.childOption(EpollChannelOption.TCP_NOTSENT_LOWAT, UNSENT_BYTES_MAX);
+            }
+        }
+        listeningOptions(address).forEach(bootstrap::option);
+        return bootstrap;
+    }
+
+    /**
+     * Starts a listener. Returns its socket.
+     *
+     * @throws IOException if the address cannot be bound
+     */
+    public static Channel bind(ServerBootstrap bootstrap, SocketAddress address)
+            throws IOException {
+        ChannelFuture bound = bootstrap.bind(address).awaitUninterruptibly();
+        if (!bound.isSuccess()) {
+            throw new IOException(String.valueOf(bound.cause().getMessage()), bound.cause());
+        }
+        return bound.channel();
     }
 
     /** The options for a socket that listens on an address. */

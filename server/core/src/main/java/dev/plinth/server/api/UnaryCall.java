@@ -4,7 +4,7 @@ import dev.plinth.server.api.MemoryBudget.Use;
 import dev.plinth.server.member.LocalMember;
 import dev.plinth.server.member.RefusedException;
 import dev.plinth.server.member.ResponseBody;
-import io.grpc.Context;
+import dev.plinth.server.rpc.GrpcCall;
 import io.grpc.Deadline;
 import io.grpc.Metadata;
 import io.grpc.ServerCall;
@@ -81,7 +81,7 @@ final class UnaryCall {
         this.member = member;
         this.slowCalls = slowCalls;
         this.startNanos = slowCalls.nanoClock().getAsLong();
-        this.deadline = Context.current().getDeadline();
+        this.deadline = GrpcCall.deadlineOf(call);
     }
 
     /** Stores the request, for the log of slow calls. */
@@ -113,10 +113,6 @@ final class UnaryCall {
             room = signal;
         }
         while (!call.isReady() && !call.isCancelled()) {
-            if (!FrameFlush.send(call.getAttributes())) {
-                // Nothing is sent before the end of the message, so waiting would be in vain.
-                return true;
-            }
             // A signal ends this wait immediately. The timeout only covers a signal that came
             // before "room" was set.
             var _ = signal.tryAcquire(1, TimeUnit.SECONDS);

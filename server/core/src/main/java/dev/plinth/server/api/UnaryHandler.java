@@ -2,9 +2,9 @@ package dev.plinth.server.api;
 
 import dev.plinth.server.member.LocalMember;
 import dev.plinth.server.member.RefusedException;
+import dev.plinth.server.rpc.ContextFreeHandler;
 import io.grpc.Metadata;
 import io.grpc.ServerCall;
-import io.grpc.ServerCallHandler;
 import io.grpc.Status;
 import io.grpc.StatusRuntimeException;
 import org.jspecify.annotations.Nullable;
@@ -13,7 +13,7 @@ import org.jspecify.annotations.Nullable;
  * Receives the request of a unary call, does the checks at the start of every call, and starts the
  * method.
  */
-final class UnaryHandler<Q> implements ServerCallHandler<ReceivedMessage<Q>, Reply> {
+final class UnaryHandler<Q> implements ContextFreeHandler<ReceivedMessage<Q>, Reply> {
     /** Starts a method. It may respond immediately or later. */
     interface Method<Q> {
         void start(Q request, UnaryCall call) throws RefusedException;
@@ -45,8 +45,10 @@ final class UnaryHandler<Q> implements ServerCallHandler<ReceivedMessage<Q>, Rep
     public ServerCall.Listener<ReceivedMessage<Q>> startCall(
             ServerCall<ReceivedMessage<Q>, Reply> call, Metadata headers) {
         UnaryCall answer = new UnaryCall(call, headers, member, slowCalls, memory);
-        // Applies to the call that this thread is starting.
-        ReceivedBytes.onExcess(answer::refuse);
+        if (memory.isBounded()) {
+            // Applies to the call that this thread is starting.
+            ReceivedBytes.onExcess(answer::refuse);
+        }
         // Request two messages, to notice a client that violates the protocol by sending a second
         // one.
         call.request(2);

@@ -109,7 +109,7 @@ public final class WarmUp {
                         1 << 20);
         return ServerServiceDefinition.builder(KVGrpc.SERVICE_NAME)
                 .addMethod(
-                        KVGrpc.getTxnMethod().toBuilder(requests, ReplyMarshaller.DRAINING).build(),
+                        KVGrpc.getTxnMethod().toBuilder(requests, ReplyMarshaller.INSTANCE).build(),
                         (call, _) -> {
                             // As the real handler of unary calls does.
                             call.request(2);

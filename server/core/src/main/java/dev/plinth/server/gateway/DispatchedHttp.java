@@ -1,9 +1,8 @@
 package dev.plinth.server.gateway;
 
 import dev.plinth.server.api.PlainHttp;
+import dev.plinth.server.http2.RequestHandler;
 import io.netty.channel.ChannelPipeline;
-import io.netty.handler.codec.http2.Http2ConnectionHandler;
-import io.netty.handler.codec.http2.Http2FrameListener;
 
 /**
  * Passes all HTTP requests to one dispatcher, whether they arrive over HTTP/1.1, over HTTP/2, or
@@ -21,7 +20,7 @@ interface DispatchedHttp extends PlainHttp, HttpConnection.Dispatcher {
     }
 
     @Override
-    default Http2FrameListener share(Http2ConnectionHandler connection) {
-        return new SharedConnection(connection, this);
+    default RequestHandler sharedRequests() {
+        return (stream, head) -> SharedStream.begin(stream, head, this);
     }
 }

@@ -26,6 +26,7 @@ import io.netty.handler.codec.http.HttpVersion;
 import io.netty.handler.codec.http.LastHttpContent;
 import io.netty.handler.codec.http.QueryStringDecoder;
 import io.netty.util.ReferenceCountUtil;
+import io.netty.util.concurrent.EventExecutor;
 import java.util.ArrayDeque;
 import java.util.concurrent.Executor;
 import java.util.concurrent.Future;
@@ -454,10 +455,14 @@ final class HttpConnection extends ChannelInboundHandlerAdapter {
     }
 
     static void onLoop(ChannelHandlerContext ctx, Runnable action) {
-        if (ctx.executor().inEventLoop()) {
+        onLoop(ctx.executor(), action);
+    }
+
+    static void onLoop(EventExecutor loop, Runnable action) {
+        if (loop.inEventLoop()) {
             action.run();
         } else {
-            ctx.executor().execute(action);
+            loop.execute(action);
         }
     }
 

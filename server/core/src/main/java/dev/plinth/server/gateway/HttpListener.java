@@ -8,13 +8,10 @@ import io.netty.bootstrap.ServerBootstrap;
 import io.netty.channel.Channel;
 import io.netty.channel.ChannelHandlerContext;
 import io.netty.channel.ChannelInitializer;
-import io.netty.channel.ChannelOption;
 import io.netty.channel.ChannelPipeline;
-import io.netty.channel.epoll.EpollChannelOption;
 import io.netty.handler.ssl.ApplicationProtocolNames;
 import io.netty.handler.ssl.ApplicationProtocolNegotiationHandler;
 import java.io.IOException;
-import java.net.InetSocketAddress;
 import java.net.SocketAddress;
 import org.jspecify.annotations.Nullable;
 
@@ -22,8 +19,6 @@ import org.jspecify.annotations.Nullable;
  * A listener for HTTP without gRPC: HTTP/1.1, and with TLS also HTTP/2. gRPC clients cannot use it.
  */
 public final class HttpListener implements AutoCloseable {
-    private static final int BACKLOG = 4096;
-
     private final Channel channel;
 
     private HttpListener(Channel channel) {
@@ -57,12 +52,8 @@ public final class HttpListener implements AutoCloseable {
             @Nullable ConnectionLimit connections)
             throws IOException {
         ServerBootstrap bootstrap =
-                new ServerBootstrap()
-                        .group(transport.group())
-                        .channelFactory(
-                                ConnectionLimit.sockets(
-                                        transport.serverChannel(address), connections))
-                        .option(ChannelOption.SO_BACKLOG, BACKLOG)
+                transport
+                        .bootstrap(address, connections)
                         .childHandler(
                                 new ChannelInitializer<Channel>() {
                                     @Override
@@ -76,21 +67,7 @@ public final class HttpListener implements AutoCloseable {
                                         }
                                     }
                                 });
-        if (address instanceof InetSocketAddress) {
-            bootstrap
-                    .childOption(ChannelOption.TCP_NODELAY, true)
-                    .childOption(ChannelOption.SO_KEEPALIVE, true);
-            if (transport.isNative()) {
-                bootstrap.childOption(
-                        EpollChannelOption.TCP_NOTSENT_LOWAT, SocketLoops.UNSENT_BYTES_MAX);
-            }
-        }
-        transport.listeningOptions(address).forEach(bootstrap::option);
-        var bound = bootstrap.bind(address).awaitUninterruptibly();
-        if (!bound.isSuccess()) {
-            throw new IOException(String.valueOf(bound.cause().getMessage()), bound.cause());
-        }
-        return new HttpListener(bound.channel());
+        return new HttpListener(SocketLoops.bind(bootstrap, address));
     }
 
     /** The address on which it listens. */

@@ -1,11 +1,14 @@
 package dev.plinth.server.gateway;
 
 import dev.plinth.server.gateway.HttpConnection.IgnoredBody;
+import dev.plinth.server.http2.HeaderBlock;
+import dev.plinth.server.http2.RequestHead;
+import dev.plinth.server.http2.ServerStream;
+import dev.plinth.server.http2.StreamListener;
 import dev.plinth.server.tls.RemoteIdentity;
 import io.netty.buffer.ByteBuf;
 import io.netty.buffer.Unpooled;
-import io.netty.channel.ChannelHandlerContext;
-import io.netty.channel.ChannelPromise;
+import io.netty.channel.EventLoop;
 import io.netty.handler.codec.http.DefaultHttpHeaders;
 import io.netty.handler.codec.http.DefaultHttpResponse;
 import io.netty.handler.codec.http.HttpHeaderNames;
@@ -16,12 +19,9 @@ import io.netty.handler.codec.http.HttpResponse;
 import io.netty.handler.codec.http.HttpResponseStatus;
 import io.netty.handler.codec.http.HttpUtil;
 import io.netty.handler.codec.http.HttpVersion;
-import io.netty.handler.codec.http2.DefaultHttp2Headers;
-import io.netty.handler.codec.http2.Http2ConnectionHandler;
 import io.netty.handler.codec.http2.Http2Error;
 import io.netty.handler.codec.http2.Http2Exception;
 import io.netty.handler.codec.http2.Http2Headers;
-import io.netty.handler.codec.http2.Http2Stream;
 import io.netty.handler.codec.http2.HttpConversionUtil;
 import java.util.ArrayDeque;
 import java.util.concurrent.Future;
@@ -35,13 +35,9 @@ import org.jspecify.annotations.Nullable;
  * If the client does not read the answer, {@link #isWritable} returns false. All state belongs to
  * the event loop.
  */
-final class SharedStream implements HttpAnswer {
-    /** Most bytes of an answer that may wait to be sent. */
-    private static final int SENDING_MAX = 64 << 10;
-
-    private final Http2ConnectionHandler handler;
-    private final ChannelHandlerContext ctx;
-    private final Http2Stream stream;
+final class SharedStream implements HttpAnswer, StreamListener {
+    private final ServerStream stream;
+    private final EventLoop loop;
     private final HttpHeaders headers = new DefaultHttpHeaders();
 
     /** Received parts of the body that the exchange has not accepted yet. */
@@ -62,38 +58,61 @@ final class SharedStream implements HttpAnswer {
     private boolean isAnswered;
     private boolean isClosed;
 
-    /** Only the event loop writes this. */
-    private volatile int sendingBytes;
-
-    SharedStream(Http2ConnectionHandler handler, ChannelHandlerContext ctx, Http2Stream stream) {
-        this.handler = handler;
-        this.ctx = ctx;
+    private SharedStream(ServerStream stream) {
         this.stream = stream;
+        this.loop = stream.channel().eventLoop();
     }
 
-    /** Starts handling the request. */
-    void begin(HttpRequest request, HttpConnection.Dispatcher dispatcher) {
+    /**
+     * Starts handling a request.
+     *
+     * @throws Http2Exception if its headers are malformed
+     */
+    static SharedStream begin(
+            ServerStream stream, RequestHead head, HttpConnection.Dispatcher dispatcher)
+            throws Http2Exception {
+        HttpRequest request = request(stream.id(), head);
+        stream.readAfterResponse();
+        SharedStream shared = new SharedStream(stream);
+        shared.dispatch(request, dispatcher);
+        return shared;
+    }
+
+    /**
+     * The exception resets only this stream. Any other one would close the connection, with all
+     * gRPC calls on it.
+     */
+    private static HttpRequest request(int streamId, RequestHead head) throws Http2Exception {
+        try {
+            Http2Headers headers = head.copy();
+            if (headers.method() == null || headers.path() == null) {
+                throw new IllegalArgumentException("no method or path");
+            }
+            return HttpConversionUtil.toHttpRequest(streamId, headers, true);
+        } catch (IllegalArgumentException | Http2Exception e) {
+            throw Http2Exception.streamError(
+                    streamId, Http2Error.PROTOCOL_ERROR, e, "malformed request");
+        }
+    }
+
+    private void dispatch(HttpRequest request, HttpConnection.Dispatcher dispatcher) {
         isHead = request.method().equals(HttpMethod.HEAD);
         if (!HttpConnection.isReadable(request.uri())) {
             HttpConnection.refuseMalformed(this);
             return;
         }
         if (HttpUtil.is100ContinueExpected(request)) {
-            writeHeaders(
-                    new DefaultHttp2Headers().status(HttpResponseStatus.CONTINUE.codeAsText()),
-                    false);
+            writeHeaders(head(HttpResponseStatus.CONTINUE), false);
         }
-        exchange =
-                dispatcher.dispatch(
-                        request, this, ctx.executor(), RemoteIdentity.of(ctx.channel()));
+        exchange = dispatcher.dispatch(request, this, loop, RemoteIdentity.of(stream.channel()));
         awaitBody();
     }
 
-    /** Receives a part of the body. */
-    void received(ByteBuf bytes, boolean isLast) {
+    @Override
+    public void data(ByteBuf bytes, boolean isLast) {
         endBodyPause();
         if (bytes.isReadable()) {
-            ahead.add(bytes.retain());
+            ahead.add(bytes.retainedSlice());
         }
         hasBodyEnded |= isLast;
         drain();
@@ -112,7 +131,7 @@ final class SharedStream implements HttpAnswer {
             } finally {
                 part.release();
             }
-            taken(length);
+            stream.consumed(length);
         }
         isDraining = false;
         if (hasBodyEnded && !hasToldEnd && ahead.isEmpty()) {
@@ -122,26 +141,11 @@ final class SharedStream implements HttpAnswer {
         awaitBody();
     }
 
-    /** Allows the client to send this many more bytes. */
-    private void taken(int length) {
-        if (isClosed) {
-            return;
-        }
-        try {
-            if (handler.connection().local().flowController().consumeBytes(stream, length)) {
-                handler.flush(ctx);
-            }
-        } catch (Http2Exception e) {
-            handler.onError(ctx, true, e);
-        }
-    }
-
     /** Limits how long the client may pause within the body. */
     private void awaitBody() {
         if (!hasBodyEnded && !isClosed && bodyDeadline == null && !exchange.takesStream()) {
             bodyDeadline =
-                    ctx.executor()
-                            .schedule(
+                    loop.schedule(
                                     this::reset,
                                     HttpConnection.BODY_PAUSE_SECONDS,
                                     TimeUnit.SECONDS);
@@ -156,8 +160,14 @@ final class SharedStream implements HttpAnswer {
         }
     }
 
-    /** The stream has ended, or one side has cancelled it. */
-    void closed() {
+    @Override
+    public void ready() {
+        exchange.writable();
+        drain();
+    }
+
+    @Override
+    public void closed(boolean isSent) {
         isClosed = true;
         endBodyPause();
         ahead.forEach(ByteBuf::release);
@@ -179,7 +189,7 @@ final class SharedStream implements HttpAnswer {
             HttpUtil.setContentLength(head, body.length);
             boolean isBare = isHead || body.length == 0;
             isAnswered = true;
-            writeHeaders(HttpConversionUtil.toHttp2Headers(head, true), isBare);
+            writeHeaders(head, isBare);
             if (!isBare) {
                 writeData(body, true);
             }
@@ -188,13 +198,15 @@ final class SharedStream implements HttpAnswer {
 
     @Override
     public void begin(HttpResponseStatus status, String contentType) {
-        onLoop(() ->
-                writeHeaders(
-                        HttpConversionUtil.toHttp2Headers(head(status, contentType), true), false));
+        onLoop(() -> writeHeaders(head(status, contentType), false));
+    }
+
+    private static HttpResponse head(HttpResponseStatus status) {
+        return new DefaultHttpResponse(HttpVersion.HTTP_1_1, status);
     }
 
     private HttpResponse head(HttpResponseStatus status, String contentType) {
-        HttpResponse head = new DefaultHttpResponse(HttpVersion.HTTP_1_1, status);
+        HttpResponse head = head(status);
         head.headers().set(headers);
         if (!contentType.isEmpty()) {
             head.headers().set(HttpHeaderNames.CONTENT_TYPE, contentType);
@@ -222,7 +234,7 @@ final class SharedStream implements HttpAnswer {
 
     @Override
     public boolean isWritable() {
-        return sendingBytes < SENDING_MAX;
+        return stream.isReady();
     }
 
     @Override
@@ -231,52 +243,27 @@ final class SharedStream implements HttpAnswer {
     }
 
     private void onLoop(Runnable action) {
-        HttpConnection.onLoop(ctx, action);
+        HttpConnection.onLoop(loop, action);
     }
 
     private void reset() {
-        if (!isClosed) {
-            var _ =
-                    handler.resetStream(
-                            ctx, stream.id(), Http2Error.CANCEL.code(), ctx.newPromise());
-            handler.flush(ctx);
-        }
+        stream.reset(Http2Error.CANCEL);
     }
 
-    private void writeHeaders(Http2Headers head, boolean isLast) {
-        if (!isClosed) {
-            var _ =
-                    handler.encoder()
-                            .writeHeaders(ctx, stream.id(), head, 0, isLast, ctx.newPromise());
-            handler.flush(ctx);
-        }
+    private void writeHeaders(HttpResponse head, boolean isLast) {
+        HeaderBlock.Builder block = HeaderBlock.headers(head.status().code());
+        // This puts the names into lower case, and leaves out what only HTTP/1.1 may have.
+        HttpConversionUtil.toHttp2Headers(head.headers(), true)
+                .forEach(header -> block.add(header.getKey(), header.getValue()));
+        stream.writeHeaders(block.build(), isLast);
+        stream.flush();
     }
 
     private void writeData(byte[] bytes, boolean isLast) {
-        if (isClosed) {
-            return;
+        stream.write(Unpooled.wrappedBuffer(bytes));
+        if (isLast) {
+            stream.writeEnd();
         }
-        sending(bytes.length);
-        ChannelPromise sent = ctx.newPromise();
-        sent.addListener(_ -> sent(bytes.length));
-        var _ =
-                handler.encoder()
-                        .writeData(
-                                ctx, stream.id(), Unpooled.wrappedBuffer(bytes), 0, isLast, sent);
-        handler.flush(ctx);
-    }
-
-    private void sent(int length) {
-        boolean wasWritable = isWritable();
-        sending(-length);
-        if (!wasWritable && isWritable() && !isClosed) {
-            exchange.writable();
-            drain();
-        }
-    }
-
-    @SuppressWarnings("NonAtomicVolatileUpdate")
-    private void sending(int more) {
-        sendingBytes += more;
+        stream.flush();
     }
 }

@@ -113,14 +113,6 @@ public final class ServerTls {
         pipeline.addLast(newHandler(connection)).addLast(new AcceptedConnection(rules));
     }
 
-    /** Adds TLS before an existing handler in the pipeline. */
-    public void secureBefore(String handler, Channel connection) throws SSLException, TlsException {
-        connection
-                .pipeline()
-                .addBefore(handler, null, newHandler(connection))
-                .addBefore(handler, null, new AcceptedConnection(rules));
-    }
-
     private SslHandler newHandler(Channel connection) throws SSLException, TlsException {
         SslHandler handler = present().newHandler(connection.alloc());
         handler.setHandshakeTimeoutMillis(HANDSHAKE_MILLIS);

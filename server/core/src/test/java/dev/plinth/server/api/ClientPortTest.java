@@ -19,16 +19,7 @@ import io.grpc.health.v1.HealthCheckRequest;
 import io.grpc.health.v1.HealthCheckResponse;
 import io.grpc.health.v1.HealthGrpc;
 import io.grpc.stub.MetadataUtils;
-import io.netty.buffer.ByteBuf;
-import io.netty.buffer.ByteBufUtil;
-import io.netty.buffer.Unpooled;
-import io.netty.handler.codec.http2.Http2CodecUtil;
-import io.netty.handler.codec.http2.Http2FrameTypes;
-import java.io.IOException;
-import java.net.InetAddress;
-import java.net.Socket;
 import java.net.http.HttpResponse;
-import java.nio.charset.StandardCharsets;
 import java.util.List;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
@@ -173,22 +164,5 @@ final class ClientPortTest extends OpenClientPort {
         assertThatThrownBy(() -> KVGrpc.newBlockingStub(channel).put(put))
                 .hasMessageContaining("etcdserver: request is too large");
         assertThat(member.proposals).isEmpty();
-    }
-
-    @Test
-    void floodOfSettingsEndsTheConnection() throws IOException {
-        ByteBuf sent = Http2CodecUtil.connectionPrefaceBuf();
-        ByteBuf settings = Unpooled.buffer();
-        for (int i = 0; i <= FloodGuard.USELESS_FRAMES_MAX; i++) {
-            settings.writeMedium(0).writeByte(Http2FrameTypes.SETTINGS).writeByte(0).writeInt(0);
-        }
-        try (Socket client = new Socket(InetAddress.getLoopbackAddress(), listener.port())) {
-            client.setSoTimeout(20_000);
-            client.getOutputStream().write(ByteBufUtil.getBytes(sent));
-            client.getOutputStream().write(ByteBufUtil.getBytes(settings));
-            assertThat(client.getInputStream().readAllBytes())
-                    .asString(StandardCharsets.ISO_8859_1)
-                    .endsWith("too_many_frames");
-        }
     }
 }

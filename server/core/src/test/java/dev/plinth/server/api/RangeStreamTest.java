@@ -105,7 +105,7 @@ final class RangeStreamTest {
     private static RangeStreamResponse decoded(Reply part) {
         ByteString.Output bytes = ByteString.newOutput();
         try {
-            int _ = part.writeTo(bytes);
+            part.writeTo(bytes);
             return RangeStreamResponse.parseFrom(bytes.toByteString());
         } catch (IOException e) {
             throw new UncheckedIOException(e);

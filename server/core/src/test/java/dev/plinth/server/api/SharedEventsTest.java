@@ -25,7 +25,7 @@ class SharedEventsTest {
     }
 
     private static WatchResponse received(Reply reply) {
-        return SharedEvents.WATCH.parseResponse(ReplyMarshaller.COPYING.stream(reply));
+        return SharedEvents.WATCH.parseResponse(ReplyMarshaller.INSTANCE.stream(reply));
     }
 
     @Test
@@ -49,7 +49,7 @@ class SharedEventsTest {
     void otherReadersGetTheBytes() throws IOException {
         Reply reply = reply(EVENT);
 
-        assertThat(ReplyMarshaller.COPYING.stream(reply).readAllBytes())
+        assertThat(ReplyMarshaller.INSTANCE.stream(reply).readAllBytes())
                 .isEqualTo(reply.toByteArray());
     }
 }

@@ -7,13 +7,12 @@ import dev.plinth.server.api.PlainHttp;
 import dev.plinth.server.api.SocketLoops;
 import dev.plinth.server.config.ListenUrl;
 import dev.plinth.server.gateway.HttpListener;
+import dev.plinth.server.http2.RequestHandler;
 import dev.plinth.server.member.StartException;
 import dev.plinth.server.testing.CapturedLog;
 import dev.plinth.server.testing.QuietLog;
 import dev.plinth.walio.peers.LoopbackPorts;
 import io.netty.channel.ChannelPipeline;
-import io.netty.handler.codec.http2.Http2ConnectionHandler;
-import io.netty.handler.codec.http2.Http2FrameListener;
 import java.io.IOException;
 import java.net.InetAddress;
 import java.net.InetSocketAddress;
@@ -40,7 +39,7 @@ class SocketFlagsTest {
                 }
 
                 @Override
-                public Http2FrameListener share(Http2ConnectionHandler connection) {
+                public RequestHandler sharedRequests() {
                     throw new AssertionError("no gRPC here");
                 }
             };

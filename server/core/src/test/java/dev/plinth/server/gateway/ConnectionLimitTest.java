@@ -9,11 +9,10 @@ import dev.plinth.server.api.ListenerOptions;
 import dev.plinth.server.api.MemoryBudget;
 import dev.plinth.server.api.PlainHttp;
 import dev.plinth.server.api.SocketLoops;
+import dev.plinth.server.http2.RequestHandler;
 import io.netty.channel.ChannelHandlerContext;
 import io.netty.channel.ChannelInboundHandlerAdapter;
 import io.netty.channel.ChannelPipeline;
-import io.netty.handler.codec.http2.Http2ConnectionHandler;
-import io.netty.handler.codec.http2.Http2FrameListener;
 import java.io.IOException;
 import java.net.InetAddress;
 import java.net.InetSocketAddress;
@@ -54,7 +53,7 @@ class ConnectionLimitTest {
                 }
 
                 @Override
-                public Http2FrameListener share(Http2ConnectionHandler connection) {
+                public RequestHandler sharedRequests() {
                     throw new AssertionError("no gRPC here");
                 }
             };

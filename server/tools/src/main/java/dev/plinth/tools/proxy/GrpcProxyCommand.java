@@ -60,9 +60,6 @@ final class GrpcProxyCommand {
      */
     private static final int REQUEST_BYTES_MAX = 4 << 20;
 
-    /** The listener reads messages of up to this many times the limit that it gets. */
-    private static final int BUFFERED_FACTOR = 4;
-
     private final ProxyContext context;
 
     GrpcProxyCommand(ProxyContext context) {
@@ -154,7 +151,7 @@ final class GrpcProxyCommand {
                                 options(flags, calls),
                                 services,
                                 new CallExecutors(parts.background(), parts.background()),
-                                Math.max(REQUEST_BYTES_MAX, sendBytesMax) / BUFFERED_FACTOR,
+                                Math.max(REQUEST_BYTES_MAX, sendBytesMax),
                                 parts.tls().clients(),
                                 pages);
                 HttpListener _ = metricsListener(flags, parts, pages)) {

@@ -1,0 +1,105 @@
+package dev.plinth.server.http2;
+
+import io.netty.buffer.ByteBuf;
+import io.netty.channel.Channel;
+import io.netty.channel.ChannelFuture;
+import io.netty.channel.ChannelHandlerContext;
+import io.netty.channel.ChannelInboundHandlerAdapter;
+import io.netty.handler.codec.DecoderException;
+import java.io.IOException;
+import java.lang.System.Logger;
+import java.lang.System.Logger.Level;
+import java.util.Objects;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Serves HTTP/2 as the last handler of a connection. The data must start with the client's preface.
+ */
+public final class ConnectionHandler extends ChannelInboundHandlerAdapter {
+    private static final Logger LOG = System.getLogger(ConnectionHandler.class.getName());
+
+    private final ConnectionSettings settings;
+    private final RequestHandler requests;
+    private @Nullable ServerConnection connection;
+
+    /** Creates the handler for one connection. */
+    public ConnectionHandler(ConnectionSettings settings, RequestHandler requests) {
+        this.settings = settings;
+        this.requests = requests;
+    }
+
+    /**
+     * Closes a connection after its current streams, or at once if it does not use HTTP/2. Any
+     * thread.
+     */
+    public static void shutDown(Channel channel) {
+        channel.eventLoop()
+                .execute(() -> {
+                    ConnectionHandler handler = channel.pipeline().get(ConnectionHandler.class);
+                    if (handler == null) {
+                        var _ = channel.close();
+                    } else {
+                        handler.connection().shutDown();
+                    }
+                });
+    }
+
+    /** Closes a connection without telling its handlers, which would send something. Any thread. */
+    public static ChannelFuture cut(Channel channel) {
+        ChannelHandlerContext first = channel.pipeline().firstContext();
+        return first == null ? channel.close() : first.close();
+    }
+
+    private ServerConnection connection() {
+        return Objects.requireNonNull(connection);
+    }
+
+    @Override
+    public void handlerAdded(ChannelHandlerContext ctx) {
+        connection = new ServerConnection(ctx, settings, requests);
+    }
+
+    @Override
+    public void channelRead(ChannelHandlerContext ctx, Object message) {
+        ByteBuf bytes = (ByteBuf) message;
+        try {
+            connection().read(bytes);
+        } finally {
+            bytes.release();
+        }
+    }
+
+    @Override
+    public void channelReadComplete(ChannelHandlerContext ctx) {
+        connection().sender().run();
+    }
+
+    @Override
+    public void channelWritabilityChanged(ChannelHandlerContext ctx) {
+        if (ctx.channel().isWritable()) {
+            connection().sender().writable();
+        }
+    }
+
+    @Override
+    public void exceptionCaught(ChannelHandlerContext ctx, Throwable cause) {
+        // The socket's own errors, and those of TLS, are the client's business.
+        boolean isExpected = cause instanceof IOException || cause instanceof DecoderException;
+        LOG.log(isExpected ? Level.DEBUG : Level.WARNING, "client connection failed", cause);
+        // Netty tells the handlers later. This call may come from within a write.
+        var _ = cut(ctx.channel());
+    }
+
+    @Override
+    public void channelInactive(ChannelHandlerContext ctx) {
+        connection().end();
+    }
+
+    /** Netty also calls this if the handler was added after the connection had closed. */
+    @Override
+    public void handlerRemoved(ChannelHandlerContext ctx) {
+        if (connection != null) {
+            connection.end();
+        }
+    }
+}

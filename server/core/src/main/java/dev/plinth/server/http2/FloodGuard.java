@@ -1,0 +1,73 @@
+package dev.plinth.server.http2;
+
+import io.netty.handler.codec.http2.Http2Error;
+import io.netty.handler.codec.http2.Http2Exception;
+import io.netty.util.concurrent.Ticker;
+import java.util.concurrent.TimeUnit;
+
+/**
+ * Ends a connection whose client floods the server with useless frames. These are settings, empty
+ * frames, requests for new streams beyond the limit of concurrent streams, and frames that violate
+ * the protocol, so that the server must reset their stream. Other clients share the event loop.
+ */
+final class FloodGuard {
+    /** Most useless frames that a client may send on a connection within a second. */
+    static final int USELESS_FRAMES_MAX = 1000;
+
+    /**
+     * A frame that violates the protocol counts like this many others, as no good client has any.
+     */
+    static final int VIOLATION_WEIGHT = 10;
+
+    /** Most frames that the server answers while the client does not read from its socket. */
+    static final int UNREAD_ANSWERS_MAX = 10_000;
+
+    static final long PERIOD_NANOS = TimeUnit.SECONDS.toNanos(1);
+
+    /** The reason that the client is given. */
+    static final String TOO_MANY_FRAMES = "too_many_frames";
+
+    private final Ticker clock;
+    private int uselessFrames;
+    private long periodStart;
+    private int unreadAnswers;
+
+    FloodGuard(Ticker clock) {
+        this.clock = clock;
+        this.periodStart = clock.nanoTime();
+    }
+
+    /**
+     * Counts a useless frame.
+     *
+     * @throws Http2Exception if the limit was exceeded within a second
+     */
+    void count(int weight) throws Http2Exception {
+        uselessFrames += weight;
+        if (uselessFrames <= USELESS_FRAMES_MAX) {
+            return;
+        }
+        long now = clock.nanoTime();
+        if (now - periodStart < PERIOD_NANOS) {
+            throw flood();
+        }
+        periodStart = now;
+        uselessFrames = weight;
+    }
+
+    /**
+     * Counts a frame that the server answers even if the socket is full.
+     *
+     * @throws Http2Exception if too many of these answers wait in memory
+     */
+    void countAnswer(boolean isSocketWritable) throws Http2Exception {
+        unreadAnswers = isSocketWritable ? 0 : unreadAnswers + 1;
+        if (unreadAnswers > UNREAD_ANSWERS_MAX) {
+            throw flood();
+        }
+    }
+
+    private static Http2Exception flood() {
+        return Http2Exception.connectionError(Http2Error.ENHANCE_YOUR_CALM, TOO_MANY_FRAMES);
+    }
+}

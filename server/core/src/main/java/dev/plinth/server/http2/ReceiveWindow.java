@@ -1,0 +1,39 @@
+package dev.plinth.server.http2;
+
+/** How many more bytes the client may send on a stream or a connection. */
+final class ReceiveWindow {
+    /** How much of a request may wait until the server reads it. */
+    static final int STREAM_BYTES = 1 << 20;
+
+    /** The same for all requests of a connection. So one that is not read stops no others. */
+    static final int CONNECTION_BYTES = 4 << 20;
+
+    private final int size;
+    private int open;
+
+    /** Bytes that were consumed since the client was last told. */
+    private int freed;
+
+    ReceiveWindow(int size) {
+        this.size = size;
+        this.open = size;
+    }
+
+    /** Counts received bytes. Returns false if the client was not allowed to send them. */
+    boolean take(int bytes) {
+        open -= bytes;
+        return open >= 0;
+    }
+
+    /** Counts consumed bytes. Returns how many the client should be granted now; mostly 0. */
+    int free(int bytes) {
+        freed += bytes;
+        if (freed < size / 4) {
+            return 0;
+        }
+        int granted = freed;
+        open += granted;
+        freed = 0;
+        return granted;
+    }
+}

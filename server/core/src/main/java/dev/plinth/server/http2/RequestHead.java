@@ -1,0 +1,117 @@
+package dev.plinth.server.http2;
+
+import io.netty.buffer.ByteBuf;
+import io.netty.handler.codec.http2.DefaultHttp2Headers;
+import io.netty.handler.codec.http2.DefaultHttp2HeadersDecoder;
+import io.netty.handler.codec.http2.Http2Exception;
+import io.netty.handler.codec.http2.Http2Headers;
+import io.netty.util.AsciiString;
+import java.util.Arrays;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * The headers of a request, in the order in which they came. A connection has one instance and
+ * decodes each request into it, so headers from the HPACK table cost no memory.
+ */
+public final class RequestHead {
+    /**
+     * The maximum size of a request's headers, as in etcd with TLS. Without TLS, etcd allows 16
+     * MiB. Decoding that much would hold up the other connections of an event loop.
+     */
+    static final int BYTES_MAX = 1 << 20;
+
+    private static final int USUAL_FIELDS_MAX = 16;
+
+    private final Http2Headers collector = new Collector();
+    private final DefaultHttp2HeadersDecoder decoder =
+            new DefaultHttp2HeadersDecoder(true, BYTES_MAX) {
+                @Override
+                protected Http2Headers newHeaders() {
+                    return collector;
+                }
+            };
+
+    /** Names and values in turn. */
+    private AsciiString[] texts = new AsciiString[2 * USUAL_FIELDS_MAX];
+
+    private int size;
+
+    RequestHead() {}
+
+    /**
+     * Decodes a block of headers. Call {@link #clear} afterwards, also if this fails.
+     *
+     * @throws Http2Exception of the stream if the headers are too long or malformed, or of the
+     *     connection if the block cannot be decoded
+     */
+    void decode(int streamId, ByteBuf block) throws Http2Exception {
+        var _ = decoder.decodeHeaders(streamId, block);
+    }
+
+    /** Forgets the headers, which may be long or secret. */
+    void clear() {
+        if (size > USUAL_FIELDS_MAX) {
+            texts = new AsciiString[2 * USUAL_FIELDS_MAX];
+        } else {
+            Arrays.fill(texts, 0, 2 * size, AsciiString.EMPTY_STRING);
+        }
+        size = 0;
+    }
+
+    /** The number of headers, including those whose name starts with a colon. */
+    public int size() {
+        return size;
+    }
+
+    /** The name of a header. */
+    public AsciiString name(int index) {
+        return texts[2 * index];
+    }
+
+    /** The value of a header. */
+    public AsciiString value(int index) {
+        return texts[2 * index + 1];
+    }
+
+    /** The value of the first header with this name; null if there is none. */
+    public @Nullable AsciiString get(AsciiString name) {
+        for (int i = 0; i < size; i++) {
+            AsciiString other = name(i);
+            if (other.length() == name.length() && other.equals(name)) {
+                return value(i);
+            }
+        }
+        return null;
+    }
+
+    /**
+     * Copies the headers.
+     *
+     * @throws IllegalArgumentException if a name or value is not allowed in HTTP
+     */
+    public Http2Headers copy() {
+        Http2Headers copy = new DefaultHttp2Headers(true, true, size);
+        for (int i = 0; i < size; i++) {
+            copy.add(name(i), value(i));
+        }
+        return copy;
+    }
+
+    /** Netty's decoder can only fill its own type of headers. It calls nothing but {@code add}. */
+    private final class Collector extends DefaultHttp2Headers {
+        Collector() {
+            super(false, 1);
+        }
+
+        @Override
+        public Http2Headers add(CharSequence name, CharSequence value) {
+            if (2 * RequestHead.this.size == texts.length) {
+                texts = Arrays.copyOf(texts, 2 * texts.length);
+            }
+            int at = 2 * RequestHead.this.size++;
+            texts[at] = (AsciiString) name;
+            texts[at + 1] = (AsciiString) value;
+            return this;
+        }
+    }
+}

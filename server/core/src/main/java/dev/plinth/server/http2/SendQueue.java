@@ -1,0 +1,208 @@
+package dev.plinth.server.http2;
+
+import static io.netty.handler.codec.http2.Http2CodecUtil.DEFAULT_MAX_FRAME_SIZE;
+
+import io.netty.buffer.ByteBuf;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * The parts of a response that are not framed yet. Any thread adds to it, and the event loop takes
+ * from it, under this object's lock.
+ *
+ * <p>Short messages are encoded into arrays, and share one when they wait together. Long ones are
+ * in Netty's pooled memory, so that clients that do not read cannot fill the heap.
+ */
+final class SendQueue {
+    /** The queue is ready for more while it holds less than this. */
+    static final int READY_BYTES = 32 << 10;
+
+    /** What is left to do after {@link #drain}. */
+    enum Rest {
+        NOTHING,
+        DATA,
+        /** The last frame of the response has been written. */
+        ENDED
+    }
+
+    private abstract static sealed class Part {
+        @Nullable Part next;
+    }
+
+    private static final class Headers extends Part {
+        final HeaderBlock block;
+
+        Headers(HeaderBlock block) {
+            this.block = block;
+        }
+    }
+
+    private static final class Bytes extends Part {
+        final byte[] array;
+        int start;
+        int end;
+
+        Bytes(int capacity) {
+            array = new byte[capacity];
+        }
+    }
+
+    private static final class Buffer extends Part {
+        final ByteBuf content;
+
+        Buffer(ByteBuf content) {
+            this.content = content;
+        }
+    }
+
+    /** Ends a response that has no trailers. */
+    private static final class End extends Part {}
+
+    private @Nullable Part first;
+    private @Nullable Part last;
+
+    /** Whether the last part has been added. Later ones are dropped. */
+    private boolean isComplete;
+
+    /** Whether the event loop knows that there are parts. */
+    private boolean isAnnounced;
+
+    /** Written with the lock held. */
+    private volatile long bytes;
+
+    /** Whether the queue has been too full since it last became ready. */
+    private boolean wasFull;
+
+    /** The bytes of data that the last {@link #drain} has written. For the event loop. */
+    int drainedBytes;
+
+    /** Whether that drain has made the queue ready again. For the event loop. */
+    boolean hasBecomeReady;
+
+    boolean isReady() {
+        return bytes < READY_BYTES;
+    }
+
+    synchronized void addHeaders(HeaderBlock block, boolean isLast) {
+        if (!isComplete) {
+            append(new Headers(block));
+            isComplete = isLast;
+        }
+    }
+
+    synchronized void addEnd() {
+        if (!isComplete) {
+            append(new End());
+            isComplete = true;
+        }
+    }
+
+    /** If the encoder fails, nothing is added. */
+    synchronized <T> void add(T item, int length, ServerStream.Encoder<T> encoder) {
+        if (isComplete) {
+            return;
+        }
+        if (last instanceof Bytes open && open.array.length - open.end >= length) {
+            encoder.encode(item, open.array, open.end, length);
+            open.end += length;
+        } else {
+            // The more is waiting, the more will probably follow before the event loop comes.
+            Bytes part = new Bytes(Math.max(length, (int) Math.min(bytes, DEFAULT_MAX_FRAME_SIZE)));
+            encoder.encode(item, part.array, 0, length);
+            part.end = length;
+            append(part);
+        }
+        count(length);
+    }
+
+    /** Takes over the buffer. */
+    synchronized void add(ByteBuf content) {
+        if (isComplete || !content.isReadable()) {
+            content.release();
+        } else {
+            append(new Buffer(content));
+            count(content.readableBytes());
+        }
+    }
+
+    private void append(Part part) {
+        if (last == null) {
+            first = part;
+        } else {
+            last.next = part;
+        }
+        last = part;
+    }
+
+    private void count(int more) {
+        long sum = bytes + more;
+        bytes = sum;
+        wasFull |= sum >= READY_BYTES;
+    }
+
+    /** Returns whether the caller must tell the event loop that there are parts. */
+    synchronized boolean announce() {
+        if (isAnnounced || first == null) {
+            return false;
+        }
+        isAnnounced = true;
+        return true;
+    }
+
+    /** Writes parts as frames, with at most {@code bytesMax} of data. */
+    synchronized Rest drain(FrameWriter out, int streamId, int bytesMax) {
+        int left = bytesMax;
+        Part part = first;
+        for (; part != null; part = part.next) {
+            boolean isLast = isComplete && part.next == null;
+            if (part instanceof Headers headers) {
+                out.headers(streamId, headers.block, isLast);
+            } else if (part instanceof Bytes some) {
+                int length = Math.min(left, some.end - some.start);
+                if (length > 0) {
+                    out.data(streamId, some.array, some.start, length);
+                }
+                some.start += length;
+                left -= length;
+                if (some.start < some.end) {
+                    break;
+                }
+            } else if (part instanceof Buffer some) {
+                int length = Math.min(left, some.content.readableBytes());
+                if (length > 0) {
+                    out.data(streamId, some.content, length);
+                }
+                left -= length;
+                if (some.content.isReadable()) {
+                    break;
+                }
+                some.content.release();
+            } else {
+                out.endOfData(streamId);
+            }
+        }
+        drainedBytes = bytesMax - left;
+        count(-drainedBytes);
+        hasBecomeReady = wasFull && isReady();
+        wasFull &= !hasBecomeReady;
+        first = part;
+        if (part != null) {
+            return Rest.DATA;
+        }
+        last = null;
+        isAnnounced = false;
+        return isComplete ? Rest.ENDED : Rest.NOTHING;
+    }
+
+    /** Drops all parts, also those that are added later. */
+    synchronized void discard() {
+        isComplete = true;
+        for (Part part = first; part != null; part = part.next) {
+            if (part instanceof Buffer some) {
+                some.content.release();
+            }
+        }
+        first = null;
+        last = null;
+        bytes = 0;
+    }
+}

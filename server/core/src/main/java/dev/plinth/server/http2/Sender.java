@@ -1,0 +1,210 @@
+package dev.plinth.server.http2;
+
+import static io.netty.handler.codec.http2.Http2CodecUtil.DEFAULT_MAX_FRAME_SIZE;
+import static io.netty.handler.codec.http2.Http2CodecUtil.DEFAULT_WINDOW_SIZE;
+
+import io.netty.channel.Channel;
+import java.util.ArrayList;
+import java.util.Collection;
+import java.util.List;
+import java.util.concurrent.RejectedExecutionException;
+import java.util.concurrent.TimeUnit;
+import java.util.function.Consumer;
+
+/**
+ * Sends the responses of a connection, as far as the client's windows and the socket allow. The
+ * streams take turns of one frame each, so a long list does not delay a watch event.
+ *
+ * <p>All responses that are ready together cost one wake-up of the event loop and one write. Only
+ * {@link #wake} is for other threads.
+ */
+final class Sender implements Runnable {
+    /** After this much data, the event loop serves its other connections first. */
+    private static final int ROUND_BYTES = 128 << 10;
+
+    private final Channel channel;
+    private final FrameWriter out;
+    private final Consumer<ServerStream> onResponseEnd;
+
+    /** Streams that have something to send. */
+    private final StreamList turns = new StreamList();
+
+    /** Streams whose turn came while the connection's window was closed. They go first. */
+    private final StreamList starved = new StreamList();
+
+    // Guarded by this object's lock.
+    private List<ServerStream> woken = new ArrayList<>();
+    private boolean isDue;
+
+    private List<ServerStream> spare = new ArrayList<>();
+    private long window = DEFAULT_WINDOW_SIZE;
+    private int initialStreamWindow = DEFAULT_WINDOW_SIZE;
+    private boolean isRunning;
+    private long turnsTaken;
+
+    /**
+     * @param onResponseEnd called when the last frame of a response has been written
+     */
+    Sender(Channel channel, FrameWriter out, Consumer<ServerStream> onResponseEnd) {
+        this.channel = channel;
+        this.out = out;
+        this.onResponseEnd = onResponseEnd;
+    }
+
+    /** Reports that a stream has something to send. Any thread. */
+    void wake(ServerStream stream) {
+        synchronized (this) {
+            woken.add(stream);
+            if (!becomeDue()) {
+                return;
+            }
+        }
+        schedule();
+    }
+
+    /** Makes sure that frames which were written outside of {@link #run} are sent. */
+    void flushSoon() {
+        if (becomeDue()) {
+            schedule();
+        }
+    }
+
+    /** Saves the tasks that would call {@link #run}, because the caller will do that soon. */
+    void expectRun() {
+        var _ = becomeDue();
+    }
+
+    private synchronized boolean becomeDue() {
+        boolean wasDue = isDue;
+        isDue = true;
+        return !wasDue;
+    }
+
+    private void schedule() {
+        try {
+            channel.eventLoop().execute(this);
+        } catch (RejectedExecutionException _) {
+            // The event loop has stopped, and has closed its connections.
+        }
+    }
+
+    /** Call this when the socket accepts more. */
+    void writable() {
+        if (!isRunning) {
+            flushSoon();
+        }
+    }
+
+    /** A number that changes whenever a part of a response is sent. */
+    long turnsTaken() {
+        return turnsTaken;
+    }
+
+    /** Opens the connection's window. Returns false if it has become too large. */
+    boolean openWindow(int increment) {
+        window += increment;
+        return window <= Integer.MAX_VALUE;
+    }
+
+    /** Opens a stream's window. Returns false if it has become too large. */
+    boolean openWindow(ServerStream stream, int increment) {
+        stream.sendCredit += increment;
+        if (stream.isStalled && window(stream) > 0) {
+            stream.isStalled = false;
+            turns.add(stream);
+        }
+        return window(stream) <= Integer.MAX_VALUE;
+    }
+
+    /** Moves the windows of all streams. Returns false if one has become too large. */
+    boolean setInitialWindow(int size, Collection<ServerStream> streams) {
+        boolean grows = size > initialStreamWindow;
+        initialStreamWindow = size;
+        return !grows || streams.stream().allMatch(stream -> openWindow(stream, 0));
+    }
+
+    private long window(ServerStream stream) {
+        return initialStreamWindow + stream.sendCredit;
+    }
+
+    /** Call this when a stream has closed. */
+    void forget(ServerStream stream) {
+        stream.isStalled = false;
+        if (stream.list != null) {
+            stream.list.remove(stream);
+        }
+        stream.unsent.discard();
+    }
+
+    /** Sends a round of frames. */
+    @Override
+    public void run() {
+        isRunning = true;
+        try {
+            takeWoken();
+            for (int sent = 0; sent < ROUND_BYTES && channel.isWritable(); ) {
+                ServerStream stream = mayFeedStarved() ? starved.poll() : turns.poll();
+                if (stream == null) {
+                    break;
+                }
+                sent += takeTurn(stream);
+            }
+            out.flush();
+        } catch (RuntimeException | Error fault) {
+            // A frame may be incomplete, so the connection cannot go on.
+            channel.pipeline().fireExceptionCaught(fault);
+            return;
+        } finally {
+            isRunning = false;
+        }
+        if ((!turns.isEmpty() || mayFeedStarved()) && channel.isWritable() && becomeDue()) {
+            // Unlike a plain task, a scheduled one lets the loop look at its sockets first.
+            var _ = channel.eventLoop().schedule(this, 0, TimeUnit.NANOSECONDS);
+        }
+    }
+
+    private boolean mayFeedStarved() {
+        return window > 0 && !starved.isEmpty();
+    }
+
+    private void takeWoken() {
+        List<ServerStream> taken;
+        synchronized (this) {
+            isDue = false;
+            taken = woken;
+            woken = spare;
+        }
+        for (int i = 0; i < taken.size(); i++) {
+            ServerStream stream = taken.get(i);
+            if (!stream.isClosed) {
+                turns.add(stream);
+            }
+        }
+        taken.clear();
+        spare = taken;
+    }
+
+    /** Returns how much data the stream has sent. */
+    private int takeTurn(ServerStream stream) {
+        turnsTaken++;
+        SendQueue unsent = stream.unsent;
+        int allowed = Math.clamp(Math.min(window, window(stream)), 0, DEFAULT_MAX_FRAME_SIZE);
+        SendQueue.Rest rest = unsent.drain(out, stream.id, allowed);
+        int sent = unsent.drainedBytes;
+        window -= sent;
+        stream.sendCredit -= sent;
+        if (rest == SendQueue.Rest.ENDED) {
+            onResponseEnd.accept(stream);
+        } else if (rest == SendQueue.Rest.DATA) {
+            if (window(stream) <= 0) {
+                stream.isStalled = true;
+            } else {
+                (window > 0 ? turns : starved).add(stream);
+            }
+        }
+        if (unsent.hasBecomeReady && !stream.isClosed && stream.listener != null) {
+            stream.listener.ready();
+        }
+        return sent;
+    }
+}

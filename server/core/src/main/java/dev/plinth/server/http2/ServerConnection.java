@@ -1,0 +1,390 @@
+package dev.plinth.server.http2;
+
+import static dev.plinth.server.http2.FrameReader.check;
+import static io.netty.handler.codec.http2.Http2Error.FLOW_CONTROL_ERROR;
+import static io.netty.handler.codec.http2.Http2Error.NO_ERROR;
+import static io.netty.handler.codec.http2.Http2Error.PROTOCOL_ERROR;
+import static io.netty.handler.codec.http2.Http2Exception.connectionError;
+
+import io.netty.buffer.ByteBuf;
+import io.netty.buffer.Unpooled;
+import io.netty.channel.Channel;
+import io.netty.channel.ChannelFutureListener;
+import io.netty.channel.ChannelHandlerContext;
+import io.netty.handler.codec.http2.Http2CodecUtil;
+import io.netty.handler.codec.http2.Http2Error;
+import io.netty.handler.codec.http2.Http2Exception;
+import io.netty.util.concurrent.AbstractScheduledEventExecutor;
+import io.netty.util.concurrent.Ticker;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.concurrent.TimeUnit;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * The server's side of an HTTP/2 connection: its streams, and what each frame does to them. For the
+ * connection's event loop. {@link ConnectionHandler} connects it to Netty.
+ */
+final class ServerConnection implements FrameReader.Listener {
+    /** The content of the ping that follows the announcement of a shutdown. */
+    private static final long LAST_PING = 1;
+
+    private static final String SHUTDOWN = "graceful_stop";
+
+    private enum State {
+        OPEN,
+        /** The client has been told to open no more streams, but may not know it yet. */
+        WARNED,
+        /** No more streams are accepted. The connection closes after the last one. */
+        DRAINING,
+        /** Everything from the client is discarded. */
+        ENDED
+    }
+
+    private final ChannelHandlerContext ctx;
+    private final int streamsMax;
+    private final RequestHandler requests;
+    private final FrameReader in;
+    private final FrameWriter out;
+    private final Sender sender;
+    private final FloodGuard floodGuard;
+    private final KeepAlive keepAlive;
+    private final RequestHead head = new RequestHead();
+    private final Map<Integer, ServerStream> streams = new HashMap<>();
+    private final ReceiveWindow window = new ReceiveWindow(ReceiveWindow.CONNECTION_BYTES);
+    private State state = State.OPEN;
+
+    /** The highest stream number so far. Clients number their requests in ascending order. */
+    private int newestStream;
+
+    /** The highest one that was accepted. The client may repeat later requests elsewhere. */
+    private int acceptedStream;
+
+    /** Sends the server's settings. */
+    ServerConnection(
+            ChannelHandlerContext ctx, ConnectionSettings settings, RequestHandler requests) {
+        Ticker clock = ((AbstractScheduledEventExecutor) ctx.executor()).ticker();
+        this.ctx = ctx;
+        this.streamsMax = settings.streamsMax();
+        this.requests = requests;
+        this.in = new FrameReader(ctx.alloc(), this);
+        this.out = new FrameWriter(ctx);
+        this.sender = new Sender(ctx.channel(), out, this::responseEnded);
+        this.floodGuard = new FloodGuard(clock);
+        this.keepAlive = new KeepAlive(settings, ctx.executor(), clock, () -> ask(0), this::cut);
+        out.settings(streamsMax, ReceiveWindow.STREAM_BYTES, RequestHead.BYTES_MAX);
+        out.windowUpdate(0, ReceiveWindow.CONNECTION_BYTES - Http2CodecUtil.DEFAULT_WINDOW_SIZE);
+        out.flush();
+    }
+
+    Channel channel() {
+        return ctx.channel();
+    }
+
+    Sender sender() {
+        return sender;
+    }
+
+    /** Handles bytes from the client. The caller must run the sender after the last ones. */
+    void read(ByteBuf bytes) {
+        sender.expectRun();
+        if (state == State.ENDED) {
+            return;
+        }
+        keepAlive.heard();
+        try {
+            in.read(bytes);
+        } catch (Http2Exception e) {
+            fail(e);
+        }
+    }
+
+    @Override
+    public void headers(int streamId, ByteBuf block, boolean endsStream) throws Http2Exception {
+        check(streamId % 2 == 1, "HEADERS on a stream that is not the client's");
+        boolean isNew = streamId > newestStream;
+        newestStream = Math.max(newestStream, streamId);
+        try {
+            // Even a block that is of no use changes the table for the next ones.
+            head.decode(streamId, block);
+            if (isNew) {
+                open(streamId, endsStream);
+            } else {
+                trailers(streamId, endsStream);
+            }
+        } catch (Http2Exception.StreamException e) {
+            refuse(streamId, e.error(), FloodGuard.VIOLATION_WEIGHT);
+        } finally {
+            head.clear();
+        }
+    }
+
+    private void open(int streamId, boolean endsStream) throws Http2Exception {
+        if (streams.size() >= streamsMax || state.compareTo(State.DRAINING) >= 0) {
+            refuse(streamId, Http2Error.REFUSED_STREAM, 1);
+            return;
+        }
+        acceptedStream = streamId;
+        ServerStream stream = new ServerStream(this, streamId);
+        streams.put(streamId, stream);
+        StreamListener listener = requests.open(stream, head);
+        stream.listener = listener;
+        if (stream.isClosed) {
+            listener.closed(false);
+        } else if (endsStream) {
+            deliver(stream, Unpooled.EMPTY_BUFFER, true);
+        }
+    }
+
+    private void trailers(int streamId, boolean endsStream) throws Http2Exception {
+        ServerStream stream = streams.get(streamId);
+        if (stream == null) {
+            useless();
+        } else if (stream.hasRequestEnded) {
+            refuse(streamId, Http2Error.STREAM_CLOSED, FloodGuard.VIOLATION_WEIGHT);
+        } else if (!endsStream) {
+            refuse(streamId, PROTOCOL_ERROR, FloodGuard.VIOLATION_WEIGHT);
+        } else {
+            deliver(stream, Unpooled.EMPTY_BUFFER, true);
+        }
+    }
+
+    @Override
+    public void data(int streamId, ByteBuf bytes, int windowBytes, boolean endsStream)
+            throws Http2Exception {
+        ServerStream stream = find(streamId);
+        checkWindow(window.take(windowBytes));
+        if (!bytes.isReadable() && !endsStream) {
+            useless();
+        }
+        if (stream == null) {
+            // The client has sent this before it learned that the stream is over.
+            free(windowBytes);
+            return;
+        }
+        stream.heldBytes += windowBytes;
+        if (stream.hasRequestEnded) {
+            refuse(streamId, Http2Error.STREAM_CLOSED, FloodGuard.VIOLATION_WEIGHT);
+        } else if (!stream.receiveWindow.take(windowBytes)) {
+            refuse(streamId, FLOW_CONTROL_ERROR, FloodGuard.VIOLATION_WEIGHT);
+        } else {
+            int paddingBytes = windowBytes - bytes.readableBytes();
+            if (paddingBytes > 0) {
+                consumed(stream, paddingBytes);
+            }
+            deliver(stream, bytes, endsStream);
+        }
+    }
+
+    private void deliver(ServerStream stream, ByteBuf bytes, boolean endsStream) {
+        stream.hasRequestEnded = endsStream;
+        if (stream.listener != null) {
+            stream.listener.data(bytes, endsStream);
+        }
+        if (endsStream && stream.hasResponseEnded) {
+            close(stream);
+        }
+    }
+
+    /** Returns null for a stream that has closed. */
+    private @Nullable ServerStream find(int streamId) throws Http2Exception {
+        check(streamId % 2 == 1 && streamId <= newestStream, "frame on a stream that is not open");
+        return streams.get(streamId);
+    }
+
+    void consumed(ServerStream stream, int bytes) {
+        if (stream.isClosed) {
+            return;
+        }
+        stream.heldBytes -= bytes;
+        if (!stream.hasRequestEnded) {
+            grant(stream.id, stream.receiveWindow.free(bytes));
+        }
+        free(bytes);
+    }
+
+    private void free(int bytes) {
+        grant(0, window.free(bytes));
+    }
+
+    private void grant(int streamId, int bytes) {
+        if (bytes > 0 && state != State.ENDED) {
+            out.windowUpdate(streamId, bytes);
+            sender.flushSoon();
+        }
+    }
+
+    @Override
+    public void reset(int streamId) throws Http2Exception {
+        ServerStream stream = find(streamId);
+        if (stream != null) {
+            close(stream);
+        }
+    }
+
+    void reset(ServerStream stream, Http2Error reason) {
+        if (!stream.isClosed) {
+            out.reset(stream.id, reason);
+            sender.flushSoon();
+            close(stream);
+        }
+    }
+
+    /** Resets a stream because of what its client has sent. */
+    private void refuse(int streamId, Http2Error reason, int weight) throws Http2Exception {
+        floodGuard.count(weight);
+        floodGuard.countAnswer(channel().isWritable());
+        out.reset(streamId, reason);
+        reset(streamId);
+    }
+
+    @Override
+    public void settings(ByteBuf entries) throws Http2Exception {
+        useless();
+        floodGuard.countAnswer(channel().isWritable());
+        long initialWindow = -1;
+        while (entries.isReadable()) {
+            char setting = entries.readChar();
+            long value = entries.readUnsignedInt();
+            switch (setting) {
+                case Http2CodecUtil.SETTINGS_HEADER_TABLE_SIZE -> {
+                    if (value < Http2CodecUtil.DEFAULT_HEADER_TABLE_SIZE) {
+                        out.giveUpTable();
+                    }
+                }
+                case Http2CodecUtil.SETTINGS_INITIAL_WINDOW_SIZE -> {
+                    checkWindow(value <= Integer.MAX_VALUE);
+                    initialWindow = value;
+                }
+                case Http2CodecUtil.SETTINGS_ENABLE_PUSH -> check(value <= 1, "wrong setting");
+                case Http2CodecUtil.SETTINGS_MAX_FRAME_SIZE ->
+                        check(Http2CodecUtil.isMaxFrameSizeValid((int) value), "wrong setting");
+                default -> {}
+            }
+        }
+        // Only the last value counts, because each change goes through all streams.
+        if (initialWindow >= 0) {
+            checkWindow(sender.setInitialWindow((int) initialWindow, streams.values()));
+        }
+        out.settingsAnswer();
+    }
+
+    @Override
+    public void ping(boolean isAnswer, long content) throws Http2Exception {
+        if (!isAnswer) {
+            keepAlive.pinged(!streams.isEmpty(), sender.turnsTaken());
+            floodGuard.countAnswer(channel().isWritable());
+            out.ping(true, content);
+        } else if (content == LAST_PING && state == State.WARNED) {
+            state = State.DRAINING;
+            out.goAway(acceptedStream, NO_ERROR, SHUTDOWN);
+            closeIfDrained();
+        }
+    }
+
+    private void ask(long content) {
+        out.ping(false, content);
+        sender.flushSoon();
+    }
+
+    @Override
+    public void windowUpdate(int streamId, int increment) throws Http2Exception {
+        if (streamId == 0) {
+            check(increment > 0, "WINDOW_UPDATE of zero");
+            checkWindow(sender.openWindow(increment));
+            return;
+        }
+        ServerStream stream = find(streamId);
+        if (increment == 0) {
+            refuse(streamId, PROTOCOL_ERROR, FloodGuard.VIOLATION_WEIGHT);
+        } else if (stream != null && !sender.openWindow(stream, increment)) {
+            refuse(streamId, FLOW_CONTROL_ERROR, FloodGuard.VIOLATION_WEIGHT);
+        }
+    }
+
+    private static void checkWindow(boolean holds) throws Http2Exception {
+        if (!holds) {
+            throw connectionError(FLOW_CONTROL_ERROR, "window is exceeded");
+        }
+    }
+
+    @Override
+    public void useless() throws Http2Exception {
+        floodGuard.count(1);
+    }
+
+    private void responseEnded(ServerStream stream) {
+        stream.hasResponseEnded = true;
+        if (stream.hasRequestEnded) {
+            close(stream);
+        } else if (!stream.readsAfterResponse) {
+            reset(stream, NO_ERROR);
+        }
+    }
+
+    private void close(ServerStream stream) {
+        if (stream.isClosed) {
+            return;
+        }
+        stream.isClosed = true;
+        streams.remove(stream.id);
+        sender.forget(stream);
+        free(stream.heldBytes);
+        if (stream.listener != null) {
+            stream.listener.closed(stream.hasResponseEnded);
+        }
+        closeIfDrained();
+    }
+
+    /**
+     * Tells the client to open no more streams, and closes the connection after the last one.
+     * Requests that are already on their way are still served. They all come before the answer to
+     * the ping.
+     */
+    void shutDown() {
+        if (state == State.OPEN) {
+            state = State.WARNED;
+            out.goAway(Integer.MAX_VALUE, NO_ERROR, SHUTDOWN);
+            ask(LAST_PING);
+        }
+    }
+
+    private void closeIfDrained() {
+        if (state == State.DRAINING && streams.isEmpty()) {
+            state = State.ENDED;
+            out.flush();
+            ctx.writeAndFlush(Unpooled.EMPTY_BUFFER).addListener(ChannelFutureListener.CLOSE);
+        }
+    }
+
+    /**
+     * Tells the client why the connection ends. After a flood, it stays open for another second, in
+     * which everything from the client is discarded. This keeps a client from reconnecting in a
+     * loop, which would disturb others as much as its frames did.
+     */
+    private void fail(Http2Exception cause) {
+        String reason = String.valueOf(cause.getMessage());
+        out.goAway(acceptedStream, cause.error(), reason);
+        end();
+        if (reason.equals(FloodGuard.TOO_MANY_FRAMES)) {
+            var _ = ctx.executor().schedule(this::cut, FloodGuard.PERIOD_NANOS, TimeUnit.NANOSECONDS);
+        } else {
+            cut();
+        }
+    }
+
+    private void cut() {
+        end();
+        var _ = ConnectionHandler.cut(channel());
+    }
+
+    /** Closes all streams without a word to the client, and releases all memory. */
+    void end() {
+        state = State.ENDED;
+        List.copyOf(streams.values()).forEach(this::close);
+        keepAlive.stop();
+        in.release();
+        out.flush();
+    }
+}

@@ -1,0 +1,122 @@
+package dev.plinth.server.http2;
+
+import io.netty.buffer.ByteBuf;
+import io.netty.channel.Channel;
+import io.netty.handler.codec.http2.Http2Error;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * A request and its response on a connection.
+ *
+ * <p>Any thread may write the response, and never waits for the client. Nothing is sent before
+ * {@link #flush}. Whatever is written after the end of the response, or of the stream, is dropped.
+ */
+public final class ServerStream {
+    /** Writes an item into an array. */
+    @FunctionalInterface
+    public interface Encoder<T> {
+        /** Writes exactly {@code length} bytes. Runs under the stream's lock, so keep it short. */
+        void encode(T item, byte[] target, int offset, int length);
+    }
+
+    final int id;
+    final SendQueue unsent = new SendQueue();
+    private final ServerConnection connection;
+
+    // The remaining fields belong to the event loop.
+
+    /** Null until the request's handler has returned it. */
+    @Nullable StreamListener listener;
+
+    final ReceiveWindow receiveWindow = new ReceiveWindow(ReceiveWindow.STREAM_BYTES);
+
+    /** Bytes of the body that the listener has received but not consumed. */
+    int heldBytes;
+
+    /** The send window minus the size with which the client starts its windows. */
+    long sendCredit;
+
+    boolean hasRequestEnded;
+    boolean hasResponseEnded;
+    boolean isClosed;
+
+    /** Whether the response waits until the client opens this stream's window. */
+    boolean isStalled;
+
+    /** Whether the client may go on with its request after the end of the response. */
+    boolean readsAfterResponse;
+
+    // The stream's place in a StreamList.
+    @Nullable StreamList list;
+    @Nullable ServerStream previous;
+    @Nullable ServerStream next;
+
+    ServerStream(ServerConnection connection, int id) {
+        this.connection = connection;
+        this.id = id;
+    }
+
+    /** The stream's number on its connection. */
+    public int id() {
+        return id;
+    }
+
+    /** The connection. */
+    public Channel channel() {
+        return connection.channel();
+    }
+
+    /**
+     * Writes headers or trailers.
+     *
+     * @param isLast whether the response ends with them
+     */
+    public void writeHeaders(HeaderBlock block, boolean isLast) {
+        unsent.addHeaders(block, isLast);
+    }
+
+    /** Writes a short part of the body, of {@code length} bytes. It is encoded at once. */
+    public <T> void write(T item, int length, Encoder<T> encoder) {
+        unsent.add(item, length, encoder);
+    }
+
+    /** Writes a part of the body. The stream releases the buffer. */
+    public void write(ByteBuf bytes) {
+        unsent.add(bytes);
+    }
+
+    /** Ends a response that has no trailers. */
+    public void writeEnd() {
+        unsent.addEnd();
+    }
+
+    /** Sends what has been written, as soon as the client accepts it. */
+    public void flush() {
+        if (unsent.announce()) {
+            connection.sender().wake(this);
+        }
+    }
+
+    /** Whether only little of the response waits to be sent. */
+    public boolean isReady() {
+        return unsent.isReady();
+    }
+
+    /**
+     * Keeps the stream open after the end of the response, until the request has ended too.
+     * Otherwise, the client is told to stop sending. Only on the event loop.
+     */
+    public void readAfterResponse() {
+        readsAfterResponse = true;
+    }
+
+    /** Allows the client to send this many more bytes. Only on the event loop. */
+    public void consumed(int bytes) {
+        connection.consumed(this, bytes);
+    }
+
+    /** Ends the stream at once, and tells its listener. Only on the event loop. */
+    public void reset(Http2Error reason) {
+        connection.reset(this, reason);
+    }
+}

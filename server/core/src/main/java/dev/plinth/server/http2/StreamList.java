@@ -1,0 +1,54 @@
+package dev.plinth.server.http2;
+
+import org.jspecify.annotations.Nullable;
+
+/**
+ * A queue of streams that allocates nothing, and from which a stream can leave in constant time. A
+ * stream is in at most one list.
+ */
+final class StreamList {
+    private @Nullable ServerStream first;
+    private @Nullable ServerStream last;
+
+    boolean isEmpty() {
+        return first == null;
+    }
+
+    void add(ServerStream stream) {
+        assert stream.list == null;
+        stream.list = this;
+        stream.previous = last;
+        if (last == null) {
+            first = stream;
+        } else {
+            last.next = stream;
+        }
+        last = stream;
+    }
+
+    /** Removes the first stream; null if there is none. */
+    @Nullable ServerStream poll() {
+        ServerStream stream = first;
+        if (stream != null) {
+            remove(stream);
+        }
+        return stream;
+    }
+
+    void remove(ServerStream stream) {
+        assert stream.list == this;
+        if (stream.previous == null) {
+            first = stream.next;
+        } else {
+            stream.previous.next = stream.next;
+        }
+        if (stream.next == null) {
+            last = stream.previous;
+        } else {
+            stream.next.previous = stream.previous;
+        }
+        stream.list = null;
+        stream.previous = null;
+        stream.next = null;
+    }
+}

@@ -1,0 +1,41 @@
+package dev.plinth.server.http2;
+
+import io.netty.buffer.ByteBuf;
+
+/** Receives what happens on a stream. All methods run on the connection's event loop. */
+public interface StreamListener {
+    /**
+     * Receives a part of the request's body. The client may send more once {@link
+     * ServerStream#consumed} has been called for these bytes.
+     *
+     * @param bytes may be empty; valid only until this method returns, unless it retains a slice
+     * @param isLast whether the request ends here
+     */
+    void data(ByteBuf bytes, boolean isLast);
+
+    /** {@link ServerStream#isReady} has become true again. */
+    void ready();
+
+    /**
+     * The stream is over. Called once, and last.
+     *
+     * @param isAnswered whether the whole response has been passed to the socket
+     */
+    void closed(boolean isAnswered);
+
+    /** For a request that is answered without reading its body. */
+    static StreamListener discarding(ServerStream stream) {
+        return new StreamListener() {
+            @Override
+            public void data(ByteBuf bytes, boolean isLast) {
+                stream.consumed(bytes.readableBytes());
+            }
+
+            @Override
+            public void ready() {}
+
+            @Override
+            public void closed(boolean isAnswered) {}
+        };
+    }
+}

@@ -1,0 +1,150 @@
+package dev.plinth.server.rpc;
+
+import dev.plinth.server.http2.ServerStream;
+import io.grpc.Drainable;
+import io.grpc.KnownLength;
+import io.netty.buffer.ByteBuf;
+import java.io.ByteArrayInputStream;
+import java.io.IOException;
+import java.io.InputStream;
+import java.io.OutputStream;
+import java.io.UncheckedIOException;
+import org.jspecify.annotations.Nullable;
+
+/** Writes the messages of a response into its stream, each with gRPC's prefix. Any thread. */
+final class MessageWriter {
+    /** Shorter messages are encoded into the stream's arrays, others into pooled buffers. */
+    static final int LONG_BYTES_MIN = 4096;
+
+    private static final int CHUNK_BYTES = 64 << 10;
+
+    private static final ServerStream.Encoder<EncodableMessage> SHORT = new ShortEncoder();
+
+    private MessageWriter() {}
+
+    static void writeShort(EncodableMessage message, ServerStream stream) {
+        stream.write(message, MessageReader.PREFIX_BYTES + message.size(), SHORT);
+    }
+
+    private static final class ShortEncoder implements ServerStream.Encoder<EncodableMessage> {
+        @Override
+        public void encode(EncodableMessage message, byte[] target, int offset, int length) {
+            writePrefix(length - MessageReader.PREFIX_BYTES, target, offset);
+            message.writeTo(target, offset + MessageReader.PREFIX_BYTES);
+        }
+    }
+
+    private static void writePrefix(int size, byte[] target, int offset) {
+        target[offset] = 0;
+        target[offset + 1] = (byte) (size >>> 24);
+        target[offset + 2] = (byte) (size >>> 16);
+        target[offset + 3] = (byte) (size >>> 8);
+        target[offset + 4] = (byte) size;
+    }
+
+    /** Sends each full chunk at once, so the message may wait for the client in between. */
+    static void writeLong(EncodableMessage message, ServerStream stream) throws IOException {
+        byte[] prefix = new byte[MessageReader.PREFIX_BYTES];
+        writePrefix(message.size(), prefix, 0);
+        try (Chunks out = new Chunks(stream, (long) prefix.length + message.size())) {
+            out.write(prefix);
+            message.writeTo(out);
+            if (out.missingBytes > 0) {
+                throw new IOException("a message is shorter than it has declared");
+            }
+        }
+    }
+
+    private static final class Chunks extends OutputStream {
+        private final ServerStream stream;
+        private long missingBytes;
+        private @Nullable ByteBuf filling;
+
+        Chunks(ServerStream stream, long bytes) {
+            this.stream = stream;
+            this.missingBytes = bytes;
+        }
+
+        @Override
+        public void write(int value) throws IOException {
+            write(new byte[] {(byte) value}, 0, 1);
+        }
+
+        @Override
+        public void write(byte[] bytes, int offset, int length) throws IOException {
+            if (length > missingBytes) {
+                throw new IOException("a message is longer than it has declared");
+            }
+            for (int at = offset, end = offset + length; at < end; ) {
+                ByteBuf chunk = filling;
+                if (chunk == null) {
+                    int capacity = (int) Math.min(missingBytes, CHUNK_BYTES);
+                    chunk = stream.channel().alloc().ioBuffer(capacity, capacity);
+                    filling = chunk;
+                }
+                int part = Math.min(end - at, chunk.writableBytes());
+                chunk.writeBytes(bytes, at, part);
+                at += part;
+                missingBytes -= part;
+                if (!chunk.isWritable()) {
+                    filling = null;
+                    stream.write(chunk);
+                    // The call decides when the end of a message is sent.
+                    if (missingBytes > 0) {
+                        stream.flush();
+                    }
+                }
+            }
+        }
+
+        @Override
+        public void close() {
+            if (filling != null) {
+                filling.release();
+                filling = null;
+            }
+        }
+    }
+
+    /** A message as a marshaller has returned it. Releasing it closes the stream. */
+    record Marshalled(InputStream bytes, int size) implements EncodableMessage {
+        static Marshalled of(InputStream bytes) throws IOException {
+            if (bytes instanceof KnownLength) {
+                return new Marshalled(bytes, bytes.available());
+            }
+            try (bytes) {
+                byte[] all = bytes.readAllBytes();
+                return new Marshalled(new ByteArrayInputStream(all), all.length);
+            }
+        }
+
+        @Override
+        public void writeTo(byte[] target, int offset) {
+            try {
+                if (bytes.readNBytes(target, offset, size) != size) {
+                    throw new IOException("a message is shorter than it has declared");
+                }
+            } catch (IOException e) {
+                throw new UncheckedIOException(e);
+            }
+        }
+
+        @Override
+        public void writeTo(OutputStream target) throws IOException {
+            if (bytes instanceof Drainable drainable) {
+                drainable.drainTo(target);
+            } else {
+                bytes.transferTo(target);
+            }
+        }
+
+        @Override
+        public void release() {
+            try {
+                bytes.close();
+            } catch (IOException e) {
+                throw new UncheckedIOException(e);
+            }
+        }
+    }
+}
