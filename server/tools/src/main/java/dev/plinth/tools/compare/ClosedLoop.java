@@ -1,13 +1,17 @@
 package dev.plinth.tools.compare;
 
-import dev.plinth.api.etcdserverpb.KVGrpc;
-import io.grpc.stub.StreamObserver;
+import com.google.protobuf.MessageLite;
+import dev.plinth.api.etcdserverpb.LeaseGrantRequest;
+import dev.plinth.api.etcdserverpb.LeaseGrpc;
+import io.grpc.MethodDescriptor;
+import java.io.IOException;
 import java.util.ArrayList;
 import java.util.List;
-import java.util.concurrent.CountDownLatch;
+import java.util.concurrent.ThreadLocalRandom;
 import java.util.concurrent.TimeUnit;
+import java.util.function.IntConsumer;
+import java.util.function.LongFunction;
 import org.HdrHistogram.Histogram;
-import org.jspecify.annotations.Nullable;
 
 /**
  * Logical clients that share some connections. Each one sends its next request when the previous
@@ -17,21 +21,45 @@ import org.jspecify.annotations.Nullable;
  * histogram, so there are no locks and no hand-offs.
  */
 final class ClosedLoop implements AutoCloseable {
-    private static final long HIGHEST_LATENCY_NANOS = TimeUnit.MINUTES.toNanos(1);
+    /** So long that no lease expires during a later measurement. */
+    private static final long LEASE_SECONDS = TimeUnit.DAYS.toSeconds(1);
 
-    private final LoopThread loop = new LoopThread();
-    private final List<KVGrpc.KVStub> stubs = new ArrayList<>();
+    private final LoopThread loop;
+    private final List<LoadConnection> connections = new ArrayList<>();
+
+    /** The lease of the first client; those of the others follow. Other loops have other ones. */
+    private final long firstLease = ThreadLocalRandom.current().nextLong(1, Long.MAX_VALUE / 2);
+
+    private int leases;
 
     ClosedLoop(String endpoint, int connections) {
+        this(new LoopThread(), endpoint, connections);
+    }
+
+    /** Runs on the given thread, and ends it when it is closed. */
+    ClosedLoop(LoopThread loop, String endpoint, int connections) {
+        this.loop = loop;
         for (int i = 0; i < connections; i++) {
-            stubs.add(KVGrpc.newStub(loop.connect(endpoint)));
+            this.connections.add(loop.open(endpoint));
         }
     }
 
-    /** The result of a run. */
-    record Outcome(Histogram latencies, long elapsedNanos, long failures) {
+    /** The result of a run; {@code firstError} is empty if no call failed. */
+    record Outcome(Histogram latencies, long elapsedNanos, long failures, String firstError) {
         double perSecond() {
             return latencies.getTotalCount() * 1e9 / elapsedNanos;
+        }
+
+        String failuresText() {
+            return failures + " calls failed, the first with " + firstError;
+        }
+
+        /** For runs on whose effect a measurement depends. */
+        Outcome requireNoFailure() throws IOException {
+            if (failures > 0) {
+                throw new IOException(failuresText());
+            }
+            return this;
         }
     }
 
@@ -42,84 +70,61 @@ final class ClosedLoop implements AutoCloseable {
      */
     Outcome run(Workload workload, Workload.Requests requests, int clients, long total)
             throws InterruptedException {
-        Run run = new Run(workload, requests, total);
-        long start = System.nanoTime();
-        for (int i = 0; i < clients; i++) {
-            Client client = new Client(run, stubs.get(i % stubs.size()));
-            loop.group().execute(client::next);
-        }
-        run.done.await();
-        long elapsed = System.nanoTime() - start;
-        if (run.latencies.getTotalCount() == 0) {
-            throw new IllegalStateException("every call failed", run.firstError);
-        }
-        return new Outcome(run.latencies, elapsed, run.failures);
+        LongFunction<MessageLite> numbered = number -> workload.request(requests, number);
+        return workload == Workload.LEASE_KEEP_ALIVE
+                ? renew(numbered, clients, total)
+                : run(workload.method(), numbered, clients, total);
     }
 
-    /** Shared state of one run; only the event loop uses it, except for the latch. */
-    private static final class Run {
-        final Workload workload;
-        final Workload.Requests requests;
-        final long total;
-        final Histogram latencies = new Histogram(HIGHEST_LATENCY_NANOS, 3);
-        final CountDownLatch done = new CountDownLatch(1);
-        long sent;
-        long answered;
-        long failures;
-        @Nullable Throwable firstError;
-
-        Run(Workload workload, Workload.Requests requests, long total) {
-            this.workload = workload;
-            this.requests = requests;
-            this.total = total;
-        }
+    /** Likewise, for any method that takes a single request. Requests are numbered from 0. */
+    Outcome run(
+            MethodDescriptor<?, ?> method,
+            LongFunction<MessageLite> requests,
+            int clients,
+            long total)
+            throws InterruptedException {
+        return call(new ClosedLoopRun(clients, total, Long.MAX_VALUE), method, requests);
     }
 
-    private static final class Client implements StreamObserver<Object> {
-        private final Run run;
-        private final KVGrpc.KVStub stub;
-        private long sentAt;
+    private Outcome call(
+            ClosedLoopRun run, MethodDescriptor<?, ?> method, LongFunction<MessageLite> requests)
+            throws InterruptedException {
+        return complete(run, client -> run.startCaller(connectionOf(client), method, requests));
+    }
 
-        Client(Run run, KVGrpc.KVStub stub) {
-            this.run = run;
-            this.stub = stub;
+    private Outcome renew(LongFunction<MessageLite> renewals, int clients, long total)
+            throws InterruptedException {
+        if (leases < clients) {
+            long first = firstLease + leases;
+            int missing = clients - leases;
+            run(LeaseGrpc.getLeaseGrantMethod(), number -> grant(first + number), missing, missing);
+            leases = clients;
         }
+        ClosedLoopRun run = new ClosedLoopRun(clients, total, Long.MAX_VALUE);
+        return complete(
+                run,
+                client ->
+                        run.startRenewer(
+                                connectionOf(client), renewals.apply(firstLease + client)));
+    }
 
-        void next() {
-            if (run.sent == run.total) {
-                return;
-            }
-            long number = run.sent++;
-            sentAt = System.nanoTime();
-            run.workload.call(stub, run.requests, number, this);
-        }
+    private static LeaseGrantRequest grant(long lease) {
+        return LeaseGrantRequest.newBuilder().setID(lease).setTTL(LEASE_SECONDS).build();
+    }
 
-        @Override
-        public void onNext(Object answer) {
-            run.latencies.recordValue(Math.min(System.nanoTime() - sentAt, HIGHEST_LATENCY_NANOS));
-        }
+    private LoadConnection connectionOf(int client) {
+        return connections.get(client % connections.size());
+    }
 
-        @Override
-        public void onError(Throwable error) {
-            run.failures++;
-            if (run.firstError == null) {
-                run.firstError = error;
-            }
-            answered();
-        }
-
-        @Override
-        public void onCompleted() {
-            answered();
-        }
-
-        private void answered() {
-            if (++run.answered == run.total) {
-                run.done.countDown();
-            } else {
-                next();
-            }
-        }
+    private Outcome complete(ClosedLoopRun run, IntConsumer startClient)
+            throws InterruptedException {
+        loop.group()
+                .execute(() -> {
+                    for (int client = 0; client < run.clients(); client++) {
+                        startClient.accept(client);
+                    }
+                });
+        return run.await();
     }
 
     @Override

@@ -289,7 +289,7 @@ final class CompareCommand extends PeerMeasurement {
         progress(
                 runner,
                 String.format(Locale.ROOT, "round %d of %d, %s", round, rounds, peer.name()));
-        Round measured = runner.round(peer, calls);
+        Round measured = runner.round(peer, calls, this::progress);
         results.computeIfAbsent(peer.name(), _ -> new ArrayList<>()).add(measured);
     }
 

@@ -32,6 +32,11 @@ final class LoopThread implements AutoCloseable {
         return connection;
     }
 
+    /** Opens a connection for load. Only the thread may use it. */
+    LoadConnection open(String endpoint) {
+        return LoadConnection.open(group.next(), endpoint);
+    }
+
     /** Runs tasks on the thread. */
     EventLoopGroup group() {
         return group;

@@ -1,6 +1,7 @@
 package dev.plinth.tools.compare;
 
 import java.io.IOException;
+import java.util.function.Consumer;
 
 /**
  * Measures peers, the servers to compare, under a given load.
@@ -58,8 +59,9 @@ record RoundRunner(
         }
     }
 
-    /** Measures one round. */
-    Round round(PeerCluster peer, long calls) throws IOException, InterruptedException {
+    /** Measures one round. If calls fail, {@code warnings} gets the first error. */
+    Round round(PeerCluster peer, long calls, Consumer<String> warnings)
+            throws IOException, InterruptedException {
         try (ClosedLoop loop = loop(peer)) {
             loop.run(workload, requests, clients, clients); // opens the connections
             double cpuBefore = peer.cpuSeconds();
@@ -67,6 +69,9 @@ record RoundRunner(
             ClosedLoop.Outcome outcome = loop.run(workload, requests, clients, calls);
             double cpu = peer.cpuSeconds() - cpuBefore;
             long written = peer.deviceBytesWritten() - writtenBefore;
+            if (outcome.failures() > 0) {
+                warnings.accept(peer.name() + ": " + outcome.failuresText());
+            }
             return new Round(
                     outcome.perSecond(),
                     outcome.latencies().getValueAtPercentile(50) / MEGA,

@@ -2,84 +2,55 @@ package dev.plinth.tools.compare;
 
 import com.google.protobuf.WireFormat;
 import dev.plinth.api.etcdserverpb.WatchResponse;
+import io.grpc.Status;
 import io.netty.buffer.ByteBuf;
-import io.netty.buffer.Unpooled;
-import io.netty.channel.ChannelHandlerContext;
-import io.netty.channel.SimpleChannelInboundHandler;
 import io.netty.handler.codec.CorruptedFrameException;
-import io.netty.handler.codec.http2.Http2DataFrame;
-import io.netty.handler.codec.http2.Http2HeadersFrame;
-import io.netty.handler.codec.http2.Http2StreamFrame;
+import java.io.IOException;
 
 /**
- * Counts the events of a watch stream directly in the bytes of its frames. It decodes nothing, and
- * copies a message only if it spans two frames. Otherwise the client would cost as much as the
- * server, and the benchmark would measure the client.
+ * Counts the events of a watch stream directly in the bytes of its frames. It decodes nothing.
+ * Otherwise the client would cost as much as the server, and the benchmark would measure the
+ * client.
  */
-final class WatchEventCounter extends SimpleChannelInboundHandler<Http2StreamFrame> {
-    /** The header of each message: a byte that says whether it is compressed, and the length. */
-    private static final int PREFIX_BYTES = 5;
-
-    /** Receives the counts of each frame. */
+final class WatchEventCounter implements LoadStream.Listener {
+    /** Receives the counts of each message. */
     interface Tally {
         /** Reports new confirmations of watches and new events. */
         void add(int created, int events);
 
-        /** The stream ended or failed. */
-        void failed(Throwable cause);
+        /** The stream or one of its watches ended. */
+        void failed(String reason);
     }
 
     private final Tally tally;
-
-    /** The first part of an incomplete message. */
-    private final ByteBuf partial = Unpooled.buffer();
-
-    private int created;
-    private int events;
+    private final MessageReader messages = new MessageReader(this::message);
 
     WatchEventCounter(Tally tally) {
         this.tally = tally;
     }
 
     @Override
-    protected void channelRead0(ChannelHandlerContext context, Http2StreamFrame frame) {
-        if (frame instanceof Http2DataFrame data) {
-            frame(data.content());
-        } else if (frame instanceof Http2HeadersFrame headers && headers.isEndStream()) {
-            tally.failed(new CorruptedFrameException("the stream ended: " + headers.headers()));
-        }
+    public void data(ByteBuf bytes) throws IOException {
+        messages.add(bytes);
     }
 
-    private void frame(ByteBuf content) {
-        created = 0;
-        events = 0;
-        if (partial.isReadable()) {
-            partial.writeBytes(content);
-            messages(partial);
-            partial.discardReadBytes();
-        } else {
-            messages(content);
-            partial.clear().writeBytes(content);
-        }
-        tally.add(created, events);
+    @Override
+    public void ended(Status status) {
+        tally.failed("a stream ended with " + HeaderCodec.text(status));
     }
 
-    private void messages(ByteBuf in) {
-        while (in.readableBytes() >= PREFIX_BYTES) {
-            int length = in.getInt(in.readerIndex() + 1);
-            if (length < 0 || length > in.readableBytes() - PREFIX_BYTES) {
-                return;
-            }
-            in.skipBytes(PREFIX_BYTES);
-            message(in, in.readerIndex() + length);
-        }
-    }
-
-    private void message(ByteBuf in, int end) {
-        while (in.readerIndex() < end) {
+    private void message(ByteBuf in) {
+        int created = 0;
+        int events = 0;
+        while (in.isReadable()) {
             int tag = varint(in);
             switch (WireFormat.getTagFieldNumber(tag)) {
                 case WatchResponse.CREATED_FIELD_NUMBER -> created += varint(in); // 1 for true
+                case WatchResponse.CANCELED_FIELD_NUMBER -> {
+                    if (varint(in) != 0) {
+                        tally.failed("the server canceled a watch");
+                    }
+                }
                 case WatchResponse.EVENTS_FIELD_NUMBER -> {
                     events++;
                     in.skipBytes(varint(in));
@@ -87,6 +58,7 @@ final class WatchEventCounter extends SimpleChannelInboundHandler<Http2StreamFra
                 default -> skip(in, WireFormat.getTagWireType(tag));
             }
         }
+        tally.add(created, events);
     }
 
     private static void skip(ByteBuf in, int wireType) {
@@ -108,10 +80,5 @@ final class WatchEventCounter extends SimpleChannelInboundHandler<Http2StreamFra
             }
         }
         throw new CorruptedFrameException("varint of more than ten bytes");
-    }
-
-    @Override
-    public void exceptionCaught(ChannelHandlerContext context, Throwable cause) {
-        tally.failed(cause);
     }
 }

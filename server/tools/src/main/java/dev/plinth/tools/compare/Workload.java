@@ -1,14 +1,17 @@
 package dev.plinth.tools.compare;
 
 import com.google.protobuf.ByteString;
+import com.google.protobuf.MessageLite;
+import com.google.protobuf.UnsafeByteOperations;
 import dev.plinth.api.etcdserverpb.Compare;
 import dev.plinth.api.etcdserverpb.KVGrpc;
+import dev.plinth.api.etcdserverpb.LeaseGrpc;
+import dev.plinth.api.etcdserverpb.LeaseKeepAliveRequest;
 import dev.plinth.api.etcdserverpb.PutRequest;
 import dev.plinth.api.etcdserverpb.RangeRequest;
 import dev.plinth.api.etcdserverpb.RequestOp;
 import dev.plinth.api.etcdserverpb.TxnRequest;
-import io.grpc.stub.StreamObserver;
-import java.util.Locale;
+import io.grpc.MethodDescriptor;
 import java.util.Random;
 
 /**
@@ -16,65 +19,45 @@ import java.util.Random;
  * same.
  */
 enum Workload {
-    PUT {
-        @Override
-        void call(
-                KVGrpc.KVStub stub, Requests requests, long number, StreamObserver<Object> answer) {
-            stub.put(requests.put(number), cast(answer));
-        }
-    },
+    PUT,
     /** A put behind a comparison of the key's revision, as Kubernetes writes; it always holds. */
-    TXN {
-        @Override
-        void call(
-                KVGrpc.KVStub stub, Requests requests, long number, StreamObserver<Object> answer) {
-            stub.txn(requests.txn(number, 1), cast(answer));
-        }
-    },
+    TXN,
     /** Ten puts in one transaction. */
-    TXN_10 {
-        @Override
-        void call(
-                KVGrpc.KVStub stub, Requests requests, long number, StreamObserver<Object> answer) {
-            stub.txn(requests.txn(number, 10), cast(answer));
-        }
-    },
-    GET {
-        @Override
-        void call(
-                KVGrpc.KVStub stub, Requests requests, long number, StreamObserver<Object> answer) {
-            stub.range(requests.get(number, false), cast(answer));
-        }
-    },
-    GET_SERIALIZABLE {
-        @Override
-        void call(
-                KVGrpc.KVStub stub, Requests requests, long number, StreamObserver<Object> answer) {
-            stub.range(requests.get(number, true), cast(answer));
-        }
-    },
-    RANGE_100 {
-        @Override
-        void call(
-                KVGrpc.KVStub stub, Requests requests, long number, StreamObserver<Object> answer) {
-            stub.range(requests.range(number, 100), cast(answer));
-        }
-    };
+    TXN_10,
+    GET,
+    GET_SERIALIZABLE,
+    RANGE_100,
+    /** Each client renews its own lease on its own stream. */
+    LEASE_KEEP_ALIVE;
 
-    abstract void call(
-            KVGrpc.KVStub stub, Requests requests, long number, StreamObserver<Object> answer);
+    MethodDescriptor<?, ?> method() {
+        return switch (this) {
+            case PUT -> KVGrpc.getPutMethod();
+            case TXN, TXN_10 -> KVGrpc.getTxnMethod();
+            case GET, GET_SERIALIZABLE, RANGE_100 -> KVGrpc.getRangeMethod();
+            case LEASE_KEEP_ALIVE -> LeaseGrpc.getLeaseKeepAliveMethod();
+        };
+    }
+
+    /** The request with this number. The number of a renewal is the ID of its lease. */
+    MessageLite request(Requests requests, long number) {
+        return switch (this) {
+            case PUT -> requests.put(number);
+            case TXN -> requests.txn(number, 1);
+            case TXN_10 -> requests.txn(number, 10);
+            case GET -> requests.get(number, false);
+            case GET_SERIALIZABLE -> requests.get(number, true);
+            case RANGE_100 -> requests.range(number, 100);
+            case LEASE_KEEP_ALIVE -> LeaseKeepAliveRequest.newBuilder().setID(number).build();
+        };
+    }
 
     /** Whether the workload needs existing keys. */
     boolean reads() {
         return switch (this) {
-            case PUT, TXN, TXN_10 -> false;
+            case PUT, TXN, TXN_10, LEASE_KEEP_ALIVE -> false;
             case GET, GET_SERIALIZABLE, RANGE_100 -> true;
         };
-    }
-
-    @SuppressWarnings("unchecked") // the observer ignores the answers
-    private static <T> StreamObserver<T> cast(StreamObserver<Object> observer) {
-        return (StreamObserver<T>) (StreamObserver<?>) observer;
     }
 
     /**
@@ -86,6 +69,10 @@ enum Workload {
          * repeat.
          */
         private static final long STEP = 2_654_435_761L;
+
+        private static final ByteString PREFIX = ByteString.copyFromUtf8("bench/");
+        private static final ByteString PREFIX_END = ByteString.copyFromUtf8("bench0");
+        private static final int DIGITS_MIN = 8;
 
         /** Requests for {@code keySpace} keys, with a random value that does not compress. */
         static Requests of(int keySpace, int valueBytes) {
@@ -128,7 +115,7 @@ enum Workload {
         RangeRequest range(long number, int limit) {
             return RangeRequest.newBuilder()
                     .setKey(key(number))
-                    .setRangeEnd(ByteString.copyFromUtf8("bench0"))
+                    .setRangeEnd(PREFIX_END)
                     .setLimit(limit)
                     .build();
         }
@@ -138,8 +125,14 @@ enum Workload {
          * scattered order.
          */
         ByteString key(long number) {
-            return ByteString.copyFromUtf8(
-                    String.format(Locale.ROOT, "bench/%08d", number % keySpace * STEP % keySpace));
+            // String.format would cost as much as the rest of a call.
+            String digits = Long.toString(number % keySpace * STEP % keySpace);
+            byte[] key = new byte[PREFIX.size() + Math.max(DIGITS_MIN, digits.length())];
+            PREFIX.copyTo(key, 0);
+            for (int at = key.length - 1, i = digits.length() - 1; at >= PREFIX.size(); at--, i--) {
+                key[at] = (byte) (i < 0 ? '0' : digits.charAt(i));
+            }
+            return UnsafeByteOperations.unsafeWrap(key);
         }
     }
 }
