@@ -44,7 +44,7 @@ final class FrameWriter {
     /** Takes {@code length} bytes from a buffer on the heap. */
     void data(int stream, ByteBuffer from, int length, boolean isLast) {
         frame(Http2FrameTypes.DATA, isLast ? Http2Flags.END_STREAM : 0, stream, length)
-                .writeBytes(from.array(), from.position(), length);
+                .writeBytes(from.array(), from.arrayOffset() + from.position(), length);
         from.position(from.position() + length);
     }
 
