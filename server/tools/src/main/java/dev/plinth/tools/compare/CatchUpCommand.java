@@ -1,42 +1,27 @@
 package dev.plinth.tools.compare;
 
-import com.google.protobuf.ByteString;
-import dev.plinth.api.etcdserverpb.KVGrpc;
-import dev.plinth.api.etcdserverpb.RangeRequest;
 import dev.plinth.tools.cli.Command;
 import dev.plinth.tools.cli.CommandFailure;
 import dev.plinth.tools.cli.Flag;
 import dev.plinth.tools.cli.ParsedFlags;
 import dev.plinth.tools.text.Console;
-import io.grpc.ManagedChannel;
-import io.grpc.Status;
-import io.grpc.StatusRuntimeException;
-import io.grpc.netty.NettyChannelBuilder;
 import java.io.IOException;
-import java.io.InputStream;
-import java.net.URI;
-import java.net.URL;
-import java.nio.charset.StandardCharsets;
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Locale;
 import java.util.Map;
-import java.util.concurrent.CountDownLatch;
-import java.util.concurrent.TimeUnit;
 
 /** Measures what a follower costs the others while it catches up after a long absence. */
 final class CatchUpCommand extends PeerMeasurement {
-    private static final int MEMBERS = 3;
     private static final double MEBI = 1 << 20;
-    private static final int PACED_VALUE_BYTES = 256;
-    private static final long CATCH_UP_LIMIT_SECONDS = 300;
 
     private final Contest contest;
     private final int behind;
-    private final int valueSize;
+    private final Workload.Requests missed;
     private final int rate;
-    private final int seconds;
+    private final Duration phaseLength;
     private final int warmUp;
     private final boolean isPaused;
     private final int rounds;
@@ -45,15 +30,12 @@ final class CatchUpCommand extends PeerMeasurement {
         super(console);
         contest = new Contest(flags);
         behind = flags.count("behind", 1);
-        valueSize = flags.count("val-size", 1);
+        missed = Follower.missedWrites(flags, "val-size");
         rate = flags.count("rate", 1);
-        seconds = flags.count("seconds", 1);
+        phaseLength = Duration.ofSeconds(flags.count("seconds", 1));
         warmUp = flags.count("warm-up", 1);
         isPaused = flags.isOn("pause");
         rounds = flags.count("rounds", 1);
-        if (valueSize > (long) behind << 20) {
-            throw new CommandFailure("--behind must have room for one value of --val-size");
-        }
     }
 
     static Command command(Console console) {
@@ -99,7 +81,7 @@ final class CatchUpCommand extends PeerMeasurement {
             List<CatchUp> measured = new ArrayList<>();
             results.put(name, measured);
             for (int round = 0; round < rounds; round++) {
-                try (Contest.Running alone = contest.start(List.of(name), MEMBERS)) {
+                try (Contest.Running alone = contest.start(List.of(name), Follower.MEMBERS)) {
                     measured.add(measure(alone.peers().getFirst()));
                 }
             }
@@ -111,55 +93,49 @@ final class CatchUpCommand extends PeerMeasurement {
                                 "Three members, one follower %s during %d MiB of writes with values of %d bytes; %d puts/s of %d bytes",
                                 isPaused ? "paused" : "stopped",
                                 behind,
-                                valueSize,
+                                missed.value().size(),
                                 rate,
-                                PACED_VALUE_BYTES),
+                                PacedPuts.VALUE_BYTES),
                         CatchUp.FIGURES,
                         results));
     }
 
     private CatchUp measure(PeerCluster cluster) throws IOException, InterruptedException {
-        PeerProcess leader = cluster.leadingMember();
-        PeerProcess follower =
-                cluster.members().stream()
-                        .filter(member -> member != leader)
-                        .findFirst()
-                        .orElseThrow();
+        Follower follower = Follower.of(cluster, isPaused);
+        PeerProcess leader = follower.leader();
         CatchUp result = new CatchUp();
-        Workload.Requests small = Workload.Requests.of(1000, PACED_VALUE_BYTES);
+        Workload.Requests small = Workload.Requests.of(1000, PacedPuts.VALUE_BYTES);
         progress(cluster, "warming up");
-        write(leader, small, warmUp);
+        follower.writeToLeader(small, warmUp);
         progress(cluster, "timing puts with all members up");
         try (PacedPuts puts = new PacedPuts(leader.endpoint(), rate, small.value())) {
-            runFor(seconds); // lets the just-in-time compilers finish
-            puts.nextPhase();
-            runFor(seconds);
+            runFor(phaseLength); // lets the just-in-time compilers finish
+            puts.startPhase();
+            runFor(phaseLength);
             result.undisturbed = CatchUp.Times.of(puts.nextPhase());
             progress(cluster, "taking a follower away for a moment");
-            takeAway(follower);
-            puts.nextPhase();
-            result.followerBefore = bringBack(follower, seconds).peak();
+            follower.takeAway();
+            puts.startPhase();
+            result.followerBefore = bringBack(follower, phaseLength).peak();
             result.inStep = CatchUp.Times.of(puts.nextPhase());
         }
-        takeAway(follower);
+        follower.takeAway();
         progress(cluster, "writing to the others");
-        long count = ((long) behind << 20) / valueSize;
-        Workload.Requests large = Workload.Requests.of(Math.toIntExact(count), valueSize);
-        write(leader, large, count);
-        result.behindMebibytes = count * valueSize / MEBI;
-        long sentBefore = snapshotsSent(leader);
+        follower.writeToLeader(missed, missed.keySpace());
+        result.behindMebibytes = (double) missed.keySpace() * missed.value().size() / MEBI;
+        long sentBefore = follower.snapshotsSent();
         try (PacedPuts puts = new PacedPuts(leader.endpoint(), rate, small.value())) {
             progress(cluster, "timing puts with the follower away");
             try (ResidentPeak peak = new ResidentPeak(leader)) {
-                runFor(seconds); // lets the last writes reach the database file
-                puts.nextPhase();
-                runFor(seconds);
+                runFor(phaseLength); // lets the last writes reach the database file
+                puts.startPhase();
+                runFor(phaseLength);
                 result.away = CatchUp.Times.of(puts.nextPhase());
                 result.leaderBefore = peak.bytes() / MEBI;
             }
             progress(cluster, "bringing the follower back");
             try (ResidentPeak peak = new ResidentPeak(leader)) {
-                Return end = bringBack(follower, 0);
+                Return end = bringBack(follower, Duration.ZERO);
                 PacedPuts.Phase phase = puts.nextPhase();
                 result.catchingUp = CatchUp.Times.of(phase);
                 result.failures = phase.failures();
@@ -168,93 +144,23 @@ final class CatchUpCommand extends PeerMeasurement {
                 result.leaderDuring = peak.bytes() / MEBI;
             }
         }
-        result.snapshots = snapshotsSent(leader) - sentBefore;
+        result.snapshots = follower.snapshotsSent() - sentBefore;
         return result;
-    }
-
-    /** Puts as fast as 16 clients on 8 connections can. */
-    private static void write(PeerProcess leader, Workload.Requests requests, long count)
-            throws InterruptedException {
-        try (ClosedLoop loop = new ClosedLoop(leader.endpoint(), 8)) {
-            loop.run(Workload.PUT, requests, 16, count);
-        }
     }
 
     /** Time until the follower had caught up, and its peak memory in MiB. */
     private record Return(double seconds, double peak) {}
 
-    private void takeAway(PeerProcess follower) throws IOException, InterruptedException {
-        if (isPaused) {
-            follower.pause();
-        } else {
-            follower.close();
-        }
-    }
-
-    /** Waits until the follower has caught up, and then for {@code secondsMore}. */
-    private Return bringBack(PeerProcess follower, int secondsMore)
+    /** Waits until the follower has caught up, and then for {@code more}. */
+    private static Return bringBack(Follower follower, Duration more)
             throws IOException, InterruptedException {
-        try (ResidentPeak peak = new ResidentPeak(follower)) {
+        try (ResidentPeak peak = new ResidentPeak(follower.process())) {
             long start = System.nanoTime();
-            if (isPaused) {
-                follower.resume();
-            } else {
-                follower.restart();
-            }
-            awaitLinearizableRead(follower);
+            follower.bringBack();
             double took = (System.nanoTime() - start) / 1e9;
-            runFor(secondsMore);
+            runFor(more);
             return new Return(took, peak.bytes() / MEBI);
         }
-    }
-
-    /**
-     * Waits until the member has caught up. It answers such a read only after it has applied
-     * everything that was committed at the time of the request.
-     */
-    private static void awaitLinearizableRead(PeerProcess member) {
-        long limit = System.nanoTime() + TimeUnit.SECONDS.toNanos(CATCH_UP_LIMIT_SECONDS);
-        ManagedChannel channel =
-                NettyChannelBuilder.forTarget(member.endpoint()).usePlaintext().build();
-        try {
-            while (true) {
-                try {
-                    KVGrpc.newBlockingStub(channel)
-                            .withWaitForReady()
-                            .withDeadlineAfter(CATCH_UP_LIMIT_SECONDS, TimeUnit.SECONDS)
-                            .range(
-                                    RangeRequest.newBuilder()
-                                            .setKey(ByteString.copyFromUtf8("?"))
-                                            .build());
-                    return;
-                } catch (StatusRuntimeException e) {
-                    // A member gives up on such a read after some seconds.
-                    if (e.getStatus().getCode() != Status.Code.UNAVAILABLE
-                            || System.nanoTime() > limit) {
-                        throw e;
-                    }
-                }
-            }
-        } finally {
-            channel.shutdownNow();
-        }
-    }
-
-    private static long snapshotsSent(PeerProcess leader) throws IOException {
-        URL metrics = URI.create("http://" + leader.endpoint() + "/metrics").toURL();
-        try (InputStream body = metrics.openStream()) {
-            return new String(body.readAllBytes(), StandardCharsets.UTF_8)
-                    .lines()
-                    .filter(line -> line.startsWith("etcd_network_snapshot_send_success{"))
-                    .mapToLong(line ->
-                            (long) Double.parseDouble(line.substring(line.lastIndexOf(' ') + 1)))
-                    .sum();
-        }
-    }
-
-    /** Waits while the load continues. */
-    private static void runFor(int seconds) throws InterruptedException {
-        var _ = new CountDownLatch(1).await(seconds, TimeUnit.SECONDS);
     }
 
     private void progress(PeerCluster cluster, String text) {

@@ -3,10 +3,16 @@ package dev.plinth.tools.compare;
 import com.google.protobuf.ByteString;
 import dev.plinth.api.etcdserverpb.KVGrpc;
 import dev.plinth.api.etcdserverpb.PutRequest;
-import dev.plinth.api.etcdserverpb.PutResponse;
-import io.grpc.stub.StreamObserver;
+import io.grpc.Status;
+import io.netty.buffer.ByteBuf;
+import java.io.IOException;
+import java.util.ArrayList;
+import java.util.List;
 import java.util.Locale;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ExecutionException;
 import java.util.concurrent.TimeUnit;
+import java.util.concurrent.TimeoutException;
 import org.HdrHistogram.Histogram;
 
 /**
@@ -17,12 +23,15 @@ import org.HdrHistogram.Histogram;
  * <p>A single event-loop thread sends, receives and counts.
  */
 final class PacedPuts implements AutoCloseable {
+    /** The size of the values in all measurements. */
+    static final int VALUE_BYTES = 256;
+
     private static final long HIGHEST_LATENCY_NANOS = TimeUnit.MINUTES.toNanos(5);
     private static final int KEYS = 1000;
 
     private final LoopThread loop = new LoopThread();
-    private final KVGrpc.KVStub stub;
-    private final ByteString value;
+    private final LoadConnection connection;
+    private final List<PutRequest> requests = new ArrayList<>();
     private final long periodNanos;
 
     // Only the event loop uses these.
@@ -30,12 +39,21 @@ final class PacedPuts implements AutoCloseable {
     private long begin;
     private long sent;
 
-    /** The puts that were due between two calls of {@link #nextPhase}. */
+    /** The puts that were due in some span of time. */
     static final class Phase {
         private final Histogram latencies = new Histogram(HIGHEST_LATENCY_NANOS, 3);
+        private final CompletableFuture<Phase> answered = new CompletableFuture<>();
         private long failures;
+        private long unanswered;
+        private boolean hasEnded;
 
         private Phase() {}
+
+        private void completeIfAnswered() {
+            if (hasEnded && unanswered == 0) {
+                answered.complete(this);
+            }
+        }
 
         /** A percentile in milliseconds; NaN if nothing was answered. */
         double millisAt(double percentile) {
@@ -55,9 +73,12 @@ final class PacedPuts implements AutoCloseable {
 
     /** Starts immediately. */
     PacedPuts(String endpoint, int perSecond, ByteString value) {
-        this.value = value;
+        for (int i = 0; i < KEYS; i++) {
+            ByteString key = ByteString.copyFromUtf8(String.format(Locale.ROOT, "paced/%04d", i));
+            requests.add(PutRequest.newBuilder().setKey(key).setValue(value).build());
+        }
         this.periodNanos = TimeUnit.SECONDS.toNanos(1) / perSecond;
-        this.stub = KVGrpc.newStub(loop.connect(endpoint));
+        this.connection = loop.open(endpoint);
         loop.group()
                 .execute(() -> {
                     begin = System.nanoTime();
@@ -75,46 +96,58 @@ final class PacedPuts implements AutoCloseable {
         for (long due = begin + sent * periodNanos;
                 due <= System.nanoTime();
                 due = begin + sent * periodNanos) {
-            ByteString key =
-                    ByteString.copyFromUtf8(String.format(Locale.ROOT, "paced/%04d", sent % KEYS));
-            sent++;
-            stub.put(
-                    PutRequest.newBuilder().setKey(key).setValue(value).build(),
-                    new Answer(due, phase));
+            PutRequest put = requests.get((int) (sent++ % KEYS));
+            phase.unanswered++;
+            connection.call(KVGrpc.getPutMethod(), put, new Answer(due, phase));
         }
     }
 
-    private record Answer(long due, Phase phase) implements StreamObserver<PutResponse> {
+    private record Answer(long due, Phase phase) implements LoadStream.Listener {
         @Override
-        public void onNext(PutResponse answer) {
-            phase.latencies.recordValue(Math.min(System.nanoTime() - due, HIGHEST_LATENCY_NANOS));
+        public void data(ByteBuf bytes) {
+            // Only the status matters.
         }
 
         @Override
-        public void onError(Throwable error) {
-            phase.failures++;
+        public void ended(Status status) {
+            if (status.isOk()) {
+                long latency = System.nanoTime() - due;
+                phase.latencies.recordValue(Math.min(latency, HIGHEST_LATENCY_NANOS));
+            } else {
+                phase.failures++;
+            }
+            phase.unanswered--;
+            phase.completeIfAnswered();
         }
+    }
 
-        @Override
-        public void onCompleted() {
-            // onNext has counted it already.
-        }
+    /** Starts a phase, and forgets the puts before it. */
+    void startPhase() {
+        var _ = endPhase();
     }
 
     /**
      * Ends the current phase, starts the next one, and returns the results of the one that ended.
-     * They do not include puts that have no answer yet.
+     * It waits for all answers, because the puts that a server holds back are the slowest ones.
+     *
+     * @throws IOException if a put has no answer after five minutes
      */
-    Phase nextPhase() {
+    Phase nextPhase() throws IOException, InterruptedException {
+        try {
+            return endPhase().answered.get(HIGHEST_LATENCY_NANOS, TimeUnit.NANOSECONDS);
+        } catch (ExecutionException | TimeoutException e) {
+            throw new IOException("a put got no answer", e);
+        }
+    }
+
+    private Phase endPhase() {
         return loop.group()
                 .submit(() -> {
                     Phase ended = phase;
                     phase = new Phase();
-                    // Late answers still change the ended phase.
-                    Phase copy = new Phase();
-                    copy.latencies.add(ended.latencies);
-                    copy.failures = ended.failures;
-                    return copy;
+                    ended.hasEnded = true;
+                    ended.completeIfAnswered();
+                    return ended;
                 })
                 .syncUninterruptibly()
                 .getNow();
