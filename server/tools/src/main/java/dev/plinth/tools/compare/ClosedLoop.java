@@ -1,10 +1,12 @@
 package dev.plinth.tools.compare;
 
 import com.google.protobuf.MessageLite;
+import dev.plinth.api.etcdserverpb.KVGrpc;
 import dev.plinth.api.etcdserverpb.LeaseGrantRequest;
 import dev.plinth.api.etcdserverpb.LeaseGrpc;
 import io.grpc.MethodDescriptor;
 import java.io.IOException;
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.ThreadLocalRandom;
@@ -23,6 +25,11 @@ import org.HdrHistogram.Histogram;
 final class ClosedLoop implements AutoCloseable {
     /** So long that no lease expires during a later measurement. */
     private static final long LEASE_SECONDS = TimeUnit.DAYS.toSeconds(1);
+
+    // A transaction of the load stays within etcd's default limits.
+    private static final int LOAD_PUTS = 128;
+    private static final int LOAD_BYTES = 1 << 20;
+    private static final int LOAD_CLIENTS = 16;
 
     private final LoopThread loop;
     private final List<LoadConnection> connections = new ArrayList<>();
@@ -84,6 +91,31 @@ final class ClosedLoop implements AutoCloseable {
             long total)
             throws InterruptedException {
         return call(new ClosedLoopRun(clients, total, Long.MAX_VALUE), method, requests);
+    }
+
+    /** Makes calls until the time is over; each client makes at least one. */
+    Outcome runFor(
+            MethodDescriptor<?, ?> method,
+            LongFunction<MessageLite> requests,
+            int clients,
+            Duration time)
+            throws InterruptedException {
+        return call(new ClosedLoopRun(clients, Long.MAX_VALUE, time.toNanos()), method, requests);
+    }
+
+    /**
+     * Makes at least {@code count} puts in large transactions, which is several times faster than
+     * one by one.
+     *
+     * @throws IOException if one fails
+     */
+    void load(Workload.Requests requests, long count) throws IOException, InterruptedException {
+        int fitting = LOAD_BYTES / Math.max(1, requests.value().size());
+        // A transaction must not put a key twice.
+        int puts = Math.clamp(fitting, 1, Math.min(LOAD_PUTS, requests.keySpace()));
+        long total = Math.ceilDiv(count, puts);
+        run(KVGrpc.getTxnMethod(), number -> requests.txn(number, puts), LOAD_CLIENTS, total)
+                .requireNoFailure();
     }
 
     private Outcome call(

@@ -79,7 +79,7 @@ final class ClosedLoopRun {
         /** Sends the next request. Returns false if the run is over. */
         final boolean next() {
             sentAt = System.nanoTime();
-            if (sent == total || sentAt - start > limitNanos) {
+            if (sent == total || (sent >= clients && sentAt - start > limitNanos)) {
                 busyClients.countDown();
                 return false;
             }

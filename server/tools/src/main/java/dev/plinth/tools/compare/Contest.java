@@ -40,6 +40,10 @@ final class Contest {
 
     /** The running servers. Closing stops them and deletes their data. */
     record Running(Path data, List<PeerCluster> peers) implements AutoCloseable {
+        PeerCluster peer(String name) {
+            return peers.stream().filter(peer -> peer.name().equals(name)).findAny().orElseThrow();
+        }
+
         @Override
         public void close() throws IOException {
             for (PeerCluster peer : peers) {
@@ -52,6 +56,12 @@ final class Contest {
                 }
             }
         }
+    }
+
+    /** Adds a flag to the commands that do not have it. */
+    void addUnlessGiven(String flag, long value) {
+        peers.replaceAll((_, command) ->
+                command.contains(flag) ? command : command + " " + flag + "=" + value);
     }
 
     /** Names of the servers. Ratios refer to the first one. */

@@ -3,6 +3,7 @@ package dev.plinth.tools.compare;
 import static java.lang.Double.NaN;
 
 import dev.plinth.tools.compare.ComparisonTable.Figure;
+import java.io.IOException;
 import java.util.List;
 
 /**
@@ -40,6 +41,11 @@ final class Footprint {
      */
     record Resident(double anonymous, double total) {
         static final Resident UNKNOWN = new Resident(NaN, NaN);
+        private static final double MEGA = 1e6;
+
+        static Resident of(PeerProcess peer) throws IOException {
+            return new Resident(peer.anonymousBytes() / MEGA, peer.residentBytes() / MEGA);
+        }
     }
 
     double loadPerSecond = NaN;

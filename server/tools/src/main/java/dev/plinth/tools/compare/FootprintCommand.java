@@ -158,12 +158,12 @@ final class FootprintCommand extends PeerMeasurement {
         double cpuBefore = measured.peer().cpuSeconds();
         into.loadPerSecond = putAll(measured.peer());
         into.loadCpuPer100k = (measured.peer().cpuSeconds() - cpuBefore) * 100_000 / keys;
-        into.loaded = resident(measured.peer());
+        into.loaded = Resident.of(measured.peer());
     }
 
     private void overwrite(Measured measured) throws IOException, InterruptedException {
         putAll(measured.peer());
-        measured.first().overwritten = resident(measured.peer());
+        measured.first().overwritten = Resident.of(measured.peer());
     }
 
     private double putAll(PeerProcess peer) throws InterruptedException {
@@ -188,7 +188,7 @@ final class FootprintCommand extends PeerMeasurement {
             reader.stub().range(requests().get(0, false));
             into.firstReadSeconds = (System.nanoTime() - start - stopping) / 1e9;
         }
-        into.restarted = resident(peer);
+        into.restarted = Resident.of(peer);
     }
 
     private void list(Measured measured) throws IOException {
@@ -244,17 +244,13 @@ final class FootprintCommand extends PeerMeasurement {
             double events = (double) watchedPuts * watchers;
             into.eventsPerSecond = events * 1e9 / nanos;
             into.cpuPerMillion = (peer.cpuSeconds() - cpuBefore) * MEGA / events;
-            into.watching = resident(peer);
+            into.watching = Resident.of(peer);
         }
     }
 
     private void end(Measured measured) throws IOException, InterruptedException {
-        measured.first().ended = resident(measured.peer());
+        measured.first().ended = Resident.of(measured.peer());
         measured.first().oldGeneration = OldGeneration.usedBytes(measured.peer().pid()) / MEGA;
-    }
-
-    private static Resident resident(PeerProcess peer) throws IOException {
-        return new Resident(peer.anonymousBytes() / MEGA, peer.residentBytes() / MEGA);
     }
 
     /** A connection that accepts answers of any size. */

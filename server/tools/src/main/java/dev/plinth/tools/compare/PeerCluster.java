@@ -126,6 +126,11 @@ record PeerCluster(String name, List<PeerProcess> members) implements AutoClosea
         throw new IOException(name + " has no leader");
     }
 
+    /** The leader's status, with its revision and the size of its database. */
+    StatusResponse status() throws IOException {
+        return StatusQuery.of(leader(), STATUS_LIMIT_SECONDS);
+    }
+
     /** CPU time of all members so far, user and system. */
     double cpuSeconds() throws IOException {
         return sum(PeerProcess::cpuSeconds);

@@ -13,6 +13,10 @@ public final class PeerCommands {
         return Stream.of(
                         CompareCommand.command(console),
                         FootprintCommand.command(console),
+                        IdleCommand.command(console),
+                        ScaleCommand.command(console),
+                        WatchesCommand.command(console),
+                        DisturbanceCommand.command(console),
                         CatchUpCommand.command(console),
                         StarvationCommand.command(console),
                         KubernetesCommand.command(console))

@@ -20,7 +20,10 @@ import java.util.concurrent.TimeoutException;
  */
 final class PeerProcess implements AutoCloseable {
     private static final String READY = "ready to serve client requests";
-    private static final int START_LIMIT_SECONDS = 120;
+
+    /** A start with ten million keys may take minutes. */
+    private static final int START_LIMIT_SECONDS = 600;
+
     private static final int STOP_LIMIT_SECONDS = 30;
 
     /** Linux reports CPU times in hundredths of a second. */

@@ -138,8 +138,19 @@ final class WatchFanOut implements AutoCloseable {
         if (count > 0) {
             puts.run(KVGrpc.getPutMethod(), _ -> put, 1, count).requireNoFailure();
         }
-        await(0, count * watchers);
+        awaitEvents(count * watchers);
         return System.nanoTime() - start;
+    }
+
+    /** Puts each key once, and waits for one event per key. */
+    void putEachKey(Workload.Requests keys, int clients) throws IOException, InterruptedException {
+        puts.run(Workload.PUT, keys, clients, keys.keySpace()).requireNoFailure();
+        awaitEvents(keys.keySpace());
+    }
+
+    /** Waits for so many events beyond those that were waited for before. */
+    void awaitEvents(long count) throws IOException, InterruptedException {
+        await(0, count);
     }
 
     private void await(int moreCreated, long moreEvents) throws IOException, InterruptedException {

@@ -11,6 +11,7 @@ import dev.plinth.api.etcdserverpb.PutRequest;
 import dev.plinth.api.etcdserverpb.RangeRequest;
 import dev.plinth.api.etcdserverpb.RequestOp;
 import dev.plinth.api.etcdserverpb.TxnRequest;
+import dev.plinth.api.etcdserverpb.WatchCreateRequest;
 import io.grpc.MethodDescriptor;
 import java.util.Random;
 
@@ -63,7 +64,7 @@ enum Workload {
     /**
      * Creates requests for a key space. Each call builds its own request, as a real client does.
      */
-    record Requests(int keySpace, ByteString value) {
+    record Requests(int keySpace, ByteString value, long step) {
         /**
          * A prime larger than any key space, so its multiples visit every key once before they
          * repeat.
@@ -74,11 +75,19 @@ enum Workload {
         private static final ByteString PREFIX_END = ByteString.copyFromUtf8("bench0");
         private static final int DIGITS_MIN = 8;
 
-        /** Requests for {@code keySpace} keys, with a random value that does not compress. */
+        /**
+         * Requests for {@code keySpace} keys, in a scattered order, with a random value that does
+         * not compress.
+         */
         static Requests of(int keySpace, int valueBytes) {
             byte[] value = new byte[valueBytes];
             new Random(1).nextBytes(value);
-            return new Requests(keySpace, ByteString.copyFrom(value));
+            return new Requests(keySpace, ByteString.copyFrom(value), STEP);
+        }
+
+        /** The same keys in ascending instead of scattered order. */
+        Requests inKeyOrder() {
+            return new Requests(keySpace, value, 1);
         }
 
         PutRequest put(long number) {
@@ -120,13 +129,19 @@ enum Workload {
                     .build();
         }
 
-        /**
-         * The key for a number. Numbers from 0 up to the key space give different keys in a
-         * scattered order.
-         */
+        /** Watches all keys from a revision on. */
+        static WatchCreateRequest watchOfAllKeys(long revision) {
+            return WatchCreateRequest.newBuilder()
+                    .setKey(PREFIX)
+                    .setRangeEnd(PREFIX_END)
+                    .setStartRevision(revision)
+                    .build();
+        }
+
+        /** The key for a number. Numbers from 0 up to the key space give different keys. */
         ByteString key(long number) {
             // String.format would cost as much as the rest of a call.
-            String digits = Long.toString(number % keySpace * STEP % keySpace);
+            String digits = Long.toString(number % keySpace * step % keySpace);
             byte[] key = new byte[PREFIX.size() + Math.max(DIGITS_MIN, digits.length())];
             PREFIX.copyTo(key, 0);
             for (int at = key.length - 1, i = digits.length() - 1; at >= PREFIX.size(); at--, i--) {

@@ -1,9 +1,9 @@
 /**
  * The commands of {@code plinth bench} that start the servers themselves and compare them: {@code
- * compare}, {@code footprint}, {@code catch-up}, {@code starvation} and {@code kubernetes}. The
- * load comes from outside, through gRPC, so any server that speaks etcd's protocol can take part.
- * Except for {@code kubernetes}, one thread generates it, so that it costs each server the same CPU
- * time.
+ * compare}, {@code footprint}, {@code idle}, {@code scale}, {@code watches}, {@code disturbance},
+ * {@code catch-up}, {@code starvation} and {@code kubernetes}. The load comes from outside, through
+ * gRPC, so any server that speaks etcd's protocol can take part. Except for {@code kubernetes}, one
+ * thread generates it, so that it costs each server the same CPU time.
  *
  * <p>{@link dev.plinth.tools.compare.TrainingRun} runs the same load against members in this
  * process, to create the archive of classes from which a server starts.
