@@ -5,6 +5,7 @@ import io.netty.handler.codec.http2.DefaultHttp2Headers;
 import io.netty.handler.codec.http2.DefaultHttp2HeadersDecoder;
 import io.netty.handler.codec.http2.Http2Exception;
 import io.netty.handler.codec.http2.Http2Headers;
+import io.netty.handler.codec.http2.Http2Headers.PseudoHeaderName;
 import io.netty.util.AsciiString;
 import java.util.Arrays;
 import org.jspecify.annotations.Nullable;
@@ -105,11 +106,19 @@ public final class RequestHead {
 
         @Override
         public Http2Headers add(CharSequence name, CharSequence value) {
+            AsciiString ascii = (AsciiString) name;
+            if (!ascii.isEmpty()
+                    && ascii.byteAt(0) == ':'
+                    && PseudoHeaderName.getPseudoHeader(ascii) == null) {
+                // The decoder must not see this name. It would use it as a format string, in which
+                // a few characters can ask for gigabytes of padding.
+                throw new IllegalArgumentException("unknown pseudo-header");
+            }
             if (2 * RequestHead.this.size == texts.length) {
                 texts = Arrays.copyOf(texts, 2 * texts.length);
             }
             int at = 2 * RequestHead.this.size++;
-            texts[at] = (AsciiString) name;
+            texts[at] = ascii;
             texts[at + 1] = (AsciiString) value;
             return this;
         }
