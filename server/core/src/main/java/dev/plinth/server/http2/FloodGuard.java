@@ -19,7 +19,10 @@ final class FloodGuard {
      */
     static final int VIOLATION_WEIGHT = 10;
 
-    /** Most frames that the server answers while the client does not read from its socket. */
+    /**
+     * Most frames besides responses that may wait while the client does not read from its socket.
+     * These are resets, window updates, and the answers to pings and settings.
+     */
     static final int UNREAD_ANSWERS_MAX = 10_000;
 
     static final long PERIOD_NANOS = TimeUnit.SECONDS.toNanos(1);
@@ -55,13 +58,24 @@ final class FloodGuard {
         uselessFrames = weight;
     }
 
+    /** Counts a frame that the server writes even if the socket is full. */
+    void countAnswer(boolean isSocketWritable) {
+        if (!isSocketWritable) {
+            unreadAnswers++;
+        }
+    }
+
+    /** Call this when the socket accepts more, so the client has read what was waiting. */
+    void forgetAnswers() {
+        unreadAnswers = 0;
+    }
+
     /**
-     * Counts a frame that the server answers even if the socket is full.
+     * Call this after each read.
      *
-     * @throws Http2Exception if too many of these answers wait in memory
+     * @throws Http2Exception if too many answers wait in memory
      */
-    void countAnswer(boolean isSocketWritable) throws Http2Exception {
-        unreadAnswers = isSocketWritable ? 0 : unreadAnswers + 1;
+    void checkAnswers() throws Http2Exception {
         if (unreadAnswers > UNREAD_ANSWERS_MAX) {
             throw flood();
         }

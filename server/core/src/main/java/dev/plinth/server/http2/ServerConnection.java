@@ -95,9 +95,16 @@ final class ServerConnection implements FrameReader.Listener {
         keepAlive.heard();
         try {
             in.read(bytes);
+            floodGuard.checkAnswers();
         } catch (Http2Exception e) {
             fail(e);
         }
+    }
+
+    /** Call this when the socket accepts more. */
+    void writable() {
+        floodGuard.forgetAnswers();
+        sender.writable();
     }
 
     @Override
@@ -210,6 +217,7 @@ final class ServerConnection implements FrameReader.Listener {
 
     private void grant(int streamId, int bytes) {
         if (bytes > 0 && state != State.ENDED) {
+            floodGuard.countAnswer(channel().isWritable());
             out.windowUpdate(streamId, bytes);
             sender.flushSoon();
         }
@@ -225,6 +233,7 @@ final class ServerConnection implements FrameReader.Listener {
 
     void reset(ServerStream stream, Http2Error reason) {
         if (!stream.isClosed) {
+            floodGuard.countAnswer(channel().isWritable());
             out.reset(stream.id, reason);
             sender.flushSoon();
             close(stream);
