@@ -3,6 +3,7 @@ package dev.plinth.server.http2;
 import static io.netty.handler.codec.http2.Http2CodecUtil.DEFAULT_MAX_FRAME_SIZE;
 import static io.netty.handler.codec.http2.Http2CodecUtil.FRAME_HEADER_LENGTH;
 import static io.netty.handler.codec.http2.Http2Error.ENHANCE_YOUR_CALM;
+import static io.netty.handler.codec.http2.Http2Error.FLOW_CONTROL_ERROR;
 import static io.netty.handler.codec.http2.Http2Error.FRAME_SIZE_ERROR;
 import static io.netty.handler.codec.http2.Http2Error.PROTOCOL_ERROR;
 import static io.netty.handler.codec.http2.Http2Exception.connectionError;
@@ -42,9 +43,10 @@ final class FrameReader {
         void reset(int streamId) throws Http2Exception;
 
         /**
-         * @param entries six bytes each: the setting's number and its value
+         * @param shrinksTable whether the client has made its header table smaller than usual
+         * @param initialWindow the size with which its windows start from now on; -1 for no change
          */
-        void settings(ByteBuf entries) throws Http2Exception;
+        void settings(boolean shrinksTable, int initialWindow) throws Http2Exception;
 
         void ping(boolean isAnswer, long content) throws Http2Exception;
 
@@ -222,7 +224,7 @@ final class FrameReader {
                         isAnswer ? length == 0 : length % Http2CodecUtil.SETTING_ENTRY_LENGTH == 0);
                 if (!isAnswer) {
                     hasSettings = true;
-                    listener.settings(in);
+                    settings(in);
                 }
             }
             case Http2FrameTypes.PRIORITY -> {
@@ -239,6 +241,35 @@ final class FrameReader {
                             type != Http2FrameTypes.CONTINUATION
                                     && type != Http2FrameTypes.PUSH_PROMISE,
                             "unexpected frame");
+        }
+    }
+
+    private void settings(ByteBuf entries) throws Http2Exception {
+        boolean shrinksTable = false;
+        int initialWindow = -1;
+        while (entries.isReadable()) {
+            char setting = entries.readChar();
+            long value = entries.readUnsignedInt();
+            switch (setting) {
+                case Http2CodecUtil.SETTINGS_HEADER_TABLE_SIZE ->
+                        shrinksTable |= value < Http2CodecUtil.DEFAULT_HEADER_TABLE_SIZE;
+                case Http2CodecUtil.SETTINGS_INITIAL_WINDOW_SIZE -> {
+                    checkWindow(value <= Integer.MAX_VALUE);
+                    // Only the last value counts, because each change goes through all streams.
+                    initialWindow = (int) value;
+                }
+                case Http2CodecUtil.SETTINGS_ENABLE_PUSH -> check(value <= 1, "wrong setting");
+                case Http2CodecUtil.SETTINGS_MAX_FRAME_SIZE ->
+                        check(Http2CodecUtil.isMaxFrameSizeValid((int) value), "wrong setting");
+                default -> {}
+            }
+        }
+        listener.settings(shrinksTable, initialWindow);
+    }
+
+    static void checkWindow(boolean holds) throws Http2Exception {
+        if (!holds) {
+            throw connectionError(FLOW_CONTROL_ERROR, "window is exceeded");
         }
     }
 

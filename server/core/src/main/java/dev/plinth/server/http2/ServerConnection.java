@@ -1,10 +1,10 @@
 package dev.plinth.server.http2;
 
 import static dev.plinth.server.http2.FrameReader.check;
+import static dev.plinth.server.http2.FrameReader.checkWindow;
 import static io.netty.handler.codec.http2.Http2Error.FLOW_CONTROL_ERROR;
 import static io.netty.handler.codec.http2.Http2Error.NO_ERROR;
 import static io.netty.handler.codec.http2.Http2Error.PROTOCOL_ERROR;
-import static io.netty.handler.codec.http2.Http2Exception.connectionError;
 
 import io.netty.buffer.ByteBuf;
 import io.netty.buffer.Unpooled;
@@ -249,32 +249,14 @@ final class ServerConnection implements FrameReader.Listener {
     }
 
     @Override
-    public void settings(ByteBuf entries) throws Http2Exception {
+    public void settings(boolean shrinksTable, int initialWindow) throws Http2Exception {
         useless();
         floodGuard.countAnswer(channel().isWritable());
-        long initialWindow = -1;
-        while (entries.isReadable()) {
-            char setting = entries.readChar();
-            long value = entries.readUnsignedInt();
-            switch (setting) {
-                case Http2CodecUtil.SETTINGS_HEADER_TABLE_SIZE -> {
-                    if (value < Http2CodecUtil.DEFAULT_HEADER_TABLE_SIZE) {
-                        out.giveUpTable();
-                    }
-                }
-                case Http2CodecUtil.SETTINGS_INITIAL_WINDOW_SIZE -> {
-                    checkWindow(value <= Integer.MAX_VALUE);
-                    initialWindow = value;
-                }
-                case Http2CodecUtil.SETTINGS_ENABLE_PUSH -> check(value <= 1, "wrong setting");
-                case Http2CodecUtil.SETTINGS_MAX_FRAME_SIZE ->
-                        check(Http2CodecUtil.isMaxFrameSizeValid((int) value), "wrong setting");
-                default -> {}
-            }
+        if (shrinksTable) {
+            out.giveUpTable();
         }
-        // Only the last value counts, because each change goes through all streams.
         if (initialWindow >= 0) {
-            checkWindow(sender.setInitialWindow((int) initialWindow, streams.values()));
+            checkWindow(sender.setInitialWindow(initialWindow, streams.values()));
         }
         out.settingsAnswer();
     }
@@ -309,12 +291,6 @@ final class ServerConnection implements FrameReader.Listener {
             refuse(streamId, PROTOCOL_ERROR, FloodGuard.VIOLATION_WEIGHT);
         } else if (stream != null && !sender.openWindow(stream, increment)) {
             refuse(streamId, FLOW_CONTROL_ERROR, FloodGuard.VIOLATION_WEIGHT);
-        }
-    }
-
-    private static void checkWindow(boolean holds) throws Http2Exception {
-        if (!holds) {
-            throw connectionError(FLOW_CONTROL_ERROR, "window is exceeded");
         }
     }
 
