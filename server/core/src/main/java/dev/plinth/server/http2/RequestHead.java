@@ -21,6 +21,18 @@ public final class RequestHead {
      */
     static final int BYTES_MAX = 1 << 20;
 
+    /** Headers of this size are part of the heap that the limit of streams allows for each. */
+    static final int USUAL_BYTES_MAX = 16 << 10;
+
+    /**
+     * How much more than that all open streams of a connection may have together. A handler keeps
+     * its headers, and with HPACK a few hundred bytes on the wire can stand for a megabyte.
+     */
+    static final int EXTRA_BYTES_MAX = 8 << 20;
+
+    /** What HPACK counts for a header besides its name and value. */
+    private static final int FIELD_BYTES = 32;
+
     private static final int USUAL_FIELDS_MAX = 16;
 
     private final Http2Headers collector = new Collector();
@@ -36,6 +48,7 @@ public final class RequestHead {
     private AsciiString[] texts = new AsciiString[2 * USUAL_FIELDS_MAX];
 
     private int size;
+    private int bytes;
 
     RequestHead() {}
 
@@ -57,6 +70,17 @@ public final class RequestHead {
             Arrays.fill(texts, 0, 2 * size, AsciiString.EMPTY_STRING);
         }
         size = 0;
+        bytes = 0;
+    }
+
+    /** The size of the headers, as HPACK counts it. */
+    public int bytes() {
+        return bytes;
+    }
+
+    /** By how much the headers are longer than usual; mostly 0. */
+    int extraBytes() {
+        return Math.max(0, bytes - USUAL_BYTES_MAX);
     }
 
     /** The number of headers, including those whose name starts with a colon. */
@@ -120,6 +144,7 @@ public final class RequestHead {
             int at = 2 * RequestHead.this.size++;
             texts[at] = ascii;
             texts[at + 1] = (AsciiString) value;
+            bytes += FIELD_BYTES + ascii.length() + texts[at + 1].length();
             return this;
         }
     }

@@ -61,6 +61,9 @@ final class ServerConnection implements FrameReader.Listener {
     /** The highest one that was accepted. The client may repeat later requests elsewhere. */
     private int acceptedStream;
 
+    /** The sum of {@link ServerStream#extraHeaderBytes} of the open streams. */
+    private int extraHeaderBytes;
+
     /** Sends the server's settings. */
     ServerConnection(
             ChannelHandlerContext ctx, ConnectionSettings settings, RequestHandler requests) {
@@ -128,12 +131,16 @@ final class ServerConnection implements FrameReader.Listener {
     }
 
     private void open(int streamId, boolean endsStream) throws Http2Exception {
-        if (streams.size() >= streamsMax || state.compareTo(State.DRAINING) >= 0) {
+        int extraBytes = head.extraBytes();
+        if (streams.size() >= streamsMax
+                || extraHeaderBytes + extraBytes > RequestHead.EXTRA_BYTES_MAX
+                || state.compareTo(State.DRAINING) >= 0) {
             refuse(streamId, Http2Error.REFUSED_STREAM, 1);
             return;
         }
         acceptedStream = streamId;
-        ServerStream stream = new ServerStream(this, streamId);
+        extraHeaderBytes += extraBytes;
+        ServerStream stream = new ServerStream(this, streamId, extraBytes);
         streams.put(streamId, stream);
         StreamListener listener = requests.open(stream, head);
         stream.listener = listener;
@@ -314,6 +321,7 @@ final class ServerConnection implements FrameReader.Listener {
         }
         stream.isClosed = true;
         streams.remove(stream.id);
+        extraHeaderBytes -= stream.extraHeaderBytes;
         sender.forget(stream);
         free(stream.heldBytes);
         if (stream.listener != null) {

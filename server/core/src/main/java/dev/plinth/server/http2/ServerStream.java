@@ -20,6 +20,10 @@ public final class ServerStream {
     }
 
     final int id;
+
+    /** By how much the request's headers are longer than usual. */
+    final int extraHeaderBytes;
+
     final SendQueue unsent = new SendQueue();
     private final ServerConnection connection;
 
@@ -51,9 +55,10 @@ public final class ServerStream {
     @Nullable ServerStream previous;
     @Nullable ServerStream next;
 
-    ServerStream(ServerConnection connection, int id) {
+    ServerStream(ServerConnection connection, int id, int extraHeaderBytes) {
         this.connection = connection;
         this.id = id;
+        this.extraHeaderBytes = extraHeaderBytes;
     }
 
     /** The stream's number on its connection. */

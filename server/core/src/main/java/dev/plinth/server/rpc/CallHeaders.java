@@ -40,6 +40,12 @@ final class CallHeaders {
     private static final AsciiString BINARY = AsciiString.cached(Metadata.BINARY_HEADER_SUFFIX);
     private static final int TIMEOUT_DIGITS_MAX = 8;
 
+    /**
+     * Most binary values in one header, where a proxy has joined them by commas. Each one takes
+     * some twenty bytes of the heap for a single comma.
+     */
+    static final int JOINED_VALUES_MAX = 8;
+
     private CallHeaders() {}
 
     /**
@@ -65,7 +71,8 @@ final class CallHeaders {
     }
 
     private static void addBinary(AsciiString name, AsciiString values, List<byte[]> texts) {
-        for (String value : values.toString().split(",", -1)) {
+        // With more values, the last part keeps its commas and is not base64.
+        for (String value : values.toString().split(",", JOINED_VALUES_MAX)) {
             texts.add(bytes(name));
             try {
                 texts.add(Base64.getDecoder().decode(value.strip()));
