@@ -86,6 +86,11 @@ public final class ConnectionHandler extends ChannelInboundHandlerAdapter {
         // The socket's own errors, and those of TLS, are the client's business.
         boolean isExpected = cause instanceof IOException || cause instanceof DecoderException;
         LOG.log(isExpected ? Level.DEBUG : Level.WARNING, "client connection failed", cause);
+        // There is no connection yet if writing the server's settings has failed.
+        if (connection != null) {
+            // TLS may pass on more of what it has read, but our place between the frames is lost.
+            connection.stopReading();
+        }
         // Netty tells the handlers later. This call may come from within a write.
         var _ = cut(ctx.channel());
     }

@@ -367,6 +367,11 @@ final class ServerConnection implements FrameReader.Listener {
         }
     }
 
+    /** Discards all that the client still sends. Safe from within a read or a write. */
+    void stopReading() {
+        state = State.ENDED;
+    }
+
     private void cut() {
         end();
         var _ = ConnectionHandler.cut(channel());
