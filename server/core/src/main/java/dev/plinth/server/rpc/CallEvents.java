@@ -86,6 +86,10 @@ final class CallEvents<Q, R> {
         } catch (RejectedExecutionException _) {
             release(data);
             call.abort(Status.UNAVAILABLE.withDescription("the server is stopping"));
+            if (event == Event.COMPLETE || event == Event.CANCEL) {
+                // The handler must let go of what it holds. No other event of the call is running.
+                run(event, null);
+            }
         }
     }
 
