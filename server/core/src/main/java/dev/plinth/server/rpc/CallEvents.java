@@ -40,6 +40,8 @@ final class CallEvents<Q, R> {
     private final ServerStreamTracer[] tracers;
     private final Context.@Nullable CancellableContext context;
     private final @Nullable Executor executor;
+    private final AbandonedCalls abandoned;
+    private final int headerBytes;
 
     // Only for the thread that tells an event.
     private ServerCall.@Nullable Listener<Q> listener;
@@ -53,12 +55,16 @@ final class CallEvents<Q, R> {
             MethodTable.Method<Q, R> method,
             Metadata headers,
             ServerStreamTracer[] tracers,
-            Context.@Nullable CancellableContext context) {
+            Context.@Nullable CancellableContext context,
+            AbandonedCalls abandoned,
+            int headerBytes) {
         this.call = call;
         this.method = method;
         this.headers = headers;
         this.tracers = tracers;
         this.context = context;
+        this.abandoned = abandoned;
+        this.headerBytes = headerBytes;
         this.executor = method.executor() == null ? null : new SerialExecutor(method.executor());
     }
 
@@ -78,13 +84,16 @@ final class CallEvents<Q, R> {
     }
 
     private void runLater(Executor later, Event event, @Nullable ReceivedData data) {
+        if (event == Event.CANCEL) {
+            abandoned.add(headerBytes);
+        }
         try {
             later.execute(() -> {
                 run(event, data);
-                release(data);
+                release(event, data);
             });
         } catch (RejectedExecutionException _) {
-            release(data);
+            release(event, data);
             call.abort(Status.UNAVAILABLE.withDescription("the server is stopping"));
             if (event == Event.COMPLETE || event == Event.CANCEL) {
                 // The handler must let go of what it holds. No other event of the call is running.
@@ -93,9 +102,11 @@ final class CallEvents<Q, R> {
         }
     }
 
-    private static void release(@Nullable ReceivedData data) {
+    private void release(Event event, @Nullable ReceivedData data) {
         if (data != null) {
             data.release();
+        } else if (event == Event.CANCEL) {
+            abandoned.remove(headerBytes);
         }
     }
 

@@ -92,13 +92,14 @@ public final class GrpcCall<Q, R> extends ServerCall<Q, R> {
      * Starts the handler.
      *
      * @param timeoutNanos negative for none
+     * @param abandoned counts the call from its cancellation until its handler knows of that
      */
-    StreamListener start(long timeoutNanos) {
+    StreamListener start(long timeoutNanos, AbandonedCalls abandoned, int headerBytes) {
         if (timeoutNanos >= 0) {
             deadline = Deadline.after(timeoutNanos, TimeUnit.NANOSECONDS);
             timer = loop.schedule(this::expire, timeoutNanos, TimeUnit.NANOSECONDS);
         }
-        events = new CallEvents<>(this, method, headers, tracers, newContext());
+        events = new CallEvents<>(this, method, headers, tracers, newContext(), abandoned, headerBytes);
         tell(Event.START);
         if (method.descriptor().getType() != MethodType.UNARY) {
             tell(Event.READY);

@@ -29,6 +29,7 @@ public final class GrpcRequests implements RequestHandler {
     private final MethodTable methods;
     private final Attributes attributes;
     private final @Nullable RequestHandler others;
+    private final AbandonedCalls abandoned = new AbandonedCalls();
 
     /**
      * Creates the handler for a connection.
@@ -63,6 +64,9 @@ public final class GrpcRequests implements RequestHandler {
         if (method == null) {
             return refuse(stream, OK, Status.UNIMPLEMENTED, methods.whyUnknown(path.toString()));
         }
+        if (method.executor() != null && abandoned.isFull()) {
+            return refuse(stream, OK, Status.RESOURCE_EXHAUSTED, "etcdserver: too many requests");
+        }
         AsciiString encoding = value(head, ENCODING);
         boolean isGzip = !encoding.isEmpty() && encoding.contentEquals("gzip");
         if (!encoding.isEmpty() && !isGzip && !encoding.contentEquals("identity")) {
@@ -79,7 +83,8 @@ public final class GrpcRequests implements RequestHandler {
         } catch (IllegalArgumentException e) {
             return refuse(stream, BAD_REQUEST, Status.INTERNAL, String.valueOf(e.getMessage()));
         }
-        return new GrpcCall<>(method, stream, attributes, headers, isGzip).start(timeoutNanos);
+        return new GrpcCall<>(method, stream, attributes, headers, isGzip)
+                .start(timeoutNanos, abandoned, head.bytes());
     }
 
     private static AsciiString value(RequestHead head, AsciiString name) {
