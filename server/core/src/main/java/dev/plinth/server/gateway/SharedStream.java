@@ -36,6 +36,9 @@ import org.jspecify.annotations.Nullable;
  * the event loop.
  */
 final class SharedStream implements HttpAnswer, StreamListener {
+    /** The exchange gets the body in parts of at most this size, so that it can stop in between. */
+    private static final int PART_BYTES_MAX = 16 << 10;
+
     private final ServerStream stream;
     private final EventLoop loop;
     private final HttpHeaders headers = new DefaultHttpHeaders();
@@ -46,6 +49,11 @@ final class SharedStream implements HttpAnswer, StreamListener {
     private Exchange exchange = IgnoredBody.INSTANCE;
     private @Nullable Future<?> bodyDeadline;
     private boolean isHead;
+
+    /** The length of the body according to the headers; -1 if they do not tell. */
+    private long declaredBytes;
+
+    private long receivedBytes;
 
     /** True while {@link #drain} runs, because the exchange may call it again from there. */
     private boolean isDraining;
@@ -88,7 +96,12 @@ final class SharedStream implements HttpAnswer, StreamListener {
             if (headers.method() == null || headers.path() == null) {
                 throw new IllegalArgumentException("no method or path");
             }
-            return HttpConversionUtil.toHttpRequest(streamId, headers, true);
+            HttpRequest request = HttpConversionUtil.toHttpRequest(streamId, headers, true);
+            if (request.headers().contains(HttpHeaderNames.CONTENT_LENGTH)
+                    && HttpUtil.getContentLength(request) < 0) {
+                throw new IllegalArgumentException("negative length");
+            }
+            return request;
         } catch (IllegalArgumentException | Http2Exception e) {
             throw Http2Exception.streamError(
                     streamId, Http2Error.PROTOCOL_ERROR, e, "malformed request");
@@ -97,6 +110,7 @@ final class SharedStream implements HttpAnswer, StreamListener {
 
     private void dispatch(HttpRequest request, HttpConnection.Dispatcher dispatcher) {
         isHead = request.method().equals(HttpMethod.HEAD);
+        declaredBytes = HttpUtil.getContentLength(request, -1L);
         if (!HttpConnection.isReadable(request.uri())) {
             HttpConnection.refuseMalformed(this);
             return;
@@ -111,11 +125,27 @@ final class SharedStream implements HttpAnswer, StreamListener {
     @Override
     public void data(ByteBuf bytes, boolean isLast) {
         endBodyPause();
+        receivedBytes += bytes.readableBytes();
+        if (declaredBytes >= 0
+                && (isLast ? receivedBytes != declaredBytes : receivedBytes > declaredBytes)) {
+            stream.reset(Http2Error.PROTOCOL_ERROR);
+            return;
+        }
         if (bytes.isReadable()) {
-            ahead.add(bytes.retainedSlice());
+            keep(bytes);
         }
         hasBodyEnded |= isLast;
         drain();
+    }
+
+    /** Copies the bytes, because a slice of one byte would keep a whole read in memory. */
+    private void keep(ByteBuf bytes) {
+        ByteBuf part = ahead.peekLast();
+        if (part == null || part.readableBytes() + bytes.readableBytes() > PART_BYTES_MAX) {
+            part = stream.channel().alloc().ioBuffer(bytes.readableBytes());
+            ahead.add(part);
+        }
+        part.writeBytes(bytes);
     }
 
     private void drain() {
@@ -134,7 +164,7 @@ final class SharedStream implements HttpAnswer, StreamListener {
             stream.consumed(length);
         }
         isDraining = false;
-        if (hasBodyEnded && !hasToldEnd && ahead.isEmpty()) {
+        if (hasBodyEnded && !hasToldEnd && !isClosed && ahead.isEmpty()) {
             hasToldEnd = true;
             exchange.end();
         }
