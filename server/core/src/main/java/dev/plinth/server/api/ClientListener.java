@@ -29,9 +29,9 @@ import org.jspecify.annotations.Nullable;
  * <p>{@link ProtocolSniffer} decides by the first bytes of a connection.
  */
 public final class ClientListener implements AutoCloseable {
-    /** The most that an event loop reads from one connection before it serves the next one. */
     private static final int READ_BYTES_MIN = 64;
 
+    /** The most that an event loop reads from one connection before it serves the next one. */
     private static final int READ_BYTES_MAX = 16 << 10;
 
     private static final long CLOSE_NANOS_MAX = 1_000_000_000L;
@@ -95,6 +95,12 @@ public final class ClientListener implements AutoCloseable {
                                     protected void initChannel(Channel connection)
                                             throws Exception {
                                         connections.add(connection);
+                                        if (!connection.parent().isOpen()) {
+                                            // Accepted just before the listener stopped, which
+                                            // may have missed it among its connections.
+                                            var _ = connection.close();
+                                            return;
+                                        }
                                         if (tls != null) {
                                             tls.secure(connection);
                                         }
@@ -115,15 +121,19 @@ public final class ClientListener implements AutoCloseable {
 
     /** Accepts no more connections and calls. The current calls go on. */
     public void acceptNoMore() {
-        socket.close().awaitUninterruptibly(CLOSE_NANOS_MAX, TimeUnit.NANOSECONDS);
+        closeSocket();
         connections.forEach(ConnectionHandler::shutDown);
+    }
+
+    /** Afterwards, each connection either is in the group or will close itself. */
+    private void closeSocket() {
+        socket.close().awaitUninterruptibly(CLOSE_NANOS_MAX, TimeUnit.NANOSECONDS);
     }
 
     /** Waits a while for the current calls to finish, then closes the connections. */
     public void closeAfter(long graceNanos) throws InterruptedException {
-        if (!connections.newCloseFuture().await(graceNanos, TimeUnit.NANOSECONDS)) {
-            close();
-        }
+        var _ = connections.newCloseFuture().await(graceNanos, TimeUnit.NANOSECONDS);
+        close();
     }
 
     /**
@@ -133,8 +143,8 @@ public final class ClientListener implements AutoCloseable {
      */
     @Override
     public void close() {
+        closeSocket();
         List<ChannelFuture> closed = new ArrayList<>();
-        closed.add(socket.close());
         for (Channel connection : connections) {
             closed.add(ConnectionHandler.cut(connection));
         }
