@@ -175,10 +175,7 @@ final class SharedStream implements HttpAnswer, StreamListener {
     private void awaitBody() {
         if (!hasBodyEnded && !isClosed && bodyDeadline == null && !exchange.takesStream()) {
             bodyDeadline =
-                    loop.schedule(
-                                    this::reset,
-                                    HttpConnection.BODY_PAUSE_SECONDS,
-                                    TimeUnit.SECONDS);
+                    loop.schedule(this::reset, HttpConnection.BODY_PAUSE_SECONDS, TimeUnit.SECONDS);
         }
     }
 

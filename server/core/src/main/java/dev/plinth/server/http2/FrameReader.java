@@ -35,6 +35,8 @@ final class FrameReader {
         void headers(int streamId, ByteBuf block, boolean endsStream) throws Http2Exception;
 
         /**
+         * A part of a request's body.
+         *
          * @param windowBytes what the frame takes of the windows, including its padding
          */
         void data(int streamId, ByteBuf bytes, int windowBytes, boolean endsStream)
@@ -43,6 +45,8 @@ final class FrameReader {
         void reset(int streamId) throws Http2Exception;
 
         /**
+         * The client's settings, as far as they concern a server.
+         *
          * @param shrinksTable whether the client has made its header table smaller than usual
          * @param initialWindow the size with which its windows start from now on; -1 for no change
          */

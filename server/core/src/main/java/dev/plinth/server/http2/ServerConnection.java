@@ -361,7 +361,9 @@ final class ServerConnection implements FrameReader.Listener {
         out.goAway(acceptedStream, cause.error(), reason);
         end();
         if (reason.equals(FloodGuard.TOO_MANY_FRAMES)) {
-            var _ = ctx.executor().schedule(this::cut, FloodGuard.PERIOD_NANOS, TimeUnit.NANOSECONDS);
+            var _ =
+                    ctx.executor()
+                            .schedule(this::cut, FloodGuard.PERIOD_NANOS, TimeUnit.NANOSECONDS);
         } else {
             cut();
         }

@@ -99,7 +99,9 @@ public final class GrpcCall<Q, R> extends ServerCall<Q, R> {
             deadline = Deadline.after(timeoutNanos, TimeUnit.NANOSECONDS);
             timer = loop.schedule(this::expire, timeoutNanos, TimeUnit.NANOSECONDS);
         }
-        events = new CallEvents<>(this, method, headers, tracers, newContext(), abandoned, headerBytes);
+        events =
+                new CallEvents<>(
+                        this, method, headers, tracers, newContext(), abandoned, headerBytes);
         tell(Event.START);
         if (method.descriptor().getType() != MethodType.UNARY) {
             tell(Event.READY);

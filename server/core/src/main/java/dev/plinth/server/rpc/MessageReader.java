@@ -21,6 +21,8 @@ final class MessageReader {
     /** Receives the messages. */
     interface Listener {
         /**
+         * A complete message.
+         *
          * @param data returns the message; valid only until this method returns
          */
         void message(ReceivedData data, boolean isCompressed);
@@ -65,7 +67,9 @@ final class MessageReader {
         this.listener = listener;
     }
 
-    /** Asks for more messages. Returns whether the caller must see to it that {@link #read} runs. */
+    /**
+     * Asks for more messages. Returns whether the caller must see to it that {@link #read} runs.
+     */
     boolean want(int messages) {
         wanted += messages;
         return !isReading && data.size() > 0;
@@ -159,7 +163,9 @@ final class MessageReader {
                 "grpc: received message larger than max (" + bytes + " vs. " + bytesMax + ")");
     }
 
-    /** Drops what has not been passed on, and lets the client use that part of its windows again. */
+    /**
+     * Drops what has not been passed on, and lets the client use that part of its windows again.
+     */
     void release() {
         stream.consumed(data.size() - countedBytes);
         countedBytes = 0;
