@@ -14,6 +14,6 @@ public interface PlainHttp {
     /** Adds the handlers for an HTTP/2 connection. Its data starts with the client's preface. */
     void serveHttp2(ChannelPipeline pipeline);
 
-    /** Handles the HTTP requests on an HTTP/2 connection that gRPC uses too. */
+    /** Handles the HTTP requests of an HTTP/2 connection, which gRPC may use too. */
     RequestHandler sharedRequests();
 }

@@ -16,7 +16,7 @@ interface DispatchedHttp extends PlainHttp, HttpConnection.Dispatcher {
 
     @Override
     default void serveHttp2(ChannelPipeline pipeline) {
-        HttpPipeline.http2(pipeline, this);
+        HttpPipeline.http2(pipeline, sharedRequests());
     }
 
     @Override

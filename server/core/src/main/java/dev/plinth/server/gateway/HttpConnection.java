@@ -16,11 +16,9 @@ import io.netty.handler.codec.http.HttpContent;
 import io.netty.handler.codec.http.HttpHeaderNames;
 import io.netty.handler.codec.http.HttpHeaderValues;
 import io.netty.handler.codec.http.HttpHeaders;
-import io.netty.handler.codec.http.HttpMethod;
 import io.netty.handler.codec.http.HttpRequest;
 import io.netty.handler.codec.http.HttpResponse;
 import io.netty.handler.codec.http.HttpResponseStatus;
-import io.netty.handler.codec.http.HttpServerCodec;
 import io.netty.handler.codec.http.HttpUtil;
 import io.netty.handler.codec.http.HttpVersion;
 import io.netty.handler.codec.http.LastHttpContent;
@@ -35,8 +33,8 @@ import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
 /**
- * An HTTP/1.1 connection, or an HTTP/2 stream. It handles one request after another, and only looks
- * at the next one after answering the previous one.
+ * An HTTP/1.1 connection. It handles one request after another, and only looks at the next one
+ * after answering the previous one.
  *
  * <p>It reads one message at a time. So if a client sends several requests at once, sends too fast
  * or does not read its responses, it is slowed down by its socket. Apart from that, there is always
@@ -205,10 +203,7 @@ final class HttpConnection extends ChannelInboundHandlerAdapter {
         request.setUri(withoutHost(request.uri()));
         boolean malformed = request.decoderResult().isFailure() || !isReadable(request.uri());
         boolean isOld = !malformed && request.protocolVersion().equals(HttpVersion.HTTP_1_0);
-        // The codec for HTTP/1.1 leaves the body out by itself.
-        boolean isBodyless = request.method().equals(HttpMethod.HEAD) && !isOfHttp1(ctx);
-        Answer next =
-                new Answer(ctx, !malformed && HttpUtil.isKeepAlive(request), isOld, isBodyless);
+        Answer next = new Answer(ctx, !malformed && HttpUtil.isKeepAlive(request), isOld);
         answer = next;
         bodyEnded = false;
         if (malformed) {
@@ -224,7 +219,7 @@ final class HttpConnection extends ChannelInboundHandlerAdapter {
                                     HttpVersion.HTTP_1_1, HttpResponseStatus.CONTINUE));
         }
         RemoteIdentity identity = RemoteIdentity.of(ctx.channel());
-        if (WebSocketConnection.isWanted(request) && isOfHttp1(ctx)) {
+        if (WebSocketConnection.isWanted(request)) {
             int bytesMax = dispatcher.webSocketBytesMax(request, identity);
             if (bytesMax > 0) {
                 if (!WebSocketConnection.open(ctx, dispatcher, request, bytesMax)) {
@@ -269,11 +264,6 @@ final class HttpConnection extends ChannelInboundHandlerAdapter {
         } catch (IllegalArgumentException _) {
             return false;
         }
-    }
-
-    /** An HTTP/2 stream cannot be upgraded to another protocol. */
-    private static boolean isOfHttp1(ChannelHandlerContext ctx) {
-        return ctx.pipeline().get(HttpServerCodec.class) != null;
     }
 
     /** Continues with the next request, if this one was read and answered completely. */
@@ -338,8 +328,6 @@ final class HttpConnection extends ChannelInboundHandlerAdapter {
         /** Responses to such a client have a length, or end with the connection. */
         private final boolean isOld;
 
-        private final boolean isBodyless;
-
         private final HttpHeaders headers = new DefaultHttpHeaders();
         private boolean keepAlive;
         private boolean answered;
@@ -349,13 +337,11 @@ final class HttpConnection extends ChannelInboundHandlerAdapter {
 
         /**
          * @param isOld whether the client uses HTTP/1.0, which does not support chunks
-         * @param isBodyless whether to send only the headers
          */
-        Answer(ChannelHandlerContext ctx, boolean keepAlive, boolean isOld, boolean isBodyless) {
+        Answer(ChannelHandlerContext ctx, boolean keepAlive, boolean isOld) {
             this.ctx = ctx;
             this.keepAlive = keepAlive;
             this.isOld = isOld;
-            this.isBodyless = isBodyless;
             this.end = ctx.newSucceededFuture();
         }
 
@@ -371,11 +357,7 @@ final class HttpConnection extends ChannelInboundHandlerAdapter {
                     () -> {
                         FullHttpResponse response =
                                 new DefaultFullHttpResponse(
-                                        version(),
-                                        status,
-                                        isBodyless
-                                                ? Unpooled.EMPTY_BUFFER
-                                                : Unpooled.wrappedBuffer(body));
+                                        version(), status, Unpooled.wrappedBuffer(body));
                         prepare(response, contentType);
                         HttpUtil.setContentLength(response, body.length);
                         end = send(ctx, response);

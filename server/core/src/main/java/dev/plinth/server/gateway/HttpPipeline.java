@@ -1,13 +1,10 @@
 package dev.plinth.server.gateway;
 
-import io.netty.channel.Channel;
-import io.netty.channel.ChannelInitializer;
+import dev.plinth.server.http2.ConnectionHandler;
+import dev.plinth.server.http2.ConnectionSettings;
+import dev.plinth.server.http2.RequestHandler;
 import io.netty.channel.ChannelPipeline;
 import io.netty.handler.codec.http.HttpServerCodec;
-import io.netty.handler.codec.http2.Http2FrameCodecBuilder;
-import io.netty.handler.codec.http2.Http2MultiplexHandler;
-import io.netty.handler.codec.http2.Http2Settings;
-import io.netty.handler.codec.http2.Http2StreamFrameToHttpObjectCodec;
 
 /**
  * The handlers for an HTTP connection of either version, including the limits for what a client may
@@ -33,25 +30,9 @@ final class HttpPipeline {
                 new HttpConnection(dispatcher, deadline::decoded));
     }
 
-    /** Each stream is handled like a connection with a single request. */
-    static void http2(ChannelPipeline pipeline, HttpConnection.Dispatcher dispatcher) {
-        pipeline.addLast(
-                Http2FrameCodecBuilder.forServer()
-                        .initialSettings(
-                                Http2Settings.defaultSettings()
-                                        .maxConcurrentStreams(STREAMS_MAX)
-                                        .maxHeaderListSize(HEADERS_MAX))
-                        .build(),
-                new Http2MultiplexHandler(
-                        new ChannelInitializer<Channel>() {
-                            @Override
-                            protected void initChannel(Channel stream) {
-                                stream.config().setAutoRead(false);
-                                stream.pipeline()
-                                        .addLast(
-                                                new Http2StreamFrameToHttpObjectCodec(true),
-                                                new HttpConnection(dispatcher, _ -> {}));
-                            }
-                        }));
+    static void http2(ChannelPipeline pipeline, RequestHandler requests) {
+        // Pings are not limited, and the server sends none.
+        ConnectionSettings settings = new ConnectionSettings(STREAMS_MAX, 0, 0, 0);
+        pipeline.addLast(new ConnectionHandler(settings, requests));
     }
 }

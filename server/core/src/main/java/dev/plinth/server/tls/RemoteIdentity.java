@@ -11,10 +11,8 @@ import org.jspecify.annotations.Nullable;
  * @param commonName common name in the client's certificate; empty if it sent none
  */
 public record RemoteIdentity(SSLSession session, String commonName) {
-    /** The client of a connection, or of a stream on it; null without TLS. */
+    /** The client of a connection; null without TLS. */
     public static @Nullable RemoteIdentity of(Channel channel) {
-        Channel parent = channel.parent();
-        RemoteIdentity own = channel.attr(AcceptedConnection.IDENTITY).get();
-        return own != null || parent == null ? own : parent.attr(AcceptedConnection.IDENTITY).get();
+        return channel.attr(AcceptedConnection.IDENTITY).get();
     }
 }
