@@ -40,7 +40,8 @@ public final class CallMetrics extends ServerStreamTracer.Factory {
 
     private final LongSupplier nanoClock;
     private final Map<String, Method> methods = new ConcurrentHashMap<>();
-    private final Map<String, Counter> clients = new ConcurrentHashMap<>();
+    private final Map<String, Counter> unaryClients = new ConcurrentHashMap<>();
+    private final Map<String, Counter> streamClients = new ConcurrentHashMap<>();
     private final Labeled<Counter> started;
     private final Labeled<Counter> received;
     private final Labeled<Counter> sent;
@@ -143,16 +144,15 @@ public final class CallMetrics extends ServerStreamTracer.Factory {
 
     private Counter client(Method method, @Nullable String version) {
         String named = version == null ? UNKNOWN : version;
-        String kind = method.isUnary ? "unary" : "stream";
-        String key = kind + named;
-        Counter known = clients.get(key);
+        Map<String, Counter> clients = method.isUnary ? unaryClients : streamClients;
+        Counter known = clients.get(named);
         if (known != null) {
             return known;
         }
-        String shown = clients.size() < CLIENT_VERSIONS_MAX ? named : UNKNOWN;
-        return clients.size() < CLIENT_VERSIONS_MAX
-                ? clients.computeIfAbsent(key, _ -> clientRequests.with(kind, shown))
-                : clientRequests.with(kind, shown);
+        String kind = method.isUnary ? "unary" : "stream";
+        return unaryClients.size() + streamClients.size() < CLIENT_VERSIONS_MAX
+                ? clients.computeIfAbsent(named, _ -> clientRequests.with(kind, named))
+                : clientRequests.with(kind, UNKNOWN);
     }
 
     /** The metrics of one method. */

@@ -62,7 +62,9 @@ public final class CertificateUser {
         @Override
         public <Q, R> ServerCall.Listener<Q> interceptCall(
                 ServerCall<Q, R> call, Metadata headers, ServerCallHandler<Q, R> next) {
-            headers.discardAll(HEADER);
+            if (headers.containsKey(HEADER)) {
+                headers.discardAll(HEADER);
+            }
             String name = counts ? call.getAttributes().get(OF_CONNECTION) : null;
             if (name != null && !headers.containsKey(OF_GATEWAY)) {
                 headers.put(HEADER, name.getBytes(UTF_8));

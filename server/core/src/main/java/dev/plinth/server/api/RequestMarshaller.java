@@ -4,6 +4,7 @@ import com.google.protobuf.CodedInputStream;
 import com.google.protobuf.DiscardUnknownFieldsParser;
 import com.google.protobuf.Message;
 import com.google.protobuf.Parser;
+import com.google.protobuf.UnsafeByteOperations;
 import dev.plinth.server.apply.EntryWriter;
 import dev.plinth.server.apply.RequestValidator;
 import dev.plinth.server.member.RefusedException;
@@ -18,8 +19,7 @@ import java.io.InputStream;
 /**
  * Reads requests and enforces the size limit.
  *
- * <p>gRPC's own limit has a different error text than clients expect, so we check the limit here.
- * gRPC's limit is higher and only restricts the buffering.
+ * <p>Calls on sockets have checked the limit already, but calls in this process have not.
  */
 abstract class RequestMarshaller<Q> implements Marshaller<ReceivedMessage<Q>> {
     private static final int CHUNK_BYTES = 64 << 10;
@@ -83,7 +83,9 @@ abstract class RequestMarshaller<Q> implements Marshaller<ReceivedMessage<Q>> {
      */
     private static <T extends Message> T decode(
             Parser<T> known, byte[] array, int offset, int length) throws IOException {
-        CodedInputStream in = CodedInputStream.newInstance(array, offset, length);
+        // The decoder ignores aliasing for a plain array, because that might change.
+        CodedInputStream in =
+                UnsafeByteOperations.unsafeWrap(array, offset, length).newCodedInput();
         in.enableAliasing(true);
         in.setRecursionLimit(RequestValidator.NESTED_MESSAGES_MAX);
         T message = known.parseFrom(in);

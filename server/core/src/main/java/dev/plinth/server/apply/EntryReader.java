@@ -145,7 +145,8 @@ final class EntryReader {
 
     /** Decodes the request. Its byte strings share the entry's array. */
     <T extends MessageLite> T parse(Parser<T> parser) throws InvalidProtocolBufferException {
-        CodedInputStream in = CodedInputStream.newInstance(data, bodyOffset, bodyLength);
+        // The decoder ignores aliasing for a plain array, because that might change.
+        CodedInputStream in = body().newCodedInput();
         in.enableAliasing(true);
         in.setRecursionLimit(RequestValidator.NESTED_MESSAGES_MAX);
         return parser.parseFrom(in);
