@@ -159,7 +159,7 @@ final class FrameWriter {
         }
         if (present != null) {
             passOn();
-            bufferBytes = Math.min(4 * bufferBytes, 2 * DEFAULT_MAX_FRAME_SIZE);
+            bufferBytes = Math.min(4 * bufferBytes, DEFAULT_MAX_FRAME_SIZE);
         }
         ByteBuf next = ctx.alloc().ioBuffer(Math.max(bytes, bufferBytes));
         out = next;

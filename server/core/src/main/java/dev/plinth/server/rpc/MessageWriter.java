@@ -16,7 +16,8 @@ final class MessageWriter {
     /** Shorter messages are encoded into the stream's arrays, others into pooled buffers. */
     static final int LONG_BYTES_MIN = 4096;
 
-    private static final int CHUNK_BYTES = 64 << 10;
+    /** One frame. Netty gets larger buffers from the system again and again, and zeroes them. */
+    private static final int CHUNK_BYTES = 16 << 10;
 
     private static final ServerStream.Encoder<EncodableMessage> SHORT = new ShortEncoder();
 

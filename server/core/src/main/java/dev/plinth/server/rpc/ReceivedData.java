@@ -17,7 +17,7 @@ import org.jspecify.annotations.Nullable;
  */
 final class ReceivedData extends InputStream implements KnownLength {
     private static final int CHUNK_BYTES_MIN = 256;
-    private static final int CHUNK_BYTES_MAX = 64 << 10;
+    private static final int CHUNK_BYTES_MAX = 16 << 10;
 
     private @Nullable ArrayDeque<ByteBuf> kept;
     private @Nullable ByteBuf borrowed;
