@@ -25,9 +25,13 @@ final class BranchEntries {
         return count;
     }
 
-    /** The separator before child {@code i}. Only used for {@code i > 0}. */
+    /** The separator before child {@code i}. A branch does not store the first one. */
     byte[] separator(int i) {
         return separators[i];
+    }
+
+    int ref(int i) {
+        return refs[i];
     }
 
     void add(byte[] separator, int ref, int live) {

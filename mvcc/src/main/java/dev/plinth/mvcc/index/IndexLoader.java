@@ -7,15 +7,16 @@ import static dev.plinth.mvcc.index.IndexMemory.LONG;
 import java.lang.foreign.Arena;
 import java.lang.foreign.MemorySegment;
 import java.util.Arrays;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Fills an index with the revisions of a database. They arrive in order of revision, so the loader
- * collects them, sorts them by key, and inserts them in key order. For an empty index, it builds
- * the tree from the leaves up and writes each node once, instead of copying a leaf for every key in
- * it.
+ * collects them and sorts them by key. It then builds the tree from the leaves up and writes each
+ * node once, instead of copying a leaf for every key in it.
  *
  * <p>It uses native memory up to the given limit and, while sorting, about half as much heap. A
- * larger database takes several rounds.
+ * larger database takes several rounds. Each one rebuilds the leaves that it adds to, and keeps the
+ * others.
  *
  * <pre>
  *   record:  u32 key length, key, u64 main, u32 sub, u8 tombstone, u64 create, u64 version
@@ -114,66 +115,100 @@ public final class IndexLoader implements AutoCloseable {
     }
 
     private void enter() {
-        new KeySorter(batch, records, count).sort();
-        if (index.isEmpty()) {
-            build();
-        } else {
-            restore();
+        if (count > 0) {
+            new KeySorter(batch, records, count).sort();
+            index.rebuild((nodes, root) -> new Merge(nodes).into(root));
         }
         count = 0;
         used = 0;
     }
 
-    /** The first round, and usually the only one: builds the tree from the leaves up. */
-    private void build() {
-        TreeBuilder builder = index.newBuilder();
-        RecordWriter writer = index.newRecordWriter();
-        int from = 0;
-        while (from < count) {
-            byte[] key = key(records[from]);
-            int to = from + 1;
-            while (to < count && isKey(records[to], key)) {
-                to++;
-            }
-            builder.add(key, record(writer, key.length, from, to));
-            from = to;
-        }
-        index.adopt(builder.build());
-    }
+    /** Builds a new tree from an old one and the sorted batch. */
+    private final class Merge {
+        private final TreeNodes nodes;
+        private final TreeBuilder builder;
+        private final RecordWriter writer;
+        private final LeafEntries old = new LeafEntries();
 
-    /** Creates the record for a key whose revisions are {@code [from, to)} in the batch. */
-    private byte[] record(RecordWriter writer, int keyLength, int from, int to) {
-        boolean isDead = false;
-        for (int i = from; i < to; i++) {
-            long at = records[i] + 4L + keyLength;
-            long main = batch.get(LONG, at);
-            int sub = batch.get(INT, at + 8);
-            boolean tombstone = batch.get(BYTE, at + 12) != 0;
-            if (i == from) {
+        /** The first record of the batch that is not in the new tree yet. */
+        private int next;
+
+        Merge(TreeNodes nodes) {
+            this.nodes = nodes;
+            this.builder = new TreeBuilder(nodes);
+            this.writer = new RecordWriter(nodes.memory);
+        }
+
+        /** Returns the new root. The old tree is gone afterwards. */
+        int into(int root) {
+            if (root != 0) {
+                visit(root, new byte[0], null);
+            }
+            addNewKeys(null);
+            return builder.build();
+        }
+
+        /** Merges a node whose keys are in {@code [lowest, end)}; null stands for no end. */
+        private void visit(int ref, byte[] lowest, byte @Nullable [] end) {
+            MemorySegment s = nodes.memory.slab(ref);
+            long o = IndexMemory.offset(ref);
+            if (!Node.isLeaf(s, o)) {
+                BranchEntries children = new BranchEntries();
+                children.addAll(s, o, lowest);
+                nodes.release(ref);
+                for (int i = 0; i < children.count(); i++) {
+                    byte[] limit = i + 1 < children.count() ? children.separator(i + 1) : end;
+                    visit(children.ref(i), children.separator(i), limit);
+                }
+            } else if (isNextBefore(end)) {
+                old.clear();
+                old.addAll(s, o, 0, Node.count(s, o));
+                nodes.release(ref);
+                builder.continueAt(lowest);
+                for (int i = 0; i < old.count(); i++) {
+                    byte[] key = old.key(i);
+                    addNewKeys(key);
+                    builder.add(key, withRevisions(key, old.record(i)));
+                }
+                addNewKeys(end);
+            } else {
+                builder.addLeaf(lowest, ref);
+            }
+        }
+
+        private boolean isNextBefore(byte @Nullable [] end) {
+            return next < count && (end == null || compare(end, records[next]) > 0);
+        }
+
+        private void addNewKeys(byte @Nullable [] end) {
+            while (isNextBefore(end)) {
+                byte[] key = key(records[next]);
+                long at = records[next++] + 4L + key.length;
                 writer.first(
-                        main, sub, tombstone, batch.get(LONG, at + 13), batch.get(LONG, at + 21));
-            } else if (!(tombstone && isDead)) { // a second tombstone in a row changes nothing
-                int length = writer.length();
-                MemorySegment.copy(writer.array(), 0, older, BYTE, 0, length);
-                writer.next(older, 0, length, main, sub, tombstone);
+                        batch.get(LONG, at),
+                        batch.get(INT, at + 8),
+                        batch.get(BYTE, at + 12) != 0,
+                        batch.get(LONG, at + 13),
+                        batch.get(LONG, at + 21));
+                builder.add(key, withRevisions(key, writer.copy()));
             }
-            isDead = tombstone;
         }
-        return writer.copy();
-    }
 
-    /** Later rounds: insert key by key, which visits each leaf many times in a row. */
-    private void restore() {
-        for (int i = 0; i < count; i++) {
-            byte[] key = key(records[i]);
-            long at = records[i] + 4L + key.length;
-            index.restore(
-                    key,
-                    batch.get(LONG, at),
-                    batch.get(INT, at + 8),
-                    batch.get(BYTE, at + 12) != 0,
-                    batch.get(LONG, at + 13),
-                    batch.get(LONG, at + 21));
+        /** Adds the next revisions of the batch to a record, as far as they are of its key. */
+        private byte[] withRevisions(byte[] key, byte[] record) {
+            byte[] newest = record;
+            while (next < count && compare(key, records[next]) == 0) {
+                long at = records[next++] + 4L + key.length;
+                boolean tombstone = batch.get(BYTE, at + 12) != 0;
+                boolean isDead = (newest[0] & RecordCursor.TOMBSTONE) != 0;
+                if (!(tombstone && isDead)) { // a second tombstone in a row changes nothing
+                    MemorySegment.copy(newest, 0, older, BYTE, 0, newest.length);
+                    long main = batch.get(LONG, at);
+                    writer.next(older, 0, newest.length, main, batch.get(INT, at + 8), tombstone);
+                    newest = writer.copy();
+                }
+            }
+            return newest;
         }
     }
 
@@ -183,9 +218,8 @@ public final class IndexLoader implements AutoCloseable {
         return key;
     }
 
-    private boolean isKey(int record, byte[] key) {
-        return batch.get(INT, record) == key.length
-                && Node.compare(key, 0, batch, record + 4L, key.length) == 0;
+    private int compare(byte[] key, int record) {
+        return Node.compare(key, 0, batch, record + 4L, batch.get(INT, record));
     }
 
     /** Frees the memory. */

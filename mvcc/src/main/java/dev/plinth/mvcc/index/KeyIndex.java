@@ -157,26 +157,15 @@ public final class KeyIndex implements AutoCloseable {
         return found[0];
     }
 
-    /** Whether the index contains no revisions. */
-    boolean isEmpty() {
-        return root == 0;
+    /** Builds a new tree from an old one. */
+    interface Rebuilding {
+        /** Returns the new root. A root of 0 stands for an empty tree. */
+        int rebuild(TreeNodes nodes, int root);
     }
 
-    /** Builds the tree of an empty index from sorted keys. */
-    TreeBuilder newBuilder() {
-        return new TreeBuilder(nodes);
-    }
-
-    RecordWriter newRecordWriter() {
-        return new RecordWriter(memory);
-    }
-
-    /** Takes over the tree of a builder. */
-    void adopt(int builtRoot) {
-        if (root != 0) {
-            throw new IllegalStateException("the index is not empty");
-        }
-        root = builtRoot;
+    /** Replaces the whole tree. */
+    void rebuild(Rebuilding rebuilding) {
+        root = rebuilding.rebuild(nodes, root);
     }
 
     /** Number of native bytes that the index has allocated. */

@@ -26,6 +26,10 @@ final class LeafEntries {
         return keys[i];
     }
 
+    byte[] record(int i) {
+        return records[i];
+    }
+
     void add(byte[] key, byte[] record) {
         if (count == keys.length) {
             keys = Arrays.copyOf(keys, count * 2);

@@ -40,6 +40,29 @@ final class TreeBuilder {
         leafRecordBytes += record.length;
     }
 
+    /**
+     * Adds a finished leaf.
+     *
+     * @param before greater than all keys so far, and not greater than the leaf's first key
+     */
+    void addLeaf(byte[] before, int ref) {
+        if (leaf.count() > 0) {
+            finishLeaf();
+        }
+        addNode(before, ref);
+    }
+
+    /**
+     * Call this before adding keys after {@link #addLeaf}.
+     *
+     * @param before greater than all keys so far, and not greater than the next one
+     */
+    void continueAt(byte[] before) {
+        if (leaf.count() == 0) {
+            separator = before;
+        }
+    }
+
     /** An upper limit for the size of the leaf with one more entry. */
     private long bytesWith(byte[] key, byte[] record) {
         int entries = leaf.count() + 1;

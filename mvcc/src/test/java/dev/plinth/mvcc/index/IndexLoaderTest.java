@@ -51,6 +51,18 @@ final class IndexLoaderTest {
             loader.finish();
             assertEquals(content(expected, Long.MAX_VALUE), content(actual, Long.MAX_VALUE));
             assertEquals(content(expected, 2_000), content(actual, 2_000));
+            // A scan goes from leaf to leaf. Only a search shows whether the separators are right.
+            IndexReader wanted = expected.newReader();
+            IndexReader found = actual.newReader();
+            for (int number = 0; number < 700; number++) {
+                byte[] key = ("k" + number).getBytes(StandardCharsets.UTF_8);
+                assertEquals(
+                        wanted.find(expected.root(), key, 2_000, new KeyState()),
+                        found.find(actual.root(), key, 2_000, new KeyState()));
+                assertEquals(
+                        wanted.countNewest(expected.root(), key, new byte[0]),
+                        found.countNewest(actual.root(), key, new byte[0]));
+            }
         }
     }
 
@@ -92,11 +104,12 @@ final class IndexLoaderTest {
         }
     }
 
-    @Test
-    void leavesOfAnOrderedLoadAreFull() {
+    @ParameterizedTest
+    @ValueSource(ints = {256 << 10, 16 << 20})
+    void leavesAreFullAfterOneRoundOrMany(int batchBytes) {
         Random random = new Random(1);
         try (KeyIndex index = new KeyIndex(new Epochs());
-                IndexLoader loader = new IndexLoader(index, 16 << 20)) {
+                IndexLoader loader = new IndexLoader(index, batchBytes)) {
             int keys = 50_000;
             for (int main = 2; main < keys + 2; main++) {
                 byte[] key =
