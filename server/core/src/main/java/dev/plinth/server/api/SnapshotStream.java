@@ -1,5 +1,6 @@
 package dev.plinth.server.api;
 
+import com.google.protobuf.ByteString;
 import com.google.protobuf.UnsafeByteOperations;
 import dev.plinth.api.etcdserverpb.SnapshotRequest;
 import dev.plinth.api.etcdserverpb.SnapshotResponse;
@@ -19,8 +20,8 @@ import java.nio.channels.ClosedChannelException;
 import java.nio.channels.WritableByteChannel;
 import java.security.MessageDigest;
 import java.security.NoSuchAlgorithmException;
-import java.util.Arrays;
 import java.util.Objects;
+import java.util.concurrent.TimeUnit;
 import java.util.function.LongSupplier;
 import java.util.function.Supplier;
 
@@ -32,7 +33,7 @@ import java.util.function.Supplier;
  * </pre>
  *
  * <p>Reads a pinned version of the file as fast as the receiver accepts it, and has one blob in
- * memory at a time.
+ * memory at a time. While clients write, it leaves them processor time, see {@link GivingWay}.
  */
 final class SnapshotStream implements ServerStreamHandler.Method<SnapshotRequest> {
     private static final int BLOB_BYTES = 32 << 10;
@@ -64,7 +65,9 @@ final class SnapshotStream implements ServerStreamHandler.Method<SnapshotRequest
         String version = Objects.requireNonNullElse(member.storageVersion(), "");
         long startNanos = nanoClock.getAsLong();
         try (BackendSnapshot snapshot = backend.get().snapshot()) {
-            BlobChannel channel = new BlobChannel(snapshot.sizeBytes(), version, sender);
+            GivingWay pace =
+                    new GivingWay(member::appliedIndex, nanoClock, TimeUnit.NANOSECONDS::sleep);
+            BlobChannel channel = new BlobChannel(snapshot.sizeBytes(), version, sender, pace);
             snapshot.writeTo(channel);
             channel.finish();
             seconds.observeNanos(nanoClock.getAsLong() - startNanos);
@@ -80,13 +83,15 @@ final class SnapshotStream implements ServerStreamHandler.Method<SnapshotRequest
     /** Divides the output into blobs. */
     private static final class BlobChannel implements WritableByteChannel {
         private final StreamSender sender;
+        private final GivingWay pace;
         private final String version;
         private final MessageDigest digest = sha256();
         private final byte[] blob = new byte[BLOB_BYTES];
         private int filled;
         private long remaining;
 
-        BlobChannel(long sizeBytes, String version, StreamSender sender) {
+        BlobChannel(long sizeBytes, String version, StreamSender sender, GivingWay pace) {
+            this.pace = pace;
             this.remaining = sizeBytes;
             this.version = version;
             this.sender = sender;
@@ -109,7 +114,8 @@ final class SnapshotStream implements ServerStreamHandler.Method<SnapshotRequest
         private void flush() throws IOException {
             digest.update(blob, 0, filled);
             remaining -= filled;
-            send(Arrays.copyOf(blob, filled), remaining);
+            // The array may be used again, because a call has encoded a message when it returns.
+            send(UnsafeByteOperations.unsafeWrap(blob, 0, filled), remaining);
             filled = 0;
         }
 
@@ -117,20 +123,21 @@ final class SnapshotStream implements ServerStreamHandler.Method<SnapshotRequest
             if (filled > 0) {
                 flush();
             }
-            send(digest.digest(), 0);
+            send(ByteString.copyFrom(digest.digest()), 0);
         }
 
-        private void send(byte[] bytes, long bytesRemaining) throws IOException {
+        private void send(ByteString bytes, long bytesRemaining) throws IOException {
             SnapshotResponse response =
                     SnapshotResponse.newBuilder()
                             .setRemainingBytes(bytesRemaining)
-                            .setBlob(UnsafeByteOperations.unsafeWrap(bytes))
+                            .setBlob(bytes)
                             .setVersion(version)
                             .build();
             try {
                 if (!sender.send(Reply.withoutHeader(ResponseBody.of(response)))) {
                     throw new ClosedChannelException();
                 }
+                pace.sent(bytes.size());
             } catch (InterruptedException e) {
                 throw new InterruptedIOException();
             }
