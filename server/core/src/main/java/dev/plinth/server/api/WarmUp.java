@@ -14,6 +14,7 @@ import io.grpc.ServerServiceDefinition;
 import io.grpc.Status;
 import io.netty.bootstrap.Bootstrap;
 import io.netty.buffer.ByteBuf;
+import io.netty.buffer.ByteBufAllocator;
 import io.netty.buffer.Unpooled;
 import io.netty.channel.Channel;
 import io.netty.channel.ChannelHandlerContext;
@@ -35,12 +36,15 @@ import java.util.concurrent.ThreadFactory;
 import java.util.concurrent.TimeUnit;
 
 /**
- * Answers a few transactions from a connection in memory. A new process needs a tenth of a second
- * of processor time for its first connection and request, to initialize some hundred classes. While
- * the member waits for its disk, there is time for that.
+ * Answers transactions from a connection in memory. A new process needs a tenth of a second of
+ * processor time for its first connection and request, to initialize some hundred classes. It needs
+ * several tenths more until the quick compiler has translated their methods. While the member waits
+ * for its disk, there is time for that.
  */
 public final class WarmUp {
-    private static final int CALLS = 3;
+    /** The virtual machine compiles a method after about 200 calls. */
+    private static final int CALLS = 300;
+
     private static final int LIMIT_SECONDS = 10;
 
     // Flags of HTTP/2 frames.
@@ -67,6 +71,8 @@ public final class WarmUp {
      * @return whether all were answered
      */
     public static boolean run(ThreadFactory threads) throws IOException, InterruptedException {
+        // The metrics of applied requests take their names from this.
+        var _ = InternalRaftRequest.getDescriptor();
         return new WarmUp().serve(threads);
     }
 
@@ -95,7 +101,10 @@ public final class WarmUp {
                             .connect(address)
                             .sync()
                             .channel();
-            var _ = client.writeAndFlush(requests());
+            var _ = client.writeAndFlush(opening());
+            for (int call = 0; call < CALLS; call++) {
+                var _ = client.writeAndFlush(request(call));
+            }
             return answered.await(LIMIT_SECONDS, TimeUnit.SECONDS);
         }
     }
@@ -146,10 +155,13 @@ public final class WarmUp {
         }
     }
 
-    /** All that the client sends. */
-    private static ByteBuf requests() {
+    private static ByteBuf opening() {
         ByteBuf out = Unpooled.buffer().writeBytes(Http2CodecUtil.connectionPrefaceBuf());
         frame(out, Http2FrameTypes.SETTINGS, 0, 0, Unpooled.EMPTY_BUFFER);
+        return out;
+    }
+
+    private static ByteBuf request(int call) {
         ByteString key = ByteString.copyFromUtf8("key");
         byte[] request =
                 TxnRequest.newBuilder()
@@ -164,14 +176,14 @@ public final class WarmUp {
                                                 PutRequest.newBuilder().setKey(key).setValue(key)))
                         .build()
                         .toByteArray();
-        for (int call = 0; call < CALLS; call++) {
-            int stream = 2 * call + 1;
-            frame(out, Http2FrameTypes.HEADERS, END_HEADERS, stream, headers());
-            // gRPC's prefix of a message: whether it is compressed, and its length.
-            ByteBuf message =
-                    Unpooled.buffer().writeByte(0).writeInt(request.length).writeBytes(request);
-            frame(out, Http2FrameTypes.DATA, END_STREAM, stream, message);
-        }
+        // The same kind of buffer as a socket's.
+        ByteBuf out = ByteBufAllocator.DEFAULT.ioBuffer();
+        int stream = 2 * call + 1;
+        frame(out, Http2FrameTypes.HEADERS, END_HEADERS, stream, headers());
+        // gRPC's prefix of a message: whether it is compressed, and its length.
+        ByteBuf message =
+                Unpooled.buffer().writeByte(0).writeInt(request.length).writeBytes(request);
+        frame(out, Http2FrameTypes.DATA, END_STREAM, stream, message);
         return out;
     }
 

@@ -1,5 +1,6 @@
 package dev.plinth.server.boot;
 
+import dev.plinth.mvcc.IndexWarmUp;
 import dev.plinth.server.api.WarmUp;
 import dev.plinth.server.config.AdvertisedHost;
 import dev.plinth.server.config.CompatVersion;
@@ -13,11 +14,13 @@ import dev.plinth.server.config.FlagParser;
 import dev.plinth.server.config.FlagTable;
 import dev.plinth.server.config.FlagValues;
 import dev.plinth.server.config.ServerConfig;
+import dev.plinth.server.gateway.HttpGateway;
 import dev.plinth.server.member.StartException;
 import dev.plinth.server.observe.Log;
 import dev.plinth.server.observe.LogSink;
 import dev.plinth.server.observe.SinkLoggerFinder;
 import dev.plinth.walio.io.SystemClock;
+import dev.plinth.walio.io.ThreadPriorities;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -34,6 +37,9 @@ final class ServerProcess {
     private static final int USAGE = 2;
     private static final int FAILED = 1;
 
+    /** Leaves the optimizing compiler a fifth of a core that it shares with another thread. */
+    private static final int COMPILER_NICE = 7;
+
     private final Map<String, String> environment;
     private final LogSink sink = SinkLoggerFinder.processSink();
     private final Log log = new Log(sink, "");
@@ -43,6 +49,7 @@ final class ServerProcess {
     }
 
     int run(List<String> arguments) {
+        warmUpThread(this::lowerCompiler).start();
         FlagTable table = FlagTable.standard();
         FlagParser.Result parsed;
         try {
@@ -160,12 +167,27 @@ final class ServerProcess {
     }
 
     /**
-     * Answers a few calls in memory, so that the first client does not wait for classes to load. If
-     * this fails, the member starts anyway.
+     * Makes the optimizing compiler give way to the member's threads. It has many seconds of work
+     * after a start, and requests would wait for its core. The quick compiler keeps its priority,
+     * because without it, requests are interpreted.
+     */
+    private void lowerCompiler() {
+        try {
+            var _ = ThreadPriorities.lower("C2 Compiler", COMPILER_NICE);
+        } catch (IOException | RuntimeException e) {
+            log.debug("did not lower the compiler", "error", String.valueOf(e.getMessage()));
+        }
+    }
+
+    /**
+     * Answers a few calls in memory, so that the first clients do not wait for classes and the
+     * compiler. If this fails, the member starts anyway.
      */
     private void warmUp() {
         try {
             boolean isDone = WarmUp.run(ServerProcess::warmUpThread);
+            int _ = IndexWarmUp.run();
+            HttpGateway.warmUp();
             log.debug("warmed up the request path", "done", isDone);
         } catch (IOException | RuntimeException e) {
             log.debug("did not warm up the request path", "error", String.valueOf(e.getMessage()));

@@ -2,6 +2,8 @@ package dev.plinth.server.gateway;
 
 import com.google.protobuf.Descriptors.Descriptor;
 import com.google.protobuf.Message;
+import dev.plinth.api.etcdserverpb.RangeRequest;
+import dev.plinth.api.etcdserverpb.RangeResponse;
 import dev.plinth.server.json.JsonStrings;
 import dev.plinth.server.tls.RemoteIdentity;
 import io.grpc.CallOptions;
@@ -15,6 +17,7 @@ import io.netty.handler.codec.http.HttpMethod;
 import io.netty.handler.codec.http.HttpRequest;
 import io.netty.handler.codec.http.HttpResponseStatus;
 import io.netty.handler.codec.http.QueryStringDecoder;
+import java.io.IOException;
 import java.util.List;
 import java.util.Locale;
 import java.util.Map;
@@ -57,6 +60,18 @@ public final class HttpGateway implements DispatchedHttp {
         this.endpoints = endpoints;
         this.options = options;
         this.isAuthEnabled = isAuthEnabled;
+    }
+
+    /** Converts a request and a response, so that the first client does not wait for classes. */
+    public static void warmUp() throws IOException {
+        try {
+            var _ = JsonMapping.parse("{\"key\":\"aw==\"}", RangeRequest.getDefaultInstance());
+        } catch (JsonSyntaxException e) {
+            throw new IOException(e);
+        }
+        var _ =
+                new JsonAnswers(RangeResponse.getDescriptor(), false, new JsonShape.Shapes())
+                        .whole(RangeResponse.newBuilder().setCount(1).build().toByteArray());
     }
 
     @Override
