@@ -51,7 +51,7 @@ public final class Backend implements AutoCloseable {
     private static final double FILL_PERCENT = 0.9;
 
     /** If this many times the flush limit is buffered, the apply thread does a flush itself. */
-    private static final int BACKLOG_LIMIT = 8;
+    private static final int BACKLOG_LIMIT = 32;
 
     private final BackendOptions options;
     private final Epochs epochs = new Epochs();

@@ -20,7 +20,7 @@ public record BackendOptions(
      * etcd's limits for a flush, 100 ms and 10 000 operations; a checkpoint every 5 s or 64 MiB.
      */
     public static final BackendOptions DEFAULT =
-            new BackendOptions(100_000_000L, 10_000, 4L << 20, 5_000_000_000L, 64L << 20);
+            new BackendOptions(100_000_000L, 10_000, 1L << 20, 5_000_000_000L, 64L << 20);
 
     public BackendOptions {
         if (flushIntervalNanos <= 0

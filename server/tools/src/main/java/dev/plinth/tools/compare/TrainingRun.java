@@ -1,77 +1,62 @@
 package dev.plinth.tools.compare;
 
-import com.google.protobuf.ByteString;
-import dev.plinth.api.etcdserverpb.KVGrpc;
-import dev.plinth.api.etcdserverpb.PutRequest;
 import dev.plinth.server.boot.EmbeddedMember;
 import dev.plinth.server.boot.Main;
 import dev.plinth.server.member.StartException;
 import dev.plinth.server.observe.LogLevel;
 import dev.plinth.server.observe.LogSink;
-import io.grpc.ManagedChannel;
-import io.grpc.netty.NettyChannelBuilder;
 import java.io.IOException;
 import java.net.InetAddress;
 import java.net.ServerSocket;
-import java.nio.file.Files;
+import java.net.Socket;
+import java.nio.charset.StandardCharsets;
 import java.nio.file.Path;
+import java.time.Duration;
 import java.time.InstantSource;
 import java.time.ZoneOffset;
 import java.util.ArrayList;
 import java.util.List;
-import java.util.concurrent.TimeUnit;
 import java.util.stream.Collectors;
 
 /**
- * Runs three members in one process under every kind of load for a few seconds. The virtual machine
- * records which classes a leader and its followers need and which of their methods are hot. The
- * launcher makes it save this profile. A server that starts with the profile is ready sooner, even
- * if it is alone in its cluster.
+ * Runs members under every kind of load for a few seconds: one that is alone, at its first start
+ * and after a restart, and a cluster of three. The virtual machine records which classes they need
+ * and which of their methods are hot. The launcher makes it save this profile. A server that starts
+ * with the profile is ready sooner, and is fast sooner.
  *
- * <p>Run it twice on the same folder, so that the second run covers a start with existing databases
- * and logs.
+ * <p>{@link TrainingLoad} runs in another process. Every server would otherwise load the classes of
+ * its clients, and compile their methods.
  */
 public final class TrainingRun {
     private static final int MEMBERS = 3;
-    private static final int KEYS = 10_000;
-    private static final int PUTS = 30_000;
-    private static final int READS = 10_000;
+    private static final Duration START_LIMIT = Duration.ofMinutes(1);
 
-    /** Each with a lease, a watch, a request in JSON and logins. */
-    private static final int SESSIONS = 5;
-
-    private static final int START_LIMIT_SECONDS = 60;
-
-    /** A member's name and addresses. The second run uses the same ones. */
-    private record Address(String name, String client, String peer) {
-        static Address of(int number) throws IOException {
-            return new Address(
-                    "training" + number,
-                    "127.0.0.1:" + freePort(),
-                    "http://127.0.0.1:" + freePort());
+    /** A member's name and ports. */
+    private record Address(String name, int clientPort, int peerPort) {
+        static Address of(String name) throws IOException {
+            return new Address(name, freePort(), freePort());
         }
 
-        static Address of(String line) {
-            String[] words = line.split(" ", -1);
-            return new Address(words[0], words[1], words[2]);
+        String client() {
+            return "127.0.0.1:" + clientPort;
         }
 
-        String line() {
-            return name + " " + client + " " + peer;
+        String peer() {
+            return "http://127.0.0.1:" + peerPort;
         }
 
         List<String> flags(String folder, List<Address> cluster) {
             String members =
                     cluster.stream()
-                            .map(address -> address.name + "=" + address.peer)
+                            .map(address -> address.name + "=" + address.peer())
                             .collect(Collectors.joining(","));
             return List.of(
                     "--name=" + name,
                     "--data-dir=" + folder + "/" + name,
-                    "--listen-client-urls=http://" + client,
-                    "--advertise-client-urls=http://" + client,
-                    "--listen-peer-urls=" + peer,
-                    "--initial-advertise-peer-urls=" + peer,
+                    "--listen-client-urls=http://" + client(),
+                    "--advertise-client-urls=http://" + client(),
+                    "--listen-peer-urls=" + peer(),
+                    "--initial-advertise-peer-urls=" + peer(),
                     "--initial-cluster=" + members);
         }
     }
@@ -80,33 +65,28 @@ public final class TrainingRun {
 
     /** Runs the training with its data in {@code arguments[0]}, and ends the process. */
     public static void main(String[] arguments) throws Exception {
-        List<Address> cluster = cluster(Files.createDirectories(Path.of(arguments[0])));
-        // This does not wait until the cluster has a leader, which needs a second member.
-        for (Address follower : cluster.subList(1, MEMBERS)) {
-            startInThisProcess(follower.flags(arguments[0], cluster));
+        Address alone = Address.of("alone");
+        List<String> flags = alone.flags(arguments[0], List.of(alone));
+        try (EmbeddedMember first = start(flags)) {
+            first.awaitServing(START_LIMIT);
+            putKey(alone);
         }
-        // Start the first member through the real main method, so that the profile covers it.
+        // The restart goes through the real main method, so that the profile covers it.
         List<String> command = new ArrayList<>(List.of("server"));
-        command.addAll(cluster.getFirst().flags(arguments[0], cluster));
+        command.addAll(flags);
         new Thread(() -> Main.main(command.toArray(String[]::new)), "main").start();
-        load(cluster.getFirst().client());
-        System.exit(0);
-    }
 
-    private static List<Address> cluster(Path folder) throws IOException {
-        Path file = folder.resolve("members");
-        if (Files.exists(file)) {
-            return Files.readAllLines(file).stream().map(Address::of).toList();
-        }
         List<Address> cluster = new ArrayList<>();
         for (int number = 0; number < MEMBERS; number++) {
-            cluster.add(Address.of(number));
+            cluster.add(Address.of("member" + number));
         }
-        Files.write(file, cluster.stream().map(Address::line).toList());
-        return cluster;
+        for (Address member : cluster) {
+            var _ = start(member.flags(arguments[0], cluster));
+        }
+        System.exit(load(alone, cluster.getFirst()));
     }
 
-    private static void startInThisProcess(List<String> flags) throws StartException {
+    private static EmbeddedMember start(List<String> flags) throws StartException {
         LogSink quiet =
                 new LogSink(
                         InstantSource.system(),
@@ -115,36 +95,47 @@ public final class TrainingRun {
                                 LogLevel.ERROR,
                                 LogSink.Format.JSON,
                                 List.of(LogSink.standardError())));
-        var _ = EmbeddedMember.start(flags, quiet, () -> Runtime.getRuntime().halt(1));
+        return EmbeddedMember.start(flags, quiet, () -> Runtime.getRuntime().halt(1));
     }
 
-    private static void load(String endpoint) throws IOException, InterruptedException {
-        Workload.Requests requests = Workload.Requests.of(KEYS, 256);
-        ManagedChannel channel = NettyChannelBuilder.forTarget(endpoint).usePlaintext().build();
-        KVGrpc.newBlockingStub(channel)
-                .withWaitForReady()
-                .withDeadlineAfter(START_LIMIT_SECONDS, TimeUnit.SECONDS)
-                .put(
-                        PutRequest.newBuilder()
-                                .setKey(ByteString.copyFromUtf8("training"))
-                                .setValue(requests.value())
-                                .build());
-        channel.shutdownNow();
-        try (ClosedLoop loop = new ClosedLoop(endpoint, 8)) {
-            loop.run(Workload.PUT, requests, 64, PUTS);
-            loop.run(Workload.PUT, requests, 1, PUTS / 20);
-            loop.run(Workload.GET, requests, 16, READS);
-            loop.run(Workload.GET_SERIALIZABLE, requests, 16, READS);
-            loop.run(Workload.RANGE_100, requests, 8, READS / 20);
-            loop.run(Workload.TXN, requests, 16, READS);
-            loop.run(Workload.TXN_10, requests, 4, READS / 20);
+    /** Gives the restart something to read. A plain socket needs no classes of a client. */
+    private static void putKey(Address member) throws IOException {
+        String body = "{\"key\":\"aw==\"}";
+        String request =
+                "POST /v3/kv/put HTTP/1.0\r\nHost: localhost\r\nContent-Length: "
+                        + body.length()
+                        + "\r\n\r\n"
+                        + body;
+        try (Socket socket = new Socket(InetAddress.getLoopbackAddress(), member.clientPort)) {
+            socket.getOutputStream().write(request.getBytes(StandardCharsets.US_ASCII));
+            var _ = socket.getInputStream().readAllBytes();
         }
-        try (WatchFanOut watchers = new WatchFanOut(endpoint, requests.key(0), 100, 10, 2)) {
-            watchers.run(100, requests.value(), 100);
-        }
-        for (int i = 0; i < SESSIONS; i++) {
-            var _ = FirstRequests.of(endpoint, 0);
-        }
+    }
+
+    /** Returns the exit code of the load. */
+    private static int load(Address alone, Address ofCluster)
+            throws IOException, InterruptedException {
+        return new ProcessBuilder(
+                        Path.of(System.getProperty("java.home"), "bin", "java").toString(),
+                        "-XX:+UseSerialGC",
+                        "-XX:TieredStopAtLevel=1",
+                        "-XX:-UsePerfData",
+                        "--enable-native-access=ALL-UNNAMED",
+                        "--sun-misc-unsafe-memory-access=allow",
+                        "--class-path",
+                        forChild("java.class.path") + ":" + forChild("jdk.module.path") + "/*",
+                        TrainingLoad.class.getName(),
+                        alone.client(),
+                        ofCluster.client())
+                .inheritIO()
+                .start()
+                .waitFor();
+    }
+
+    /** The launcher may name its folder by a file descriptor, which a child does not inherit. */
+    private static String forChild(String pathProperty) {
+        return System.getProperty(pathProperty)
+                .replace("/proc/self/", "/proc/" + ProcessHandle.current().pid() + "/");
     }
 
     private static int freePort() throws IOException {
