@@ -25,6 +25,13 @@ final class FloodGuard {
      */
     static final int UNREAD_ANSWERS_MAX = 10_000;
 
+    /**
+     * How much the server reads after it has ended a connection. If it read nothing, the kernel
+     * would spend much time on a receive buffer full of small packets. Only a client that sends
+     * large ones gets this far, and that client may wait.
+     */
+    static final long DISCARDED_BYTES_MAX = 16 << 20;
+
     static final long PERIOD_NANOS = TimeUnit.SECONDS.toNanos(1);
 
     /** The reason that the client is given. */
@@ -33,6 +40,7 @@ final class FloodGuard {
     private final Ticker clock;
     private int uselessFrames;
     private long periodStart;
+    private long discardedBytes;
     private int unreadAnswers;
 
     FloodGuard(Ticker clock) {
@@ -79,6 +87,12 @@ final class FloodGuard {
         if (unreadAnswers > UNREAD_ANSWERS_MAX) {
             throw flood();
         }
+    }
+
+    /** Counts bytes that came after the end. Returns whether to read more of them. */
+    boolean mayDiscard(int bytes) {
+        discardedBytes += bytes;
+        return discardedBytes < DISCARDED_BYTES_MAX;
     }
 
     private static Http2Exception flood() {

@@ -93,6 +93,9 @@ final class ServerConnection implements FrameReader.Listener {
     void read(ByteBuf bytes) {
         sender.expectRun();
         if (state == State.ENDED) {
+            if (!floodGuard.mayDiscard(bytes.readableBytes())) {
+                channel().config().setAutoRead(false);
+            }
             return;
         }
         keepAlive.heard();

@@ -53,6 +53,15 @@ final class FloodGuardTest extends OpenConnection {
     }
 
     @Test
+    void serverStopsReadingAFloodThatGoesOn() {
+        assertAllowsOnly(ALLOWED, _ -> client.settings(new Http2Settings()));
+        client.raw(new byte[(int) FloodGuard.DISCARDED_BYTES_MAX / 2]).exchange();
+        assertThat(client.socket().config().isAutoRead()).isTrue();
+        client.raw(new byte[(int) FloodGuard.DISCARDED_BYTES_MAX / 2]).exchange();
+        assertThat(client.socket().config().isAutoRead()).isFalse();
+    }
+
+    @Test
     void framesMayExceedTheLimitIfTheyComeSlowly() {
         for (int i = 0; i < 5; i++) {
             assertNoFlood(send(ALLOWED, _ -> client.settings(new Http2Settings())));
