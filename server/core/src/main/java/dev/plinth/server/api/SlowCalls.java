@@ -19,11 +19,13 @@ import org.jspecify.annotations.Nullable;
  * longer than 100 ms, it logs how long each step took. Any thread. A fast call costs one additional
  * clock read.
  *
- * @param thresholdNanos log calls that take longer than this
- * @param wallMillis time of day
+ * <p>An overloaded member has nothing but slow calls, and describing each would make it slower
+ * still. So this logs at most {@value #LINES_PER_SECOND_MAX} lines of each kind per second.
  */
-public record SlowCalls(
-        LongSupplier nanoClock, LongSupplier wallMillis, long thresholdNanos, Log log) {
+public final class SlowCalls {
+    static final int LINES_PER_SECOND_MAX = 100;
+
+    private static final long SECOND_NANOS = 1_000_000_000L;
     private static final long TRACE_NANOS = 100_000_000L;
 
     /** etcd's names for the operations whose steps are logged. */
@@ -35,6 +37,45 @@ public record SlowCalls(
                     "etcdserverpb.KV/Txn", "transaction",
                     "etcdserverpb.KV/Compact", "compact");
 
+    private final LongSupplier nanoClock;
+    private final LongSupplier wallMillis;
+    private final long thresholdNanos;
+    private final Log log;
+    private final Allowance traces = new Allowance();
+    private final Allowance warnings = new Allowance();
+
+    /** Counts the lines of one kind. */
+    private static final class Allowance {
+        private long second;
+        private int lines;
+
+        synchronized boolean take(long nowNanos) {
+            long nowSecond = Math.floorDiv(nowNanos, SECOND_NANOS);
+            lines = nowSecond == second ? lines + 1 : 1;
+            second = nowSecond;
+            return lines <= LINES_PER_SECOND_MAX;
+        }
+    }
+
+    /**
+     * Creates the log of slow calls.
+     *
+     * @param wallMillis time of day
+     * @param thresholdNanos log calls that take longer than this
+     */
+    public SlowCalls(
+            LongSupplier nanoClock, LongSupplier wallMillis, long thresholdNanos, Log log) {
+        this.nanoClock = nanoClock;
+        this.wallMillis = wallMillis;
+        this.thresholdNanos = thresholdNanos;
+        this.log = log;
+    }
+
+    /** The time on the clock that measures calls. */
+    long nowNanos() {
+        return nanoClock.getAsLong();
+    }
+
     void answered(
             ServerCall<?, Reply> call,
             @Nullable Object request,
@@ -42,15 +83,17 @@ public record SlowCalls(
             CallTimes times) {
         long now = nanoClock.getAsLong();
         long nanos = now - times.start();
-        if (nanos <= TRACE_NANOS && nanos <= thresholdNanos) {
+        boolean isTraced = nanos > TRACE_NANOS && traces.take(now);
+        boolean isWarned = nanos > thresholdNanos && warnings.take(now);
+        if (!isTraced && !isWarned) {
             return;
         }
         Instant start = Instant.ofEpochMilli(wallMillis.getAsLong() - nanos / 1_000_000);
         Object message = request instanceof EncodedRequest<?> encoded ? encoded.message() : request;
-        if (nanos > TRACE_NANOS) {
+        if (isTraced) {
             trace(call.getMethodDescriptor().getFullMethodName(), message, start, times, now);
         }
-        if (nanos <= thresholdNanos) {
+        if (!isWarned) {
             return;
         }
         log.warn(

@@ -80,7 +80,7 @@ final class UnaryCall {
         this.headers = headers;
         this.member = member;
         this.slowCalls = slowCalls;
-        this.startNanos = slowCalls.nanoClock().getAsLong();
+        this.startNanos = slowCalls.nowNanos();
         this.deadline = GrpcCall.deadlineOf(call);
     }
 

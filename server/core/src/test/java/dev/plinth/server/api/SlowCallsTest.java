@@ -3,6 +3,7 @@ package dev.plinth.server.api;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.google.protobuf.ByteString;
+import dev.plinth.api.etcdserverpb.KVGrpc;
 import dev.plinth.api.etcdserverpb.PutRequest;
 import dev.plinth.api.etcdserverpb.RangeRequest;
 import dev.plinth.server.testing.CapturedLog;
@@ -13,7 +14,8 @@ class SlowCallsTest {
     private static final long MILLI = 1_000_000L;
 
     private final CapturedLog log = new CapturedLog();
-    private final SlowCalls calls = new SlowCalls(() -> 0, () -> 0, 300 * MILLI, log.log());
+    private long now;
+    private final SlowCalls calls = new SlowCalls(() -> now, () -> 0, 300 * MILLI, log.log());
 
     @Test
     void readHasSeparateSteps() {
@@ -54,6 +56,18 @@ class SlowCallsTest {
                 .contains("'process raft request'  (duration: 150ms)")
                 .contains("\"step_count\":1")
                 .doesNotContain("secret");
+    }
+
+    @Test
+    void overloadCausesOnlySomeTracesPerSecond() {
+        FakeCall<PutRequest> call = new FakeCall<>(KVGrpc.getPutMethod());
+        for (int second = 1; second <= 2; second++) {
+            for (int i = 0; i < 3 * SlowCalls.LINES_PER_SECOND_MAX; i++) {
+                now = second * 1000L * MILLI + i;
+                calls.answered(call, null, null, new CallTimes(now - 150 * MILLI, 0, 0));
+            }
+            assertThat(log.text().lines()).hasSize(second * SlowCalls.LINES_PER_SECOND_MAX);
+        }
     }
 
     @Test
