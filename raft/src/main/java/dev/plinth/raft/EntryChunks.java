@@ -36,19 +36,6 @@ final class EntryChunks {
         return bytes;
     }
 
-    /**
-     * How many entries to drop from the front so that the rest takes at most {@code bytesMax}
-     * bytes.
-     */
-    int excess(long bytesMax) {
-        long left = bytes;
-        int dropped = 0;
-        while (left > bytesMax) {
-            left -= get(dropped++).encodedSize();
-        }
-        return dropped;
-    }
-
     Entry get(int position) {
         int slot = start + position;
         return chunks[slot >> SHIFT][slot & (CHUNK - 1)];

@@ -9,7 +9,7 @@ import org.jspecify.annotations.Nullable;
  * node reads.
  *
  * <p>Appending writes one array slot per entry. Growing and compacting copy nothing (see {@link
- * EntryChunks}).
+ * EntryChunks}). Older entries can be {@linkplain #pack packed}.
  */
 public final class MemoryStorage implements RaftStorage {
     private HardState hardState = HardState.EMPTY;
@@ -22,7 +22,11 @@ public final class MemoryStorage implements RaftStorage {
     private long compactedIndex;
 
     private long compactedTerm;
-    private EntryChunks entries = new EntryChunks();
+
+    /** The older entries. {@link #recent} continues where they end. */
+    private PackedEntries packed = new PackedEntries();
+
+    private EntryChunks recent = new EntryChunks();
 
     /** Creates an empty log whose first index is 1. */
     public MemoryStorage() {}
@@ -54,10 +58,41 @@ public final class MemoryStorage implements RaftStorage {
                             + Long.toUnsignedString(last())
                             + ")");
         }
-        if (entries.count() == 0) {
+        if (last() == compactedIndex) {
             throw new StorageException(StorageException.Reason.UNAVAILABLE);
         }
-        return lo == hi ? List.of() : entries.slice(position(lo), position(hi), sizeMax);
+        return lo == hi ? List.of() : slice(position(lo), position(hi), sizeMax);
+    }
+
+    private List<Entry> slice(int lo, int hi, long sizeMax) {
+        int firstRecent = packed.count();
+        if (lo >= firstRecent) {
+            return recent.slice(lo - firstRecent, hi - firstRecent, sizeMax);
+        }
+        int end = lo + 1;
+        for (long size = sizeAt(lo); end < hi; end++) {
+            size += sizeAt(end);
+            if (U64.gt(size, sizeMax)) {
+                break;
+            }
+        }
+        Entry[] slice = new Entry[end - lo];
+        for (int at = lo; at < end; at++) {
+            slice[at - lo] = at < firstRecent ? packed.get(at) : recent.get(at - firstRecent);
+        }
+        return EntryList.of(slice, 0, slice.length);
+    }
+
+    private int sizeAt(int position) {
+        return position < packed.count()
+                ? packed.size(position)
+                : recent.get(position - packed.count()).encodedSize();
+    }
+
+    private long termAt(int position) {
+        return position < packed.count()
+                ? packed.term(position)
+                : recent.get(position - packed.count()).term();
     }
 
     private int position(long index) {
@@ -72,7 +107,7 @@ public final class MemoryStorage implements RaftStorage {
         if (U64.gt(index, last())) {
             throw new StorageException(StorageException.Reason.UNAVAILABLE);
         }
-        return index == compactedIndex ? compactedTerm : entries.get(position(index)).term();
+        return index == compactedIndex ? compactedTerm : termAt(position(index));
     }
 
     @Override
@@ -81,7 +116,7 @@ public final class MemoryStorage implements RaftStorage {
     }
 
     private long last() {
-        return compactedIndex + entries.count();
+        return compactedIndex + packed.count() + recent.count();
     }
 
     @Override
@@ -106,7 +141,8 @@ public final class MemoryStorage implements RaftStorage {
         snapshot = newer;
         compactedIndex = newer.index();
         compactedTerm = newer.term();
-        entries = new EntryChunks();
+        packed = new PackedEntries();
+        recent = new EntryChunks();
     }
 
     /**
@@ -136,7 +172,7 @@ public final class MemoryStorage implements RaftStorage {
 
     /** Encoded size of the available entries. */
     public synchronized long bytes() {
-        return entries.bytes();
+        return packed.bytes() + recent.bytes();
     }
 
     /**
@@ -144,7 +180,26 @@ public final class MemoryStorage implements RaftStorage {
      * bytesMax} bytes. If nothing needs to be dropped, this is less than the first index.
      */
     public synchronized long excessUpTo(long bytesMax) {
-        return compactedIndex + entries.excess(bytesMax);
+        int dropped = 0;
+        for (long left = bytes(); left > bytesMax; dropped++) {
+            left -= sizeAt(dropped);
+        }
+        return compactedIndex + dropped;
+    }
+
+    /**
+     * Stores the entries up to an index in a form that costs the garbage collector nothing, but is
+     * slower to read. Meant for applied entries, which only a slow follower asks for. No method
+     * returns anything different afterwards.
+     */
+    public synchronized void pack(long index) {
+        long wanted = Math.min(index, last()) - compactedIndex - packed.count();
+        if (wanted > 0) {
+            for (int i = 0; i < wanted; i++) {
+                packed.add(recent.get(i));
+            }
+            recent.drop((int) wanted);
+        }
     }
 
     /**
@@ -166,9 +221,11 @@ public final class MemoryStorage implements RaftStorage {
                             + ")");
         }
         int last = position(index);
-        compactedTerm = entries.get(last).term();
+        compactedTerm = termAt(last);
         compactedIndex = index;
-        entries.drop(last + 1);
+        int packedOnes = Math.min(last + 1, packed.count());
+        packed.drop(packedOnes);
+        recent.drop(last + 1 - packedOnes);
     }
 
     /**
@@ -198,7 +255,9 @@ public final class MemoryStorage implements RaftStorage {
                             + Long.toUnsignedString(addedFirst)
                             + "]");
         }
-        entries.truncate((int) (addedFirst - first));
-        entries.add(added);
+        int kept = (int) (addedFirst - first);
+        packed.truncate(Math.min(kept, packed.count()));
+        recent.truncate(kept - packed.count());
+        recent.add(added);
     }
 }

@@ -35,6 +35,9 @@ public final class SnapshotKeeper {
     /** How many entries to apply between two trims of the log in memory. */
     private static final long TRIM_STEP = 1000;
 
+    /** How many applied entries to pack together. */
+    private static final long PACK_STEP = 64;
+
     /**
      * The entries in memory may exceed their limit by this fraction of it. Otherwise, every new
      * entry would trim the log.
@@ -73,6 +76,7 @@ public final class SnapshotKeeper {
     private final CatchUpHolds holds = new CatchUpHolds();
     private final Log log;
     private long trimmedAt;
+    private long packedAt;
     private boolean isLowered;
 
     /** A snapshot is needed if the newest one is below this index. */
@@ -172,11 +176,19 @@ public final class SnapshotKeeper {
     /**
      * Drops entries from memory that no follower will need, or that take too much memory. Entries
      * that are not applied yet always stay. If a follower is being sent a snapshot, the entries
-     * that it needs next also stay, as long as there is room.
+     * that it needs next also stay, as long as there is room. Packs the applied entries that stay.
      *
      * @param confirmedIndex the last entry that raft knows to be applied; it may read later ones
      */
     void trim(long appliedIndex, long confirmedIndex) {
+        dropUnneeded(appliedIndex, confirmedIndex);
+        if (confirmedIndex - packedAt >= PACK_STEP) {
+            packedAt = confirmedIndex;
+            storage.pack(confirmedIndex);
+        }
+    }
+
+    private void dropUnneeded(long appliedIndex, long confirmedIndex) {
         long bytesMax = settings.catchUpBytes();
         boolean isTooLarge = storage.bytes() > bytesMax + bytesMax / SLACK_SHARE;
         if (appliedIndex == trimmedAt || (appliedIndex - trimmedAt < TRIM_STEP && !isTooLarge)) {
