@@ -5,6 +5,7 @@ import dev.plinth.mvcc.buffer.Changes;
 import dev.plinth.mvcc.buffer.RevisionBuffer;
 import dev.plinth.mvcc.codec.Bytes;
 import dev.plinth.mvcc.codec.KeyValueEncoder;
+import dev.plinth.mvcc.codec.ValueBytes;
 import dev.plinth.mvcc.index.IndexReader;
 import dev.plinth.mvcc.index.KeyIndex;
 import dev.plinth.mvcc.index.KeyState;
@@ -121,13 +122,18 @@ public final class WriteView implements ReadView {
      * @return the main revision of this transaction
      */
     public long put(byte[] key, byte[] value, long lease) {
+        return put(key, ValueBytes.of(value), lease);
+    }
+
+    /** Like {@link #put(byte[], byte[], long)}, for a value that has no array of its own. */
+    public long put(byte[] key, ValueBytes value, long lease) {
         requireOpen();
         long main = beginRevision + 1;
-        countSize(key, (long) key.length + value.length);
+        countSize(key, (long) key.length + value.length());
         index.put(key, main, sub, state);
         long create = state.create;
         long version = state.version;
-        int size = KeyValueEncoder.size(key, create, main, version, value, lease);
+        int size = KeyValueEncoder.size(key, create, main, version, value.length(), lease);
         RevisionBuffer buffer = backend.revisions();
         byte[] target = buffer.append(main, sub, false, size);
         int at = buffer.lastOffset();

@@ -21,12 +21,18 @@ public final class KeyValueEncoder {
     /** Size of an encoded pair in bytes. */
     public static int size(
             byte[] key, long create, long mod, long version, byte[] value, long lease) {
+        return size(key, create, mod, version, value.length, lease);
+    }
+
+    /** Size of an encoded pair whose value has this length. */
+    public static int size(
+            byte[] key, long create, long mod, long version, int valueLength, long lease) {
         long size =
                 (long) bytesSize(key.length)
                         + numberSize(create)
                         + numberSize(mod)
                         + numberSize(version)
-                        + bytesSize(value.length)
+                        + bytesSize(valueLength)
                         + numberSize(lease);
         return Math.toIntExact(size);
     }
@@ -41,11 +47,28 @@ public final class KeyValueEncoder {
             long version,
             byte[] value,
             long lease) {
+        return write(target, at, key, create, mod, version, ValueBytes.of(value), lease);
+    }
+
+    /** Writes a pair. Returns the position after it. */
+    public static int write(
+            byte[] target,
+            int at,
+            byte[] key,
+            long create,
+            long mod,
+            long version,
+            ValueBytes value,
+            long lease) {
         int position = putBytes(target, at, KEY, key);
         position = putNumber(target, position, CREATE, create);
         position = putNumber(target, position, MOD, mod);
         position = putNumber(target, position, VERSION, version);
-        position = putBytes(target, position, VALUE, value);
+        if (value.length() > 0) {
+            position = putNumber(target, position, VALUE, value.length());
+            value.copyTo(target, position);
+            position += value.length();
+        }
         return putNumber(target, position, LEASE, lease);
     }
 

@@ -132,11 +132,14 @@ final class Node {
         if (i == count) {
             return o + used(s, o);
         }
-        long slots = o + slotsAt(isLeaf(s, o), count);
-        return o
-                + (slotShift(s, o) == 1
-                        ? Short.toUnsignedInt(s.get(SHORT, slots + 2L * i))
-                        : s.get(INT, slots + 4L * i));
+        return o + slot(s, o + slotsAt(isLeaf(s, o), count), slotShift(s, o), i);
+    }
+
+    /** For searches, which read the header only once, because every access checks its bounds. */
+    private static int slot(MemorySegment s, long slots, int shift, int i) {
+        return shift == 1
+                ? Short.toUnsignedInt(s.get(SHORT, slots + 2L * i))
+                : s.get(INT, slots + 4L * i);
     }
 
     static void slot(MemorySegment s, long slots, int shift, int i, int offset) {
@@ -160,11 +163,13 @@ final class Node {
         if (byPrefix != 0) {
             return byPrefix < 0 ? 0 : count;
         }
+        long slots = o + slotsAt(true, count);
+        int shift = slotShift(s, o);
         int low = 0;
         int high = count;
         while (low < high) {
             int middle = (low + high) >>> 1;
-            if (compareSuffix(s, entryAt(s, o, middle), key, prefix) > 0) {
+            if (compareSuffix(s, o + slot(s, slots, shift, middle), key, prefix) > 0) {
                 low = middle + 1;
             } else {
                 high = middle;
@@ -192,13 +197,15 @@ final class Node {
         if (byPrefix != 0) {
             return byPrefix < 0 ? 0 : count - 1;
         }
+        long slots = o + slotsAt(false, count);
+        int shift = slotShift(s, o);
         int low = 1;
         int high = count;
         while (low < high) {
             int middle = (low + high) >>> 1;
-            long from = entryAt(s, o, middle);
-            int length = (int) (entryAt(s, o, middle + 1) - from);
-            if (compare(key, prefix, s, from, length) >= 0) {
+            int from = slot(s, slots, shift, middle);
+            int to = middle + 1 == count ? used(s, o) : slot(s, slots, shift, middle + 1);
+            if (compare(key, prefix, s, o + from, to - from) >= 0) {
                 low = middle + 1;
             } else {
                 high = middle;

@@ -207,6 +207,7 @@ final class KvService {
     private void proposeTxn(EncodedRequest<TxnRequest> request, Caller caller, UnaryCall call)
             throws RefusedException {
         TxnRequest txn = request.message();
+        call.asks(new ProposedTxn(request.entry()));
         namespaceGate.pass(
                 call,
                 view -> {

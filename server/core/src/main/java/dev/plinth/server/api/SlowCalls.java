@@ -89,7 +89,12 @@ public final class SlowCalls {
             return;
         }
         Instant start = Instant.ofEpochMilli(wallMillis.getAsLong() - nanos / 1_000_000);
-        Object message = request instanceof EncodedRequest<?> encoded ? encoded.message() : request;
+        Object message =
+                switch (request) {
+                    case EncodedRequest<?> encoded -> encoded.message();
+                    case ProposedTxn proposed -> proposed.message();
+                    case null, default -> request;
+                };
         if (isTraced) {
             trace(call.getMethodDescriptor().getFullMethodName(), message, start, times, now);
         }

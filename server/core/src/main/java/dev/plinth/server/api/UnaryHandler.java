@@ -100,6 +100,7 @@ final class UnaryHandler<Q> implements ContextFreeHandler<ReceivedMessage<Q>, Re
                 call.fail(Status.INTERNAL.withDescription("Half-closed without a request"));
                 return;
             }
+            request = null; // The call decides how long it needs the request.
             call.asks(received);
             try {
                 guard.check(learnerRule.allows(received), call.headers());

@@ -12,15 +12,18 @@ import dev.plinth.api.etcdserverpb.ResponseHeader;
 import dev.plinth.api.etcdserverpb.ResponseOp;
 import dev.plinth.api.etcdserverpb.TxnRequest;
 import dev.plinth.api.etcdserverpb.TxnResponse;
+import dev.plinth.api.mvccpb.KeyValue;
 import dev.plinth.mvcc.RangeQuery;
 import dev.plinth.mvcc.RangeResult;
 import dev.plinth.mvcc.ReadView;
 import dev.plinth.mvcc.WriteView;
+import dev.plinth.mvcc.codec.ValueBytes;
 import dev.plinth.mvcc.lease.Lessor;
 import dev.plinth.server.error.EtcdError;
 import dev.plinth.server.member.ApplyResult;
 import dev.plinth.server.member.RefusedException;
 import dev.plinth.server.member.ResponseBody;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Executes puts, deletes, ranges and transactions on a view of the store.
@@ -55,11 +58,13 @@ public final class TxnExecutor {
         checkLease(request);
         checkPair(request, view);
         namespaces.check(request, view);
-        PutResponse response = executePut(request, view, withPairs).build();
+        KeyValue previous = executePut(request, view, withPairs);
         metrics.put(request);
         return new ApplyResult.Done(
                 view.revision(),
-                response.hasPrevKv() ? ResponseBody.of(response) : ResponseBody.EMPTY);
+                previous == null
+                        ? ResponseBody.EMPTY
+                        : ResponseBody.of(PutResponse.newBuilder().setPrevKv(previous).build()));
     }
 
     /**
@@ -192,31 +197,44 @@ public final class TxnExecutor {
             TxnRequest request, WriteView view, TxnPath path, boolean withPairs) {
         boolean succeeded = path.take();
         TxnResponse.Builder response = TxnResponse.newBuilder().setSucceeded(succeeded);
+        // All writes of a transaction have the same revision, so plain puts share one answer.
+        ResponseOp plainPut = null;
         for (RequestOp op : TxnPath.branch(request, succeeded)) {
-            ResponseOp.Builder answer = ResponseOp.newBuilder();
-            switch (op.getRequestCase()) {
-                case REQUEST_RANGE ->
-                        answer.setResponseRange(
-                                executeRange(op.getRequestRange(), view, withPairs));
-                case REQUEST_PUT -> {
-                    PutResponse.Builder put = executePut(op.getRequestPut(), view, withPairs);
-                    answer.setResponsePut(put.setHeader(header(view)));
-                }
-                case REQUEST_DELETE_RANGE -> {
-                    DeleteRangeResponse.Builder delete =
-                            executeDelete(op.getRequestDeleteRange(), view, withPairs);
-                    answer.setResponseDeleteRange(delete.setHeader(header(view)));
-                }
-                case REQUEST_TXN -> {
-                    TxnResponse.Builder nested = execute(op.getRequestTxn(), view, path, withPairs);
-                    // As in etcd, a nested response has an empty header.
-                    answer.setResponseTxn(nested.setHeader(ResponseHeader.getDefaultInstance()));
-                }
-                case REQUEST_NOT_SET -> {}
+            if (!op.hasRequestPut()) {
+                response.addResponses(executeOther(op, view, path, withPairs));
+                continue;
             }
-            response.addResponses(answer);
+            KeyValue previous = executePut(op.getRequestPut(), view, withPairs);
+            if (previous != null) {
+                response.addResponses(answer(PutResponse.newBuilder().setPrevKv(previous), view));
+                continue;
+            }
+            if (plainPut == null) {
+                plainPut = answer(PutResponse.newBuilder(), view);
+            }
+            response.addResponses(plainPut);
         }
         return response;
+    }
+
+    private static ResponseOp answer(PutResponse.Builder put, ReadView view) {
+        return ResponseOp.newBuilder().setResponsePut(put.setHeader(header(view))).build();
+    }
+
+    private ResponseOp executeOther(RequestOp op, WriteView view, TxnPath path, boolean withPairs) {
+        ResponseOp.Builder answer = ResponseOp.newBuilder();
+        if (op.hasRequestRange()) {
+            answer.setResponseRange(executeRange(op.getRequestRange(), view, withPairs));
+        } else if (op.hasRequestDeleteRange()) {
+            DeleteRangeResponse.Builder delete =
+                    executeDelete(op.getRequestDeleteRange(), view, withPairs);
+            answer.setResponseDeleteRange(delete.setHeader(header(view)));
+        } else if (op.hasRequestTxn()) {
+            TxnResponse.Builder nested = execute(op.getRequestTxn(), view, path, withPairs);
+            // As in etcd, a nested response has an empty header.
+            answer.setResponseTxn(nested.setHeader(ResponseHeader.getDefaultInstance()));
+        }
+        return answer.build();
     }
 
     private static ResponseHeader header(ReadView view) {
@@ -231,10 +249,11 @@ public final class TxnExecutor {
         return response.setHeader(header(view)).build();
     }
 
-    private static PutResponse.Builder executePut(
+    /** Returns the previous pair, if there is one and the answer needs it. */
+    private static @Nullable KeyValue executePut(
             PutRequest request, WriteView view, boolean withPairs) {
         boolean withPrevious = withPairs && request.getPrevKv();
-        PutResponse.Builder response = PutResponse.newBuilder();
+        KeyValue replaced = null;
         byte[] key = request.getKey().toByteArray();
         long lease = request.getLease();
         byte[] value = null;
@@ -243,13 +262,27 @@ public final class TxnExecutor {
             if (previous.size() != 0) {
                 value = request.getIgnoreValue() ? previous.value(0) : null;
                 lease = request.getIgnoreLease() ? previous.lease(0) : lease;
-                if (withPrevious) {
-                    response.setPrevKv(StoredPairs.message(previous, 0));
-                }
+                replaced = withPrevious ? StoredPairs.message(previous, 0) : null;
             }
         }
-        view.put(key, value == null ? request.getValue().toByteArray() : value, lease);
-        return response;
+        view.put(
+                key,
+                value == null ? new SentValue(request.getValue()) : ValueBytes.of(value),
+                lease);
+        return replaced;
+    }
+
+    /** A value that is still in its log entry. */
+    private record SentValue(ByteString bytes) implements ValueBytes {
+        @Override
+        public int length() {
+            return bytes.size();
+        }
+
+        @Override
+        public void copyTo(byte[] target, int offset) {
+            bytes.copyTo(target, offset);
+        }
     }
 
     private static DeleteRangeResponse.Builder executeDelete(

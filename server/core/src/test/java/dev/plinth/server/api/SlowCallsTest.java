@@ -3,9 +3,13 @@ package dev.plinth.server.api;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.google.protobuf.ByteString;
+import dev.plinth.api.etcdserverpb.InternalRaftRequest;
 import dev.plinth.api.etcdserverpb.KVGrpc;
 import dev.plinth.api.etcdserverpb.PutRequest;
 import dev.plinth.api.etcdserverpb.RangeRequest;
+import dev.plinth.api.etcdserverpb.RequestOp;
+import dev.plinth.api.etcdserverpb.TxnRequest;
+import dev.plinth.server.apply.EntryWriter;
 import dev.plinth.server.testing.CapturedLog;
 import java.time.Instant;
 import org.junit.jupiter.api.Test;
@@ -56,6 +60,22 @@ class SlowCallsTest {
                 .contains("'process raft request'  (duration: 150ms)")
                 .contains("\"step_count\":1")
                 .doesNotContain("secret");
+    }
+
+    @Test
+    void proposedTransactionIsDecodedForItsTrace() {
+        PutRequest.Builder put = PutRequest.newBuilder().setKey(ByteString.copyFromUtf8("k"));
+        TxnRequest txn =
+                TxnRequest.newBuilder()
+                        .addSuccess(RequestOp.newBuilder().setRequestPut(put))
+                        .build();
+        now = 150 * MILLI;
+        calls.answered(
+                new FakeCall<>(KVGrpc.getTxnMethod()),
+                new ProposedTxn(EntryWriter.containing(InternalRaftRequest.TXN_FIELD_NUMBER, txn)),
+                null,
+                new CallTimes(0, 0, 0));
+        assertThat(log.text()).contains("trace[0] transaction").contains("key:\\\"k\\\"");
     }
 
     @Test
