@@ -1,6 +1,7 @@
 package dev.plinth.mvcc.codec;
 
 import java.lang.foreign.MemorySegment;
+import java.util.List;
 
 /**
  * Writes mvccpb.Event: 1 type (PUT 0, DELETE 1), 2 kv, 3 prev_kv.
@@ -11,6 +12,10 @@ import java.lang.foreign.MemorySegment;
 public final class EventEncoder {
     private static final int KV = 0x12;
     private static final int PREV_KV = 0x1A;
+
+    /** Field 11 of etcdserverpb.WatchResponse. */
+    private static final int EVENT_OF_RESPONSE = 0x5A;
+
     private static final byte[] DELETE = {0x08, 0x01};
 
     private EventEncoder() {}
@@ -31,6 +36,23 @@ public final class EventEncoder {
         int position = Bytes.putVarint(event, 3, pair.length);
         System.arraycopy(pair, 0, event, position, pair.length);
         return event;
+    }
+
+    /** Joins encoded events as they stand in a WatchResponse, each with its tag and length. */
+    public static byte[] asResponseFields(List<byte[]> events) {
+        int size = 0;
+        for (byte[] event : events) {
+            size += 1 + Bytes.varintSize(event.length) + event.length;
+        }
+        byte[] fields = new byte[size];
+        int position = 0;
+        for (byte[] event : events) {
+            fields[position] = EVENT_OF_RESPONSE;
+            position = Bytes.putVarint(fields, position + 1, event.length);
+            System.arraycopy(event, 0, fields, position, event.length);
+            position += event.length;
+        }
+        return fields;
     }
 
     /** Adds the previous pair, which this event replaced or deleted. */

@@ -1,15 +1,23 @@
 package dev.plinth.mvcc.watch;
 
+import dev.plinth.mvcc.codec.EventEncoder;
 import java.util.List;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Events sorted by revision, then by the order of changes in it. Immutable and shared between
  * watchers.
  */
 public final class WatchEvents {
+    /** Twice a round of the hub. More events come from one huge revision, which we do not copy. */
+    private static final int JOINED_BYTES_MAX = 2 << 20;
+
     private final List<WatchEvent> events;
     private final List<byte[]> encoded;
     private final long encodedBytes;
+
+    /** Two threads may both create this. They get the same result. */
+    private volatile byte @Nullable [] joined;
 
     WatchEvents(List<WatchEvent> events) {
         this.events = List.copyOf(events);
@@ -28,6 +36,21 @@ public final class WatchEvents {
     /** {@link WatchEvent#encoded} for each event. Shared. */
     public List<byte[]> encoded() {
         return encoded;
+    }
+
+    /**
+     * All of {@link #encoded} as the events of a {@code WatchResponse}, so that each watcher needs
+     * only one copy. Shared.
+     *
+     * @return null for a single event, and for very many
+     */
+    public byte @Nullable [] joined() {
+        byte[] known = joined;
+        if (known == null && encoded.size() > 1 && encodedBytes <= JOINED_BYTES_MAX) {
+            known = EventEncoder.asResponseFields(encoded);
+            joined = known;
+        }
+        return known;
     }
 
     /** {@link WatchEvent#encodedWithPrevious} for each event. */

@@ -50,6 +50,11 @@ final class Watcher {
         this.noDelete = request.noDelete();
     }
 
+    /** Whether it wants this event and every later one. */
+    boolean wantsAllFrom(WatchEvent event) {
+        return event.modRevision() >= next && !noDelete && !noPut;
+    }
+
     boolean wants(WatchEvent event) {
         return event.modRevision() >= next && !(event.isDelete() ? noDelete : noPut);
     }

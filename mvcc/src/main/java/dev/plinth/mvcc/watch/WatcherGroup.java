@@ -68,10 +68,7 @@ final class WatcherGroup {
 
     /** The part of the collected events that a watcher wants; null if there are none. */
     @Nullable WatchEvents eventsFor(Watcher watcher) {
-        int wanted = 0;
-        for (WatchEvent event : events) {
-            wanted += watcher.wants(event) ? 1 : 0;
-        }
+        int wanted = countWanted(watcher);
         if (wanted == 0) {
             return null;
         }
@@ -84,5 +81,16 @@ final class WatcherGroup {
             return all;
         }
         return new WatchEvents(events.stream().filter(watcher::wants).toList());
+    }
+
+    private int countWanted(Watcher watcher) {
+        if (events.isEmpty() || watcher.wantsAllFrom(events.getFirst())) {
+            return events.size();
+        }
+        int wanted = 0;
+        for (WatchEvent event : events) {
+            wanted += watcher.wants(event) ? 1 : 0;
+        }
+        return wanted;
     }
 }

@@ -7,6 +7,7 @@ import dev.plinth.server.member.ResponseBody;
 import dev.plinth.server.rpc.EncodableMessage;
 import java.io.IOException;
 import java.io.OutputStream;
+import org.jspecify.annotations.Nullable;
 
 /**
  * A response: the four numbers of the header, followed by the body.
@@ -92,6 +93,11 @@ public final class Reply implements EncodableMessage {
         CodedOutputStream out = CodedOutputStream.newInstance(stream, BUFFER_BYTES);
         writeTo(out);
         out.flush();
+    }
+
+    @Override
+    public byte @Nullable [] sharedEnd() {
+        return body instanceof WatchBody events ? events.joined() : null;
     }
 
     /** Writes a possibly long message as fast as the receiver accepts it. */

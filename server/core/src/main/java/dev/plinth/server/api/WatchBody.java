@@ -3,9 +3,11 @@ package dev.plinth.server.api;
 import com.google.protobuf.CodedOutputStream;
 import com.google.protobuf.WireFormat;
 import dev.plinth.api.etcdserverpb.WatchResponse;
+import dev.plinth.mvcc.watch.WatchEvents;
 import dev.plinth.server.member.ResponseBody;
 import java.io.IOException;
 import java.util.List;
+import org.jspecify.annotations.Nullable;
 
 /**
  * The body of a watch response with events: the watch id, whether it is a fragment, and the shared
@@ -14,9 +16,12 @@ import java.util.List;
  * @param watchId the watcher
  * @param fragment whether the next response continues this one
  * @param events encoded {@code mvccpb.Event}s
+ * @param joined the same events with their tags and lengths, if someone has that already
  * @param size encoded size
  */
-record WatchBody(long watchId, boolean fragment, List<byte[]> events, int size)
+@SuppressWarnings("ArrayRecordComponent") // shared bytes; bodies are never compared
+record WatchBody(
+        long watchId, boolean fragment, List<byte[]> events, byte @Nullable [] joined, int size)
         implements ResponseBody {
 
     static WatchBody of(long watchId, boolean fragment, List<byte[]> events) {
@@ -24,7 +29,17 @@ record WatchBody(long watchId, boolean fragment, List<byte[]> events, int size)
         for (byte[] event : events) {
             size += fieldSize(event.length);
         }
-        return new WatchBody(watchId, fragment, events, Math.toIntExact(size));
+        return new WatchBody(watchId, fragment, events, null, Math.toIntExact(size));
+    }
+
+    /** The body with all of the events, without previous pairs. */
+    static WatchBody of(long watchId, WatchEvents events) {
+        byte[] joined = events.joined();
+        if (joined == null) {
+            return of(watchId, false, events.encoded());
+        }
+        int size = prefixSize(watchId, false) + joined.length;
+        return new WatchBody(watchId, false, events.encoded(), joined, size);
     }
 
     /** How much an event adds to the size of a response. */
@@ -50,6 +65,10 @@ record WatchBody(long watchId, boolean fragment, List<byte[]> events, int size)
         }
         if (fragment) {
             out.writeBool(WatchResponse.FRAGMENT_FIELD_NUMBER, true);
+        }
+        if (joined != null) {
+            out.writeRawBytes(joined);
+            return;
         }
         for (byte[] event : events) {
             out.writeTag(WatchResponse.EVENTS_FIELD_NUMBER, WireFormat.WIRETYPE_LENGTH_DELIMITED);

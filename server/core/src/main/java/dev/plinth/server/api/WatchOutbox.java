@@ -302,11 +302,11 @@ final class WatchOutbox {
 
     private void send(Events message) {
         WatchEvents events = message.events();
-        List<byte[]> encoded =
+        WatchBody whole =
                 message.delivery().previousPairs()
-                        ? events.encodedWithPrevious(store)
-                        : events.encoded();
-        WatchBody whole = WatchBody.of(message.watchId(), false, encoded);
+                        ? WatchBody.of(message.watchId(), false, events.encodedWithPrevious(store))
+                        : WatchBody.of(message.watchId(), events);
+        List<byte[]> encoded = whole.events();
         if (message.delivery().fragments()
                 && encoded.size() > 1
                 && whole.size() >= messageBytesMax) {

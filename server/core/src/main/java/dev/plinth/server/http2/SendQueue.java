@@ -10,7 +10,8 @@ import org.jspecify.annotations.Nullable;
  * from it, under this object's lock.
  *
  * <p>Short messages are encoded into arrays, and share one when they wait together. Long ones are
- * in Netty's pooled memory, so that clients that do not read cannot fill the heap.
+ * in Netty's pooled memory, so that clients that do not read cannot fill the heap. Bytes that many
+ * streams share stay where they are until they are framed.
  */
 final class SendQueue {
     /** The queue is ready for more while it holds less than this. */
@@ -43,6 +44,13 @@ final class SendQueue {
 
         Bytes(int capacity) {
             array = new byte[capacity];
+        }
+
+        /** Has no room left, so nothing is written to the array. */
+        Bytes(byte[] shared, int start) {
+            this.array = shared;
+            this.start = start;
+            this.end = shared.length;
         }
     }
 
@@ -112,6 +120,14 @@ final class SendQueue {
             append(part);
         }
         count(length);
+    }
+
+    /** Adds an array from an offset to its end, without copying it. */
+    synchronized void addShared(byte[] array, int offset) {
+        if (!isComplete) {
+            append(new Bytes(array, offset));
+            count(array.length - offset);
+        }
     }
 
     /** Takes over the buffer. */

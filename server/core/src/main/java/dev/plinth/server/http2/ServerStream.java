@@ -90,6 +90,11 @@ public final class ServerStream {
         unsent.add(bytes);
     }
 
+    /** Writes an array from an offset to its end. It is not copied, so it must never change. */
+    public void writeShared(byte[] bytes, int offset) {
+        unsent.addShared(bytes, offset);
+    }
+
     /** Ends a response that has no trailers. */
     public void writeEnd() {
         unsent.addEnd();

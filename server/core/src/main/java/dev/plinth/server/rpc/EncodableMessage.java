@@ -2,6 +2,7 @@ package dev.plinth.server.rpc;
 
 import java.io.IOException;
 import java.io.OutputStream;
+import org.jspecify.annotations.Nullable;
 
 /** A response that encodes itself. A call sends it without the method's marshaller. */
 public interface EncodableMessage {
@@ -13,6 +14,13 @@ public interface EncodableMessage {
 
     /** Encodes a long message. May wait until the call is ready for more. */
     void writeTo(OutputStream target) throws IOException;
+
+    /**
+     * The end of a long message, if that is encoded already and never changes. It is not copied.
+     */
+    default byte @Nullable [] sharedEnd() {
+        return null;
+    }
 
     /** Releases the message's resources, whether it was written or not. */
     void release();

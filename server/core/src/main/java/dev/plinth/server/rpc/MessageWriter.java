@@ -47,7 +47,8 @@ final class MessageWriter {
     static void writeLong(EncodableMessage message, ServerStream stream) throws IOException {
         byte[] prefix = new byte[MessageReader.PREFIX_BYTES];
         writePrefix(message.size(), prefix, 0);
-        try (Chunks out = new Chunks(stream, (long) prefix.length + message.size())) {
+        long bytes = (long) prefix.length + message.size();
+        try (Chunks out = new Chunks(stream, bytes, message.sharedEnd())) {
             out.write(prefix);
             message.writeTo(out);
             if (out.missingBytes > 0) {
@@ -58,11 +59,13 @@ final class MessageWriter {
 
     private static final class Chunks extends OutputStream {
         private final ServerStream stream;
+        private final byte @Nullable [] sharedEnd;
         private long missingBytes;
         private @Nullable ByteBuf filling;
 
-        Chunks(ServerStream stream, long bytes) {
+        Chunks(ServerStream stream, long bytes, byte @Nullable [] sharedEnd) {
             this.stream = stream;
+            this.sharedEnd = sharedEnd;
             this.missingBytes = bytes;
         }
 
@@ -72,9 +75,14 @@ final class MessageWriter {
         }
 
         @Override
+        @SuppressWarnings("ReferenceEquality") // only that very array never changes
         public void write(byte[] bytes, int offset, int length) throws IOException {
             if (length > missingBytes) {
                 throw new IOException("a message is longer than it has declared");
+            }
+            if (bytes == sharedEnd && length == missingBytes && offset + length == bytes.length) {
+                endWith(bytes, offset);
+                return;
             }
             for (int at = offset, end = offset + length; at < end; ) {
                 ByteBuf chunk = filling;
@@ -96,6 +104,16 @@ final class MessageWriter {
                     }
                 }
             }
+        }
+
+        private void endWith(byte[] shared, int offset) {
+            ByteBuf begun = filling;
+            if (begun != null) {
+                filling = null;
+                stream.write(begun);
+            }
+            stream.writeShared(shared, offset);
+            missingBytes = 0;
         }
 
         @Override

@@ -6,6 +6,7 @@ import com.google.protobuf.ByteString;
 import dev.plinth.api.etcdserverpb.WatchResponse;
 import dev.plinth.api.mvccpb.Event;
 import dev.plinth.api.mvccpb.KeyValue;
+import dev.plinth.mvcc.codec.EventEncoder;
 import java.io.IOException;
 import java.util.List;
 import org.junit.jupiter.api.Test;
@@ -33,6 +34,17 @@ class SharedEventsTest {
         Reply reply = reply(EVENT, EVENT);
 
         assertThat(received(reply)).isEqualTo(WatchResponse.parseFrom(reply.toByteArray()));
+    }
+
+    @Test
+    void joinedEventsGiveTheSameBytes() {
+        List<byte[]> events = List.of(EVENT, new byte[0], new byte[20_000]);
+        WatchBody separate = WatchBody.of(5, false, events);
+        byte[] fields = EventEncoder.asResponseFields(events);
+        WatchBody joined = new WatchBody(5, false, events, fields, separate.size());
+
+        assertThat(Reply.withoutHeader(joined).toByteArray())
+                .isEqualTo(Reply.withoutHeader(separate).toByteArray());
     }
 
     @Test

@@ -60,6 +60,55 @@ final class MessagesTest extends OpenCalls {
         assertThat(client.body(1)).isEqualTo(framed(0, message)).isEqualTo(client.body(3));
     }
 
+    /** A message that writes the start of its array separately, as a buffered encoder does. */
+    private static final class Shared implements EncodableMessage {
+        private final byte[] bytes;
+
+        Shared(byte[] bytes) {
+            this.bytes = bytes;
+        }
+
+        @Override
+        public int size() {
+            return bytes.length;
+        }
+
+        @Override
+        public void writeTo(byte[] target, int offset) {
+            System.arraycopy(bytes, 0, target, offset, bytes.length);
+        }
+
+        @Override
+        public void writeTo(OutputStream target) throws IOException {
+            target.write(Arrays.copyOf(bytes, 100));
+            target.write(bytes, 100, bytes.length - 100);
+        }
+
+        @Override
+        public byte[] sharedEnd() {
+            return bytes;
+        }
+
+        @Override
+        public void release() {}
+    }
+
+    @Test
+    void sharedEndIsNotCopiedAndLaterMessagesFollowIt() {
+        byte[] bytes = new byte[40_000];
+        new Random(1).nextBytes(bytes);
+        client.wideWindows();
+        Call call = start(STREAM);
+        call.begin(new Shared(bytes));
+        call.server.sendMessage(ascii("next"));
+        bytes[bytes.length - 1]++;
+        ByteArrayOutputStream expected = new ByteArrayOutputStream();
+        expected.writeBytes(framed(0, bytes));
+        expected.writeBytes(framed("next"));
+        client.exchange();
+        assertThat(client.body(1)).isEqualTo(expected.toByteArray());
+    }
+
     @Test
     void onlyWantedMessagesArePassedOnAndOpenTheWindow() {
         Call call = start(STREAM);
