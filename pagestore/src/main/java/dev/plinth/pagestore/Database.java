@@ -464,6 +464,27 @@ public final class Database implements AutoCloseable {
         }
     }
 
+    /**
+     * Does a small part of the next checkpoint's writing, and makes nothing durable. A checkpoint
+     * that has to write many megabytes at once delays everybody else who uses the device.
+     *
+     * @return false if too little is waiting, or a checkpoint is running
+     */
+    public boolean writeBehind() {
+        // The kernel reports a failed write only once, so a checkpoint must not overtake this.
+        if (!checkpointing.tryLock()) {
+            return false;
+        }
+        try {
+            requireSound();
+            return pageFile.writeBehind();
+        } catch (IOException e) {
+            throw fail("write", e);
+        } finally {
+            checkpointing.unlock();
+        }
+    }
+
     private Checkpoint checkpointAfter(DurableState last) throws IOException {
         ReadTransaction captured;
         synchronized (fileEnd) {

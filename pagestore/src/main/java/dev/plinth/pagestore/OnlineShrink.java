@@ -80,6 +80,11 @@ public final class OnlineShrink {
         this(database, SEARCH_PAGES_MAX, CUT_BYTES_MAX);
     }
 
+    /** Creates a shrink that truncates at most {@code cutBytesMax} at a time. */
+    public OnlineShrink(Database database, long cutBytesMax) {
+        this(database, SEARCH_PAGES_MAX, cutBytesMax);
+    }
+
     /**
      * Creates a shrink with other limits.
      *

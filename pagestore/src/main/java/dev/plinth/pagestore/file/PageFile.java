@@ -487,6 +487,11 @@ public final class PageFile implements AutoCloseable {
         }
     }
 
+    /** Writes a few of the pages that are waiting for a sync. Returns false if there are few. */
+    public boolean writeBehind() throws IOException {
+        return unsynced.writeBehind(file);
+    }
+
     /** Like {@link #sync}, but leaves room in the device's queue for other writes. */
     public void syncGently() throws IOException {
         unsynced.writeBack(file);

@@ -3,19 +3,35 @@ package dev.plinth.pagestore.file;
 import dev.plinth.walio.io.DiskFile;
 import java.io.IOException;
 import java.util.Arrays;
+import org.jspecify.annotations.Nullable;
 
 /**
  * The pages written since the last checkpoint, as one bit per page. The writer adds pages. A
  * checkpoint takes the whole set and writes the pages to the device in ascending order, with at
  * most two pieces in flight. This keeps the device's queue short for the log, whose syncs would
  * otherwise wait behind the whole checkpoint. The sync that follows has almost nothing left to do.
+ *
+ * <p>Between checkpoints, {@link #writeBehind} writes smaller pieces, so that a checkpoint usually
+ * finds only a few pages.
  */
 final class UnsyncedRuns {
     /** Large enough to keep the device busy, small enough to wait for. */
     private static final long PIECE_BYTES = 1 << 20;
 
+    /** A write to the log that queues behind this much takes about twice as long as usual. */
+    static final int BEHIND_PIECE_BYTES = 128 << 10;
+
+    /** So much may wait for the checkpoint. The newest pages are often replaced before it. */
+    static final int WAITING_BYTES_MAX = 2 * BEHIND_PIECE_BYTES;
+
+    private record Span(long position, long length) {}
+
     private final int pageSize;
     private long[] words = new long[64];
+    private long count;
+
+    /** The page at which {@link #writeBehind} goes on, so that every page has its turn. */
+    private long sweep;
 
     UnsyncedRuns(int pageSize) {
         this.pageSize = pageSize;
@@ -30,6 +46,7 @@ final class UnsyncedRuns {
                 words = Arrays.copyOf(words, Math.toIntExact(needed));
             }
             for (long page = buffer.page(run); page < end; page++) {
+                count += (words[(int) (page >>> 6)] & 1L << page) == 0 ? 1 : 0;
                 words[(int) (page >>> 6)] |= 1L << page;
             }
         }
@@ -38,7 +55,38 @@ final class UnsyncedRuns {
     private synchronized long[] take() {
         long[] taken = words;
         words = new long[taken.length];
+        count = 0;
         return taken;
+    }
+
+    /** Writes a small piece to the device if many pages are waiting. Returns whether it did. */
+    boolean writeBehind(DiskFile file) throws IOException {
+        Span piece = takePiece();
+        if (piece == null) {
+            return false;
+        }
+        file.startWriteback(piece.position(), piece.length());
+        file.awaitWriteback(piece.position(), piece.length());
+        return true;
+    }
+
+    private synchronized @Nullable Span takePiece() {
+        if (count * pageSize <= WAITING_BYTES_MAX) {
+            return null;
+        }
+        long end = (long) words.length << 6;
+        long start = next(words, sweep, end);
+        if (start == end) {
+            start = next(words, 0, end);
+        }
+        long page = start;
+        for (long bytes = 0; page < end && bytes < BEHIND_PIECE_BYTES; bytes += pageSize) {
+            words[(int) (page >>> 6)] &= ~(1L << page);
+            count--;
+            sweep = page + 1;
+            page = next(words, sweep, end);
+        }
+        return new Span(start * pageSize, (sweep - start) * pageSize);
     }
 
     /** Writes all pages to the device. The caller must sync afterwards. */
