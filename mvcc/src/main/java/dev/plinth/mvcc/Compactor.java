@@ -28,13 +28,19 @@ import org.jspecify.annotations.Nullable;
  *
  * <p>A compaction first goes through the index, a few leaves at a time with the apply lock held,
  * and removes outdated revisions. Then it goes through the key bucket, with one page-store
- * transaction per {@link StoreOptions#compactionBatchLimit} entries. It deletes the entries that
- * the index no longer contains and hashes the entries that it sees. The last step also records in
- * the same transaction that the compaction is finished. After a crash in between, the database only
- * says that it was accepted, and the next start resumes it.
+ * transaction per step. It deletes the entries that the index no longer contains and hashes the
+ * entries that it sees. The last step also records in the same transaction that the compaction is
+ * finished. After a crash in between, the database only says that it was accepted, and the next
+ * start resumes it.
  */
 public final class Compactor {
-    private static final int LEAVES_PER_STEP = 32;
+    private static final int LEAVES_PER_STEP = 8;
+
+    /**
+     * About a millisecond of work, which is how long a request may have to wait for this core. A
+     * larger batch is divided into such steps, and its pause with it.
+     */
+    private static final int ENTRIES_PER_STEP_MAX = 250;
 
     private static final class Job {
         private final long revision;
@@ -91,8 +97,9 @@ public final class Compactor {
     Compactor(KeyValueStore store, HeldRevisions held, StoreOptions options) {
         this.store = store;
         this.held = held;
-        this.batchLimit = options.compactionBatchLimit();
-        this.pauseNanos = options.compactionPauseNanos();
+        this.batchLimit = Math.min(options.compactionBatchLimit(), ENTRIES_PER_STEP_MAX);
+        double share = (double) batchLimit / options.compactionBatchLimit();
+        this.pauseNanos = (long) (share * options.compactionPauseNanos());
     }
 
     /** Sets a callback that runs, on any thread, when there is work. */
@@ -104,6 +111,11 @@ public final class Compactor {
     /** Number of revisions deleted from the database since the start. Any thread. */
     public long deletedEntries() {
         return deletedEntries.sum();
+    }
+
+    /** The pause between two steps. */
+    public long pauseNanos() {
+        return pauseNanos;
     }
 
     /** Whether the next step processes the index, not the database. */
@@ -170,21 +182,22 @@ public final class Compactor {
         }
         job.hasBegun = true;
         isPausing = false;
+        notBeforeNanos = nowNanos + pauseNanos;
         if (job.nextKey != null) {
-            compactIndex(job);
-            return 1;
-        }
-        if (scanStep(job)) {
+            // Without a pause, the next step would get the lock before the waiting thread is awake.
+            isPausing = compactIndex(job);
+        } else if (scanStep(job)) {
             finish(job);
         } else {
             isPausing = true;
-            notBeforeNanos = nowNanos + pauseNanos;
         }
         return 1;
     }
 
-    private void compactIndex(Job job) {
+    /** Processes a few leaves. Returns whether another thread had to wait for that. */
+    private boolean compactIndex(Job job) {
         Published now = store.published();
+        boolean isInTheWay;
         now.backend().beginMaintenance();
         try {
             byte[] next = job.nextKey;
@@ -193,12 +206,14 @@ public final class Compactor {
             }
             job.nextKey = next;
             store.publishIndex();
+            isInTheWay = now.backend().isApplyLockAwaited();
         } finally {
             now.backend().endMaintenance();
         }
         if (job.nextKey == null) {
             startScan(job, now.backend());
         }
+        return isInTheWay;
     }
 
     private void startScan(Job job, Backend backend) {

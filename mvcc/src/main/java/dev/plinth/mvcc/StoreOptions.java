@@ -5,8 +5,8 @@ import java.util.Locale;
 /**
  * Settings of a store.
  *
- * @param compactionBatchLimit number of entries to scan in one step of a compaction
- * @param compactionPauseNanos pause between two such steps
+ * @param compactionBatchLimit number of entries that a compaction scans in a batch
+ * @param compactionPauseNanos how long it pauses for each batch
  * @param restoreBytesMax how much native memory a start may use to sort keys. It also uses about
  *     half as much heap. A start is fastest if all revisions fit, with 33 bytes and the key for
  *     each

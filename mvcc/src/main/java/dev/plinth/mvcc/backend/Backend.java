@@ -94,7 +94,7 @@ public final class Backend implements AutoCloseable {
      */
     private @Nullable Batch unfinished;
 
-    /** Guarded by the flush lock. */
+    /** Written with the checkpoint lock and the flush lock held. */
     private boolean isClosed;
 
     /** Number of operations since the last flush began. A hint for the committer. */
@@ -102,7 +102,9 @@ public final class Backend implements AutoCloseable {
 
     private Backend(Database database, BackendOptions options, Generation generation) {
         this.database = database;
-        this.defragmentation = new OnlineDefragmentation(this, new OnlineShrink(database));
+        this.defragmentation =
+                new OnlineDefragmentation(
+                        this, new OnlineShrink(database, OnlineDefragmentation.CUT_BYTES_MAX));
         this.options = options;
         this.generations = new Generations(epochs, generation);
         this.buckets = new SmallBuckets(epochs, generations);
@@ -231,6 +233,11 @@ public final class Backend implements AutoCloseable {
      */
     public void beginMaintenance() {
         applyLock.lock();
+    }
+
+    /** Whether a thread is waiting to begin an entry, maintenance or a flush. */
+    public boolean isApplyLockAwaited() {
+        return applyLock.hasQueuedThreads();
     }
 
     /** Ends the changes started by {@link #beginMaintenance}. */
@@ -491,6 +498,18 @@ public final class Backend implements AutoCloseable {
         }
     }
 
+    /** See {@link Database#writeBehind}. Any thread. */
+    boolean writeBehind() {
+        if (!checkpointLock.tryLock()) {
+            return false;
+        }
+        try {
+            return !isClosed && database.writeBehind();
+        } finally {
+            checkpointLock.unlock();
+        }
+    }
+
     /** Makes flushed data durable. Any thread, but only one at a time. */
     void checkpoint() {
         checkpointLock.lock();
@@ -531,8 +550,17 @@ public final class Backend implements AutoCloseable {
      *     member must stop
      */
     public boolean defragment() {
+        return defragment(() -> {});
+    }
+
+    /**
+     * Like {@link #defragment()}.
+     *
+     * @param betweenSteps may wait briefly, to leave the processor and the disk to others
+     */
+    public boolean defragment(Runnable betweenSteps) {
         requireNotInEntry();
-        return defragmentation.run();
+        return defragmentation.run(betweenSteps);
     }
 
     /** Runs one commit of a defragmentation, which only moves pages. */

@@ -27,12 +27,13 @@ public final class Committer {
      * Does a flush or a checkpoint if one is due.
      *
      * @param nowNanos the monotonic time
-     * @return number of flushed operations, plus 1 for a checkpoint; 0 if nothing was due
+     * @return number of flushed operations, plus 1 for each other kind of work; 0 if nothing was
+     *     due
      * @throws dev.plinth.pagestore.error.DatabaseException if the file cannot be written; the
      *     member must stop
      */
     public int doWork(long nowNanos) {
-        return doFlushes(nowNanos) + doCheckpoints(nowNanos);
+        return doFlushes(nowNanos) + doCheckpoints(nowNanos) + doWriteBehind();
     }
 
     /** Does a flush if one is due. Returns the number of flushed operations. */
@@ -55,6 +56,11 @@ public final class Committer {
         int flushed = backend.flush();
         flushedBytes.addAndGet(bytes);
         return flushed;
+    }
+
+    /** Writes a few flushed pages ahead of their checkpoint. Returns 1 if it did, otherwise 0. */
+    public int doWriteBehind() {
+        return backend.writeBehind() ? 1 : 0;
     }
 
     /** Makes a checkpoint if one is due. Returns 1 if it did, otherwise 0. */

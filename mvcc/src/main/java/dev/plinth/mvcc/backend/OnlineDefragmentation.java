@@ -30,6 +30,9 @@ final class OnlineDefragmentation {
      */
     private static final int IDLE_PASSES = 5;
 
+    /** A file system may pass a truncation on to the device, where the log then waits for it. */
+    static final long CUT_BYTES_MAX = 1 << 20;
+
     private final Backend backend;
     private final OnlineShrink shrink;
     private final Semaphore turn = new Semaphore(1);
@@ -41,7 +44,7 @@ final class OnlineDefragmentation {
     }
 
     /** Returns when nothing more can be released; false if {@link #stop} was called earlier. */
-    boolean run() {
+    boolean run(Runnable betweenSteps) {
         turn.acquireUninterruptibly();
         try {
             long sinceCheckpoint = 0;
@@ -54,6 +57,8 @@ final class OnlineDefragmentation {
                 shrink.search(); // takes long in a large file, so flushes must not wait for it
                 OnlineShrink.Step step = backend.rearrange(() -> shrink.step(PAGES_PER_STEP));
                 sinceCheckpoint += step.movedPages();
+                var _ = backend.writeBehind();
+                betweenSteps.run();
                 if (step.endsPass()) {
                     long size = backend.sizeBytes();
                     idlePasses = size < smallest ? 0 : idlePasses + 1;
@@ -71,6 +76,7 @@ final class OnlineDefragmentation {
             boolean isCut = true;
             while (isCut && !isStopped) {
                 isCut = shrink.truncate();
+                betweenSteps.run();
             }
             return !isStopped;
         } finally {

@@ -45,7 +45,7 @@ class OnlineDefragmentationTest {
             change(backend, 2, key -> backend.delete(users, key));
             assertThat(Files.size(file)).isGreaterThan(KEYS * VALUE_BYTES);
             OnlineShrink shrink = new OnlineShrink(database, 1000, 64 << 10);
-            assertThat(new OnlineDefragmentation(backend, shrink).run()).isTrue();
+            assertThat(new OnlineDefragmentation(backend, shrink).run(() -> {})).isTrue();
             assertThat(Files.size(file)).isLessThan(KEYS * VALUE_BYTES / 10);
         }
     }

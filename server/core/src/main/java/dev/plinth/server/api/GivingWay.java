@@ -3,15 +3,18 @@ package dev.plinth.server.api;
 import java.util.function.LongSupplier;
 
 /**
- * Slows down a long transfer while clients write. At full speed, a snapshot and its receiver keep
- * two cores busy, and every put waits for one of them. On a quiet member, nothing is delayed. For
- * the thread of the transfer.
+ * Slows down long work while clients write. At full speed, a snapshot and its receiver keep two
+ * cores busy, and every put waits for one of them. A defragmentation keeps the disk busy. On a
+ * quiet member, nothing is delayed. For the thread that does the work.
  */
 final class GivingWay {
     /** While clients write, the transfer pauses after this many bytes. */
     static final int BURST_BYTES = 256 << 10;
 
     static final long PAUSE_NANOS = 1_000_000;
+
+    /** A few times as long as a step of a defragmentation takes. */
+    static final long STEP_PAUSE_NANOS = 3_000_000;
 
     /** For how long a write counts as a sign of more to come. */
     static final long BUSY_NANOS = 100_000_000;
@@ -43,6 +46,31 @@ final class GivingWay {
             return;
         }
         burstBytes = 0;
+        pauseIfBusy(PAUSE_NANOS);
+    }
+
+    /**
+     * Returns what to call after each step of work on the disk. It pauses only in the first quarter
+     * of the caller's time, so that the pauses hardly ever make a call time out.
+     */
+    Runnable betweenSteps(long nanosLeft) {
+        long startNanos = nanoClock.getAsLong();
+        return () -> {
+            if (nanoClock.getAsLong() - startNanos < nanosLeft / 4) {
+                stepped();
+            }
+        };
+    }
+
+    private void stepped() {
+        try {
+            pauseIfBusy(STEP_PAUSE_NANOS);
+        } catch (InterruptedException _) {
+            Thread.currentThread().interrupt();
+        }
+    }
+
+    private void pauseIfBusy(long nanos) throws InterruptedException {
         long index = appliedIndex.getAsLong();
         long now = nanoClock.getAsLong();
         if (index != seenIndex) {
@@ -50,7 +78,7 @@ final class GivingWay {
             busyUntilNanos = now + BUSY_NANOS;
         }
         if (busyUntilNanos - now > 0) {
-            pause.forNanos(PAUSE_NANOS);
+            pause.forNanos(nanos);
         }
     }
 }

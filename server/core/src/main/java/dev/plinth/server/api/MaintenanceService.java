@@ -38,6 +38,7 @@ import io.grpc.Status;
 import java.util.Objects;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
+import java.util.concurrent.TimeUnit;
 import java.util.function.LongSupplier;
 import java.util.function.Supplier;
 
@@ -243,7 +244,7 @@ final class MaintenanceService {
         defragsInFlight.add(1);
         serving.defragBegun();
         try {
-            defragmentPresentBackend();
+            defragmentPresentBackend(call.nanosLeft());
         } finally {
             serving.defragEnded();
             defragsInFlight.add(-1);
@@ -256,9 +257,12 @@ final class MaintenanceService {
      * Defragments the backend. If a leader's snapshot replaces it meanwhile, starts over with the
      * new one.
      */
-    private void defragmentPresentBackend() throws RefusedException {
+    private void defragmentPresentBackend(long nanosLeft) throws RefusedException {
         Backend present = backend.get();
-        while (!present.defragment()) {
+        GivingWay pace =
+                new GivingWay(member::appliedIndex, nanoClock, TimeUnit.NANOSECONDS::sleep);
+        Runnable betweenSteps = pace.betweenSteps(nanosLeft);
+        while (!present.defragment(betweenSteps)) {
             Backend next = backend.get();
             if (next == present) {
                 // It was closed and not replaced.

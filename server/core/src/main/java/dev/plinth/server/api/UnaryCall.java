@@ -43,7 +43,7 @@ final class UnaryCall {
     private volatile long readableNanos;
     private volatile long foundNanos;
 
-    /** Set before the method starts. */
+    /** Set before the method starts, and perhaps again before it proposes the request. */
     private @Nullable Object request;
 
     private volatile boolean answered;
@@ -217,6 +217,11 @@ final class UnaryCall {
      */
     boolean isAwaited() {
         return !answered && !call.isCancelled() && (deadline == null || !deadline.isExpired());
+    }
+
+    /** The time until the caller's deadline; {@link Long#MAX_VALUE} if there is none. */
+    long nanosLeft() {
+        return deadline == null ? Long.MAX_VALUE : deadline.timeRemaining(TimeUnit.NANOSECONDS);
     }
 
     /** Sends a response with a header. */

@@ -73,7 +73,7 @@ final class CommitTurn implements LongToIntFunction {
             seconds.observeNanos(tookNanos);
             writeSeconds.observeNanos(tookNanos);
         }
-        return flushed + checkpoints;
+        return flushed + checkpoints + committer.doWriteBehind();
     }
 
     /** The time spent on rebalancing since the last call. */

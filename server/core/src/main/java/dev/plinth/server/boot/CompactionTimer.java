@@ -1,6 +1,7 @@
 package dev.plinth.server.boot;
 
 import dev.plinth.mvcc.KeyValueStore;
+import dev.plinth.server.consensus.Agent;
 import dev.plinth.server.observe.Buckets;
 import dev.plinth.server.observe.Gauge;
 import dev.plinth.server.observe.Histogram;
@@ -12,10 +13,11 @@ import dev.plinth.walio.io.Clock;
  * entries were deleted, the total duration, and the end of the last compaction. Only for the
  * compactor's thread.
  */
-final class CompactionTimer {
+final class CompactionTimer implements Agent {
     private static final double NANOS_PER_MILLI = 1e6;
     private static final long SECOND_MILLIS = 1000;
     private static final long IDLE = -1;
+    private static final long SLEEP_NANOS_MAX = 10_000_000;
 
     private final KeyValueStore store;
     private final Clock clock;
@@ -53,8 +55,22 @@ final class CompactionTimer {
                         "The unix time of the last db compaction. Resets to 0 on start.");
     }
 
-    /** Runs a step if one is due. Returns the amount of work done; 0 if there was none. */
-    int doWork(long nowNanos) {
+    @Override
+    public String name() {
+        return "compactor";
+    }
+
+    @Override
+    public long idleNanosMax() {
+        return startNanos == IDLE
+                ? SLEEP_NANOS_MAX
+                : Math.min(SLEEP_NANOS_MAX, store.compactor().pauseNanos());
+    }
+
+    /** Runs a step if one is due. */
+    @Override
+    public int doWork() {
+        long nowNanos = clock.monotonicNanos();
         boolean isIndexNext = store.compactor().isIndexNext();
         int done = store.compactor().doWork(nowNanos);
         if (done == 0) {

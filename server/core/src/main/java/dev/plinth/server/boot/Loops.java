@@ -68,11 +68,7 @@ final class Loops {
                             new CommitTurn(engine.backend(), clock, metrics),
                             clock::monotonicNanos,
                             10 * MILLI),
-                    new TurnAgent(
-                            "compactor",
-                            new CompactionTimer(engine.store(), clock, metrics)::doWork,
-                            clock::monotonicNanos,
-                            10 * MILLI),
+                    new CompactionTimer(engine.store(), clock, metrics),
                     new TurnAgent(
                             "watch-syncer",
                             engine.store().watchHub()::doWork,

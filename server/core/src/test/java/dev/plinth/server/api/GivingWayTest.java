@@ -17,6 +17,20 @@ class GivingWayTest {
     }
 
     @Test
+    void stepsPauseOnlyWhileClientsWriteAndTheCallerHasTime() {
+        Runnable stepped = transfer.betweenSteps(400);
+        stepped.run();
+        assertThat(pauses).isZero();
+        index++;
+        nanos = 99;
+        stepped.run();
+        assertThat(pauses).isOne();
+        nanos = 100;
+        stepped.run();
+        assertThat(pauses).isOne();
+    }
+
+    @Test
     void transferPausesOnlyWhileClientsWrite() throws InterruptedException {
         send(10);
         assertThat(pauses).isZero();
