@@ -6,18 +6,12 @@ import java.io.IOException;
 import java.lang.foreign.FunctionDescriptor;
 import java.lang.foreign.Linker;
 import java.lang.invoke.MethodHandle;
-import java.nio.charset.StandardCharsets;
-import java.nio.file.DirectoryStream;
-import java.nio.file.Files;
-import java.nio.file.Path;
 
 /**
  * Changes the priorities of this process's threads, including those of the virtual machine. Java's
  * own priorities have no effect on Linux.
  */
 public final class ThreadPriorities {
-    private static final Path THREADS = Path.of("/proc/self/task");
-
     /** For {@code setpriority(2)}. On Linux, the process with this id is a single thread. */
     private static final int PRIO_PROCESS = 0;
 
@@ -37,25 +31,10 @@ public final class ThreadPriorities {
      */
     public static int lower(String prefix, int steps) throws IOException {
         int changed = 0;
-        try (DirectoryStream<Path> threads = Files.newDirectoryStream(THREADS)) {
-            for (Path thread : threads) {
-                String status = status(thread);
-                if (status.startsWith(prefix, status.indexOf('(') + 1)) {
-                    int id = Integer.parseInt(thread.getFileName().toString());
-                    changed += setNice(id, nice(status) + steps) ? 1 : 0;
-                }
-            }
+        for (ProcessThreads.Found thread : ProcessThreads.named(prefix)) {
+            changed += setNice(thread.id(), nice(thread.status()) + steps) ? 1 : 0;
         }
         return changed;
-    }
-
-    /** Returns {@code ID (NAME) FIELDS…}, or nothing if the thread has just ended. */
-    private static String status(Path thread) {
-        try {
-            return Files.readString(thread.resolve("stat"), StandardCharsets.ISO_8859_1);
-        } catch (IOException _) {
-            return "";
-        }
     }
 
     static int nice(String status) {

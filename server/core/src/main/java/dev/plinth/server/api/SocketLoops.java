@@ -28,7 +28,9 @@ import java.net.SocketAddress;
 import java.net.StandardSocketOptions;
 import java.net.UnixDomainSocketAddress;
 import java.util.Map;
+import java.util.concurrent.ThreadFactory;
 import java.util.concurrent.TimeUnit;
+import java.util.function.UnaryOperator;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -62,11 +64,20 @@ public record SocketLoops(
 
     /** Starts event loops. */
     public static SocketLoops open(int loops, boolean sharesPorts) {
+        return open(loops, sharesPorts, UnaryOperator.identity());
+    }
+
+    /**
+     * Starts event loops.
+     *
+     * @param around wraps all that a loop's thread does
+     */
+    public static SocketLoops open(int loops, boolean sharesPorts, UnaryOperator<Runnable> around) {
+        ThreadFactory named = new DefaultThreadFactory("socket");
+        ThreadFactory threads = work -> named.newThread(around.apply(work));
         boolean epoll = Epoll.isAvailable();
         IoHandlerFactory handlers = epoll ? EpollIoHandler.newFactory() : NioIoHandler.newFactory();
-        EventLoopGroup group =
-                new MultiThreadIoEventLoopGroup(
-                        loops, new DefaultThreadFactory("socket"), handlers);
+        EventLoopGroup group = new MultiThreadIoEventLoopGroup(loops, threads, handlers);
         return new SocketLoops(
                 group,
                 epoll ? EpollServerSocketChannel.class : NioServerSocketChannel.class,

@@ -154,7 +154,8 @@ final class Bootstrap {
             SocketLoops sockets =
                     SocketLoops.open(
                             Math.min(4, Runtime.getRuntime().availableProcessors()),
-                            config.listeners().reusePort());
+                            config.listeners().reusePort(),
+                            Scheduling::urgently);
             parts.onClose("sockets", sockets);
             PeerPort peerPort = peerPort(sockets, parts);
             ClusterPlan plan = planning.plan(peerPort);

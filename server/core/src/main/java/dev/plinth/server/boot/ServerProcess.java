@@ -20,7 +20,6 @@ import dev.plinth.server.observe.Log;
 import dev.plinth.server.observe.LogSink;
 import dev.plinth.server.observe.SinkLoggerFinder;
 import dev.plinth.walio.io.SystemClock;
-import dev.plinth.walio.io.ThreadPriorities;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -37,9 +36,6 @@ final class ServerProcess {
     private static final int USAGE = 2;
     private static final int FAILED = 1;
 
-    /** Leaves the optimizing compiler a fifth of a core that it shares with another thread. */
-    private static final int COMPILER_NICE = 7;
-
     private final Map<String, String> environment;
     private final LogSink sink = SinkLoggerFinder.processSink();
     private final Log log = new Log(sink, "");
@@ -49,7 +45,7 @@ final class ServerProcess {
     }
 
     int run(List<String> arguments) {
-        warmUpThread(this::lowerCompiler).start();
+        warmUpThread(() -> Scheduling.lowerCompiler(log)).start();
         FlagTable table = FlagTable.standard();
         FlagParser.Result parsed;
         try {
@@ -144,6 +140,7 @@ final class ServerProcess {
                 lifecycle.starting();
                 RunningParts parts =
                         new Bootstrap(config, new SystemClock(), log, lifecycle).start();
+                warmUpThread(() -> Scheduling.setSlices(log)).start();
                 int code = lifecycle.awaitEnd(parts);
                 if (!lifecycle.isToStartAgain()) {
                     return code;
@@ -164,19 +161,6 @@ final class ServerProcess {
 
     private static Thread warmUpThread(Runnable task) {
         return Thread.ofPlatform().daemon().name("warm-up").unstarted(task);
-    }
-
-    /**
-     * Makes the optimizing compiler give way to the member's threads. It has many seconds of work
-     * after a start, and requests would wait for its core. The quick compiler keeps its priority,
-     * because without it, requests are interpreted.
-     */
-    private void lowerCompiler() {
-        try {
-            var _ = ThreadPriorities.lower("C2 Compiler", COMPILER_NICE);
-        } catch (IOException | RuntimeException e) {
-            log.debug("did not lower the compiler", "error", String.valueOf(e.getMessage()));
-        }
     }
 
     /**

@@ -25,7 +25,7 @@ final class ThreadPools {
 
     /** Threads for sending and receiving snapshots, which block on the disk and on the peer. */
     ExecutorService transfers() {
-        return ending("transfers", Executors.newCachedThreadPool(named("transfer-")));
+        return ending("transfers", Executors.newCachedThreadPool(patient("transfer-")));
     }
 
     /**
@@ -42,7 +42,7 @@ final class ThreadPools {
                         0,
                         TimeUnit.SECONDS,
                         new ArrayBlockingQueue<>(PASSWORDS_WAITING_MAX),
-                        named("password-")));
+                        patient("password-")));
     }
 
     /** Threads for the clients' calls. */
@@ -61,7 +61,7 @@ final class ThreadPools {
                 ending(
                         "computations",
                         Executors.newFixedThreadPool(
-                                Math.max(2, cores / 2), named("computation-")));
+                                Math.max(2, cores / 2), patient("computation-")));
         ScheduledThreadPoolExecutor timer =
                 ending(
                         "timer",
@@ -76,6 +76,12 @@ final class ThreadPools {
     private <E extends ExecutorService> E ending(String name, E pool) {
         parts.onClose(name, pool::shutdownNow);
         return pool;
+    }
+
+    /** For threads with long work, which requests may interrupt. */
+    private static ThreadFactory patient(String prefix) {
+        ThreadFactory threads = named(prefix);
+        return work -> threads.newThread(Scheduling.patiently(work));
     }
 
     private static ThreadFactory named(String prefix) {

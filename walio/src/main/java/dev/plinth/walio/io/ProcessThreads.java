@@ -1,0 +1,46 @@
+package dev.plinth.walio.io;
+
+import java.io.IOException;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.DirectoryStream;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.List;
+
+/** Finds this process's threads as the kernel sees them, including those of the virtual machine. */
+final class ProcessThreads {
+    private static final Path THREADS = Path.of("/proc/self/task");
+
+    /**
+     * A thread.
+     *
+     * @param status {@code ID (NAME) FIELDS…}
+     */
+    record Found(int id, String status) {}
+
+    private ProcessThreads() {}
+
+    /** The threads whose name starts with a prefix. */
+    static List<Found> named(String prefix) throws IOException {
+        List<Found> found = new ArrayList<>();
+        try (DirectoryStream<Path> threads = Files.newDirectoryStream(THREADS)) {
+            for (Path thread : threads) {
+                String status = status(thread);
+                if (status.startsWith(prefix, status.indexOf('(') + 1)) {
+                    found.add(new Found(Integer.parseInt(thread.getFileName().toString()), status));
+                }
+            }
+        }
+        return found;
+    }
+
+    /** Returns nothing if the thread has just ended. */
+    private static String status(Path thread) {
+        try {
+            return Files.readString(thread.resolve("stat"), StandardCharsets.ISO_8859_1);
+        } catch (IOException _) {
+            return "";
+        }
+    }
+}

@@ -1,0 +1,98 @@
+package dev.plinth.walio.io;
+
+import static java.lang.foreign.ValueLayout.ADDRESS;
+import static java.lang.foreign.ValueLayout.JAVA_INT;
+import static java.lang.foreign.ValueLayout.JAVA_LONG;
+
+import java.io.IOException;
+import java.lang.foreign.Arena;
+import java.lang.foreign.FunctionDescriptor;
+import java.lang.foreign.Linker;
+import java.lang.foreign.MemorySegment;
+import java.lang.invoke.MethodHandle;
+
+/**
+ * Sets how long Linux lets a thread run at a time. A thread that wakes up takes the core at once
+ * from one with a longer slice. Otherwise it may wait for the next timer tick, which can be 4 ms
+ * away. Unlike a priority, a slice does not change a thread's share of a busy core, so nobody
+ * starves. It needs no privileges, and new threads inherit it. Kernels before 6.12 ignore it.
+ */
+public final class TimeSlices {
+    private static final boolean AARCH64 = System.getProperty("os.arch").equals("aarch64");
+
+    // By number, because the C library has functions for them only since 2025.
+    private static final long SYS_SCHED_SETATTR = AARCH64 ? 274 : 314;
+    private static final long SYS_SCHED_GETATTR = AARCH64 ? 275 : 315;
+
+    // The first version of struct sched_attr.
+    private static final int ATTRIBUTES_BYTES = 48;
+    private static final int POLICY = 4;
+    private static final int RUNTIME = 24;
+
+    private static final int SCHED_OTHER = 0;
+    private static final int CALLING_THREAD = 0;
+
+    private static final MethodHandle SYSCALL =
+            Linker.nativeLinker()
+                    .downcallHandle(
+                            Linker.nativeLinker().defaultLookup().findOrThrow("syscall"),
+                            FunctionDescriptor.of(
+                                    JAVA_LONG, JAVA_LONG, JAVA_LONG, ADDRESS, JAVA_LONG, JAVA_LONG),
+                            Linker.Option.firstVariadicArg(1));
+
+    private TimeSlices() {}
+
+    /**
+     * Sets the slice of the threads whose name starts with a prefix.
+     *
+     * @param prefix at most 15 characters, because the kernel keeps no more of a name
+     * @param nanos between 0.1 and 100 ms
+     * @return how many threads were changed
+     * @throws IOException if the threads cannot be listed
+     */
+    public static int set(String prefix, long nanos) throws IOException {
+        int changed = 0;
+        for (ProcessThreads.Found thread : ProcessThreads.named(prefix)) {
+            changed += set(thread.id(), nanos) ? 1 : 0;
+        }
+        return changed;
+    }
+
+    /** Sets the slice of the calling platform thread. Returns false if that is not allowed. */
+    public static boolean setOwn(long nanos) {
+        return set(CALLING_THREAD, nanos);
+    }
+
+    /** The slice of the calling thread; 0 if the kernel does not say. */
+    static long own() {
+        try (Arena arena = Arena.ofConfined()) {
+            MemorySegment attributes = arena.allocate(ATTRIBUTES_BYTES, Long.BYTES);
+            return read(CALLING_THREAD, attributes) ? attributes.get(JAVA_LONG, RUNTIME) : 0;
+        }
+    }
+
+    private static boolean set(int thread, long nanos) {
+        try (Arena arena = Arena.ofConfined()) {
+            // The call sets everything, so it must repeat the nice value. Another policy is the
+            // operator's choice.
+            MemorySegment attributes = arena.allocate(ATTRIBUTES_BYTES, Long.BYTES);
+            if (!read(thread, attributes) || attributes.get(JAVA_INT, POLICY) != SCHED_OTHER) {
+                return false;
+            }
+            attributes.set(JAVA_LONG, RUNTIME, nanos);
+            return call(SYS_SCHED_SETATTR, thread, attributes, 0);
+        }
+    }
+
+    private static boolean read(int thread, MemorySegment attributes) {
+        return call(SYS_SCHED_GETATTR, thread, attributes, ATTRIBUTES_BYTES);
+    }
+
+    private static boolean call(long number, long thread, MemorySegment attributes, long third) {
+        try {
+            return (long) SYSCALL.invokeExact(number, thread, attributes, third, 0L) == 0;
+        } catch (Throwable e) {
+            throw new IllegalStateException("system call " + number, e);
+        }
+    }
+}
