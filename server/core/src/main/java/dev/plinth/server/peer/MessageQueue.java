@@ -22,8 +22,11 @@ import org.jspecify.annotations.Nullable;
 final class MessageQueue {
     static final int MESSAGES_MAX = 4096;
 
-    /** Leaves room for what entries need beyond their payload. */
-    static final long BYTES_MAX = 2 * PeerTransport.UNANSWERED_BYTES_MAX;
+    /**
+     * Far above {@link PeerTransport#UNANSWERED_BYTES_MAX}, which counts only payloads, and which
+     * the last entry may exceed by its whole size.
+     */
+    static final long BYTES_MAX = 64L << 20;
 
     private static final int OVERHEAD_BYTES = 128;
 
