@@ -22,8 +22,9 @@ final class Scheduling {
     private static final List<String> URGENT =
             List.of("raft-loop", "wal-writer", "apply-loop", "VM Thread");
 
+    /** Not the quick compiler: after a start, requests are interpreted until it is done. */
     private static final List<String> PATIENT =
-            List.of("C1 Compiler", "C2 Compiler", "committer", "compactor", "wal-filler", "scrub");
+            List.of("C2 Compiler", "committer", "compactor", "wal-filler", "scrub");
 
     private Scheduling() {}
 
