@@ -14,9 +14,10 @@ final class Scheduling {
     /** Leaves the compiler a fifth of the share that another thread has of a busy core. */
     private static final int COMPILER_NICE = 7;
 
-    // The kernel's default is between 0.7 and 3 ms, depending on the number of cores.
+    // The kernel's default is between 0.7 and 3 ms, depending on the number of cores. A long slice
+    // is only a little above it, because a thread may have to wait that long with a lock held.
     private static final long SHORT_SLICE_NANOS = 300_000;
-    private static final long LONG_SLICE_NANOS = 20_000_000;
+    private static final long LONG_SLICE_NANOS = 4_000_000;
 
     /** The last one collects garbage. */
     private static final List<String> URGENT =
