@@ -24,10 +24,11 @@ class PeerTimeoutsIT {
     private static final byte[] REQUEST =
             RawConnection.ascii("GET /version HTTP/1.1\r\nHost: a\r\n\r\n");
 
-    /** Together more than the buffers of a connection. */
-    private static final int VALUES = 24;
-
-    private static final ByteString VALUE = ByteString.copyFrom(new byte[1 << 20]);
+    /**
+     * More than the buffers of a connection. It must be one value, because Plinth stops sending
+     * further entries at a size that may still fit into them.
+     */
+    private static final ByteString VALUE = ByteString.copyFrom(new byte[24 << 20]);
 
     @TempDir Path dir;
 
@@ -83,7 +84,10 @@ class PeerTimeoutsIT {
             members.add(program.apply(name, root));
         }
         List<String> flags =
-                List.of("--raft-read-timeout=" + read, "--raft-write-timeout=" + write);
+                List.of(
+                        "--raft-read-timeout=" + read,
+                        "--raft-write-timeout=" + write,
+                        "--max-request-bytes=" + (VALUE.size() + 1024));
         String cluster = ClusterNode.cluster(members);
         members.forEach(node -> node.start(cluster, "new", flags));
         members.forEach(node -> node.process().awaitReady());
@@ -99,9 +103,7 @@ class PeerTimeoutsIT {
         leader.putPatiently(VALUE.substring(0, 1), ByteString.EMPTY);
         members.forEach(ClusterNode::revision);
         members.stream().filter(node -> node != leader).findFirst().get().process().pause();
-        for (int i = 0; i < VALUES; i++) {
-            leader.putPatiently(ByteString.copyFromUtf8("k" + i), VALUE);
-        }
+        leader.putPatiently(ByteString.copyFromUtf8("k"), VALUE);
     }
 
     private static List<String> lost(ClusterNode node) {
