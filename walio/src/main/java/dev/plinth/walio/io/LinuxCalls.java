@@ -1,29 +1,16 @@
 package dev.plinth.walio.io;
 
-import static java.lang.foreign.ValueLayout.ADDRESS;
-import static java.lang.foreign.ValueLayout.JAVA_INT;
-import static java.lang.foreign.ValueLayout.JAVA_LONG;
-
-import java.lang.foreign.Arena;
-import java.lang.foreign.FunctionDescriptor;
-import java.lang.foreign.Linker;
-import java.lang.foreign.MemoryLayout;
 import java.lang.foreign.MemorySegment;
-import java.lang.foreign.SymbolLookup;
-import java.lang.invoke.MethodHandle;
-import java.util.Optional;
+import org.jspecify.annotations.Nullable;
 
 /**
- * The libc functions that Plinth calls for files, one static method each. The linker captures errno
- * for every call, because the JVM may change the thread's errno between two Java calls.
+ * The libc functions that Plinth calls for files, one static method each.
  *
  * <p>Each method returns the function's result. After -1 (or {@link #MAP_FAILED}), {@link #errno}
- * returns the error number for the calling thread. We never use {@code Linker.Option.critical}:
- * nearly all of these calls may block, and a blocked critical call stops the whole JVM at the next
- * safepoint.
+ * returns the error number for the calling thread. Two segments in one call must be from the same
+ * arena.
  *
- * <p>A call with errno capture costs about 0.2 µs and allocates nothing. Any thread; blocks the
- * carrier thread.
+ * <p>A call costs about 0.2 µs and allocates nothing. Any thread; blocks the carrier thread.
  */
 final class LinuxCalls {
     static final int O_RDONLY = 0;
@@ -58,352 +45,169 @@ final class LinuxCalls {
     static final short F_UNLCK = 2;
     static final int POSIX_FADV_DONTNEED = 4;
 
-    private static final int SYS_PWRITEV2 = AARCH64 ? 287 : 328;
-    private static final int SYS_GETDENTS64 = AARCH64 ? 61 : 217;
-
-    private static final Linker LINKER = Linker.nativeLinker();
-    private static final SymbolLookup LIBC = LINKER.defaultLookup();
-    private static final Linker.Option ERRNO = Linker.Option.captureCallState("errno");
-
-    /** Where the linker stores errno: one int per thread. */
-    private static final ThreadLocal<MemorySegment> CAPTURE =
-            ThreadLocal.withInitial(
-                    () -> Arena.ofAuto().allocate(Linker.Option.captureStateLayout()));
-
-    private static final MethodHandle OPEN =
-            variadic("open", 2, JAVA_INT, ADDRESS, JAVA_INT, JAVA_INT);
-    private static final MethodHandle CLOSE = function("close", JAVA_INT, JAVA_INT);
-    private static final MethodHandle PREAD =
-            function("pread", JAVA_LONG, JAVA_INT, ADDRESS, JAVA_LONG, JAVA_LONG);
-    private static final MethodHandle PWRITE =
-            function("pwrite", JAVA_LONG, JAVA_INT, ADDRESS, JAVA_LONG, JAVA_LONG);
-    private static final MethodHandle PWRITEV =
-            function("pwritev", JAVA_LONG, JAVA_INT, ADDRESS, JAVA_INT, JAVA_LONG);
-    private static final boolean LIBC_HAS_PWRITEV2 = LIBC.find("pwritev2").isPresent();
-    private static final MethodHandle PWRITEV2 =
-            LIBC_HAS_PWRITEV2
-                    ? function(
-                            "pwritev2", JAVA_LONG, JAVA_INT, ADDRESS, JAVA_INT, JAVA_LONG, JAVA_INT)
-                    : variadic(
-                            "syscall", 1, JAVA_LONG, JAVA_LONG, JAVA_INT, ADDRESS, JAVA_INT,
-                            JAVA_LONG, JAVA_LONG, JAVA_INT);
-    private static final MethodHandle FDATASYNC = function("fdatasync", JAVA_INT, JAVA_INT);
-    private static final MethodHandle FSYNC = function("fsync", JAVA_INT, JAVA_INT);
-    private static final MethodHandle FALLOCATE =
-            function("fallocate", JAVA_INT, JAVA_INT, JAVA_INT, JAVA_LONG, JAVA_LONG);
-    private static final MethodHandle FTRUNCATE =
-            function("ftruncate", JAVA_INT, JAVA_INT, JAVA_LONG);
-
     /** {@code SYNC_FILE_RANGE_WRITE}: start writing dirty pages. */
     static final int SYNC_RANGE_START = 2;
 
     /** {@code SYNC_FILE_RANGE_WAIT_BEFORE}: wait for writes already started. */
     static final int SYNC_RANGE_AWAIT = 1;
 
-    private static final MethodHandle FADVISE =
-            function("posix_fadvise", JAVA_INT, JAVA_INT, JAVA_LONG, JAVA_LONG, JAVA_INT);
-    private static final MethodHandle SYNC_FILE_RANGE =
-            function("sync_file_range", JAVA_INT, JAVA_INT, JAVA_LONG, JAVA_LONG, JAVA_INT);
-    private static final MethodHandle STATX =
-            function("statx", JAVA_INT, JAVA_INT, ADDRESS, JAVA_INT, JAVA_INT, ADDRESS);
-    private static final MethodHandle STATFS = function("statfs", JAVA_INT, ADDRESS, ADDRESS);
-    private static final MethodHandle FSTATFS = function("fstatfs", JAVA_INT, JAVA_INT, ADDRESS);
-    private static final MethodHandle FLOCK = function("flock", JAVA_INT, JAVA_INT, JAVA_INT);
-    private static final MethodHandle FCNTL =
-            variadic("fcntl", 2, JAVA_INT, JAVA_INT, JAVA_INT, ADDRESS);
-    private static final MethodHandle MMAP =
-            function(
-                    "mmap", JAVA_LONG, JAVA_LONG, JAVA_LONG, JAVA_INT, JAVA_INT, JAVA_INT,
-                    JAVA_LONG);
-    private static final MethodHandle MUNMAP = function("munmap", JAVA_INT, JAVA_LONG, JAVA_LONG);
-    private static final MethodHandle MADVISE =
-            function("madvise", JAVA_INT, JAVA_LONG, JAVA_LONG, JAVA_INT);
-    private static final MethodHandle MLOCK = function("mlock", JAVA_INT, JAVA_LONG, JAVA_LONG);
-    private static final MethodHandle MUNLOCK = function("munlock", JAVA_INT, JAVA_LONG, JAVA_LONG);
-    private static final MethodHandle MKDIR = function("mkdir", JAVA_INT, ADDRESS, JAVA_INT);
-    private static final MethodHandle RMDIR = function("rmdir", JAVA_INT, ADDRESS);
-    private static final MethodHandle UNLINK = function("unlink", JAVA_INT, ADDRESS);
-    private static final MethodHandle RENAME = function("rename", JAVA_INT, ADDRESS, ADDRESS);
+    private static final int SYS_PWRITEV2 = AARCH64 ? 287 : 328;
+    private static final int SYS_GETDENTS64 = AARCH64 ? 61 : 217;
 
-    /**
-     * Called by syscall number: older C libraries have no function for it, and readdir reports
-     * errors only through errno.
-     */
-    private static final MethodHandle GETDENTS64 =
-            variadic("syscall", 1, JAVA_LONG, JAVA_LONG, JAVA_INT, ADDRESS, JAVA_LONG);
+    private static final CFunction OPEN = CFunction.named("open");
+    private static final CFunction CLOSE = CFunction.named("close");
+    private static final CFunction PREAD = CFunction.named("pread");
+    private static final CFunction PWRITE = CFunction.named("pwrite");
+    private static final CFunction PWRITEV = CFunction.named("pwritev");
+    private static final CFunction FDATASYNC = CFunction.named("fdatasync");
+    private static final CFunction FSYNC = CFunction.named("fsync");
+    private static final CFunction FALLOCATE = CFunction.named("fallocate");
+    private static final CFunction FTRUNCATE = CFunction.named("ftruncate");
+    private static final CFunction FADVISE = CFunction.named("posix_fadvise");
+    private static final CFunction SYNC_FILE_RANGE = CFunction.named("sync_file_range");
+    private static final CFunction STATX = CFunction.named("statx");
+    private static final CFunction STATFS = CFunction.named("statfs");
+    private static final CFunction FSTATFS = CFunction.named("fstatfs");
+    private static final CFunction FLOCK = CFunction.named("flock");
+    private static final CFunction FCNTL = CFunction.named("fcntl");
+    private static final CFunction MMAP = CFunction.named("mmap");
+    private static final CFunction MUNMAP = CFunction.named("munmap");
+    private static final CFunction MADVISE = CFunction.named("madvise");
+    private static final CFunction MLOCK = CFunction.named("mlock");
+    private static final CFunction MUNLOCK = CFunction.named("munlock");
+    private static final CFunction MKDIR = CFunction.named("mkdir");
+    private static final CFunction RMDIR = CFunction.named("rmdir");
+    private static final CFunction UNLINK = CFunction.named("unlink");
+    private static final CFunction RENAME = CFunction.named("rename");
+    private static final CFunction SYSCALL = CFunction.named("syscall");
+
+    /** Older C libraries lack it. */
+    private static final @Nullable CFunction PWRITEV2 = CFunction.find("pwritev2").orElse(null);
 
     private LinuxCalls() {}
 
-    private static MethodHandle function(
-            String name, MemoryLayout result, MemoryLayout... arguments) {
-        return LINKER.downcallHandle(
-                address(name), FunctionDescriptor.of(result, arguments), ERRNO);
-    }
-
-    private static MethodHandle variadic(
-            String name, int firstVariadic, MemoryLayout result, MemoryLayout... arguments) {
-        return LINKER.downcallHandle(
-                address(name),
-                FunctionDescriptor.of(result, arguments),
-                ERRNO,
-                Linker.Option.firstVariadicArg(firstVariadic));
-    }
-
-    private static MemorySegment address(String name) {
-        Optional<MemorySegment> found = LIBC.find(name);
-        return found.orElseThrow(
-                () -> new UnsatisfiedLinkError("the C library has no function " + name));
-    }
-
     /** The errno of the calling thread's last failed call. */
     static int errno() {
-        return CAPTURE.get().get(JAVA_INT, 0);
+        return CFunction.errno();
     }
 
     static int open(MemorySegment path, int flags, int mode) {
-        try {
-            return (int) OPEN.invokeExact(CAPTURE.get(), path, flags, mode);
-        } catch (Throwable e) {
-            throw unexpected(e);
-        }
+        return (int) OPEN.callWith(path, path.address(), flags, mode, 0);
     }
 
     static int close(int fd) {
-        try {
-            return (int) CLOSE.invokeExact(CAPTURE.get(), fd);
-        } catch (Throwable e) {
-            throw unexpected(e);
-        }
+        return (int) CLOSE.call(fd, 0, 0, 0);
     }
 
     static long pread(int fd, MemorySegment buffer, long length, long position) {
-        try {
-            return (long) PREAD.invokeExact(CAPTURE.get(), fd, buffer, length, position);
-        } catch (Throwable e) {
-            throw unexpected(e);
-        }
+        return PREAD.callWith(buffer, fd, buffer.address(), length, position);
     }
 
     static long pwrite(int fd, MemorySegment buffer, long length, long position) {
-        try {
-            return (long) PWRITE.invokeExact(CAPTURE.get(), fd, buffer, length, position);
-        } catch (Throwable e) {
-            throw unexpected(e);
-        }
+        return PWRITE.callWith(buffer, fd, buffer.address(), length, position);
     }
 
     static long pwritev(int fd, MemorySegment vectors, int count, long position) {
-        try {
-            return (long) PWRITEV.invokeExact(CAPTURE.get(), fd, vectors, count, position);
-        } catch (Throwable e) {
-            throw unexpected(e);
-        }
+        return PWRITEV.callWith(vectors, fd, vectors.address(), count, position);
     }
 
     static long pwritev2(int fd, MemorySegment vectors, int count, long position, int flags) {
-        try {
-            if (LIBC_HAS_PWRITEV2) {
-                return (long)
-                        PWRITEV2.invokeExact(CAPTURE.get(), fd, vectors, count, position, flags);
-            }
-            // The raw system call takes the offset in two halves; on 64-bit machines it ignores the
-            // second.
-            return (long)
-                    PWRITEV2.invokeExact(
-                            CAPTURE.get(),
-                            (long) SYS_PWRITEV2,
-                            fd,
-                            vectors,
-                            count,
-                            position,
-                            0L,
-                            flags);
-        } catch (Throwable e) {
-            throw unexpected(e);
+        if (PWRITEV2 != null) {
+            return PWRITEV2.callWith(vectors, fd, vectors.address(), count, position, flags, 0, 0);
         }
+        // The raw system call takes the offset in two halves; on 64-bit machines it ignores the
+        // second.
+        return SYSCALL.callWith(
+                vectors, SYS_PWRITEV2, fd, vectors.address(), count, position, 0, flags);
     }
 
     static int fdatasync(int fd) {
-        try {
-            return (int) FDATASYNC.invokeExact(CAPTURE.get(), fd);
-        } catch (Throwable e) {
-            throw unexpected(e);
-        }
+        return (int) FDATASYNC.call(fd, 0, 0, 0);
     }
 
     static int fsync(int fd) {
-        try {
-            return (int) FSYNC.invokeExact(CAPTURE.get(), fd);
-        } catch (Throwable e) {
-            throw unexpected(e);
-        }
+        return (int) FSYNC.call(fd, 0, 0, 0);
     }
 
     static int fallocate(int fd, int mode, long position, long length) {
-        try {
-            return (int) FALLOCATE.invokeExact(CAPTURE.get(), fd, mode, position, length);
-        } catch (Throwable e) {
-            throw unexpected(e);
-        }
+        return (int) FALLOCATE.call(fd, mode, position, length);
     }
 
     static int ftruncate(int fd, long size) {
-        try {
-            return (int) FTRUNCATE.invokeExact(CAPTURE.get(), fd, size);
-        } catch (Throwable e) {
-            throw unexpected(e);
-        }
+        return (int) FTRUNCATE.call(fd, size, 0, 0);
     }
 
     /** Unlike the others, this function returns the error number itself. */
     static int fadvise(int fd, long position, long length, int advice) {
-        try {
-            return (int) FADVISE.invokeExact(CAPTURE.get(), fd, position, length, advice);
-        } catch (Throwable e) {
-            throw unexpected(e);
-        }
+        return (int) FADVISE.call(fd, position, length, advice);
     }
 
     static int syncFileRange(int fd, long position, long length, int flags) {
-        try {
-            return (int) SYNC_FILE_RANGE.invokeExact(CAPTURE.get(), fd, position, length, flags);
-        } catch (Throwable e) {
-            throw unexpected(e);
-        }
+        return (int) SYNC_FILE_RANGE.call(fd, position, length, flags);
     }
 
     static int statx(int fd, MemorySegment path, int flags, int mask, MemorySegment result) {
-        try {
-            return (int) STATX.invokeExact(CAPTURE.get(), fd, path, flags, mask, result);
-        } catch (Throwable e) {
-            throw unexpected(e);
-        }
+        return (int)
+                STATX.callWith(result, fd, path.address(), flags, mask, result.address(), 0, 0);
     }
 
     static int statfs(MemorySegment path, MemorySegment result) {
-        try {
-            return (int) STATFS.invokeExact(CAPTURE.get(), path, result);
-        } catch (Throwable e) {
-            throw unexpected(e);
-        }
+        return (int) STATFS.callWith(result, path.address(), result.address(), 0, 0);
     }
 
     static int fstatfs(int fd, MemorySegment result) {
-        try {
-            return (int) FSTATFS.invokeExact(CAPTURE.get(), fd, result);
-        } catch (Throwable e) {
-            throw unexpected(e);
-        }
+        return (int) FSTATFS.callWith(result, fd, result.address(), 0, 0);
     }
 
     static int flock(int fd, int operation) {
-        try {
-            return (int) FLOCK.invokeExact(CAPTURE.get(), fd, operation);
-        } catch (Throwable e) {
-            throw unexpected(e);
-        }
+        return (int) FLOCK.call(fd, operation, 0, 0);
     }
 
     static int fcntl(int fd, int command, MemorySegment argument) {
-        try {
-            return (int) FCNTL.invokeExact(CAPTURE.get(), fd, command, argument);
-        } catch (Throwable e) {
-            throw unexpected(e);
-        }
+        return (int) FCNTL.callWith(argument, fd, command, argument.address(), 0);
     }
 
     static long mmap(long length, int protection, int flags, int fd, long position) {
-        try {
-            return (long)
-                    MMAP.invokeExact(CAPTURE.get(), 0L, length, protection, flags, fd, position);
-        } catch (Throwable e) {
-            throw unexpected(e);
-        }
+        return MMAP.callWith(MemorySegment.NULL, 0, length, protection, flags, fd, position, 0);
     }
 
     static int munmap(long address, long length) {
-        try {
-            return (int) MUNMAP.invokeExact(CAPTURE.get(), address, length);
-        } catch (Throwable e) {
-            throw unexpected(e);
-        }
+        return (int) MUNMAP.call(address, length, 0, 0);
     }
 
     static int madvise(long address, long length, int advice) {
-        try {
-            return (int) MADVISE.invokeExact(CAPTURE.get(), address, length, advice);
-        } catch (Throwable e) {
-            throw unexpected(e);
-        }
+        return (int) MADVISE.call(address, length, advice, 0);
     }
 
     static int mlock(long address, long length) {
-        try {
-            return (int) MLOCK.invokeExact(CAPTURE.get(), address, length);
-        } catch (Throwable e) {
-            throw unexpected(e);
-        }
+        return (int) MLOCK.call(address, length, 0, 0);
     }
 
     static int munlock(long address, long length) {
-        try {
-            return (int) MUNLOCK.invokeExact(CAPTURE.get(), address, length);
-        } catch (Throwable e) {
-            throw unexpected(e);
-        }
+        return (int) MUNLOCK.call(address, length, 0, 0);
     }
 
     static int mkdir(MemorySegment path, int mode) {
-        try {
-            return (int) MKDIR.invokeExact(CAPTURE.get(), path, mode);
-        } catch (Throwable e) {
-            throw unexpected(e);
-        }
+        return (int) MKDIR.callWith(path, path.address(), mode, 0, 0);
     }
 
     static int rmdir(MemorySegment path) {
-        try {
-            return (int) RMDIR.invokeExact(CAPTURE.get(), path);
-        } catch (Throwable e) {
-            throw unexpected(e);
-        }
+        return (int) RMDIR.callWith(path, path.address(), 0, 0, 0);
     }
 
     static int unlink(MemorySegment path) {
-        try {
-            return (int) UNLINK.invokeExact(CAPTURE.get(), path);
-        } catch (Throwable e) {
-            throw unexpected(e);
-        }
+        return (int) UNLINK.callWith(path, path.address(), 0, 0, 0);
     }
 
     static int rename(MemorySegment source, MemorySegment target) {
-        try {
-            return (int) RENAME.invokeExact(CAPTURE.get(), source, target);
-        } catch (Throwable e) {
-            throw unexpected(e);
-        }
+        return (int) RENAME.callWith(source, source.address(), target.address(), 0, 0);
     }
 
-    /** Fills the buffer with {@code struct linux_dirent64}s. Returns their size; 0 at the end. */
+    /**
+     * Fills the buffer with {@code struct linux_dirent64}s. Returns their size; 0 at the end. Older
+     * C libraries have no function for it, and readdir reports errors only through errno.
+     */
     static long getdents64(int fd, MemorySegment buffer) {
-        try {
-            return (long)
-                    GETDENTS64.invokeExact(
-                            CAPTURE.get(), (long) SYS_GETDENTS64, fd, buffer, buffer.byteSize());
-        } catch (Throwable e) {
-            throw unexpected(e);
-        }
-    }
-
-    /** A downcall throws only if Java itself rejects the arguments, such as a closed segment. */
-    private static RuntimeException unexpected(Throwable e) {
-        if (e instanceof RuntimeException unchecked) {
-            return unchecked;
-        }
-        if (e instanceof Error error) {
-            throw error;
-        }
-        return new IllegalStateException(e);
+        return SYSCALL.callWith(buffer, SYS_GETDENTS64, fd, buffer.address(), buffer.byteSize());
     }
 }
