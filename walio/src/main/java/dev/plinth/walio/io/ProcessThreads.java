@@ -21,18 +21,27 @@ final class ProcessThreads {
 
     private ProcessThreads() {}
 
-    /** The threads whose name starts with a prefix. */
-    static List<Found> named(String prefix) throws IOException {
+    /** The threads whose name starts with one of the prefixes. */
+    static List<Found> named(List<String> prefixes) throws IOException {
         List<Found> found = new ArrayList<>();
         try (DirectoryStream<Path> threads = Files.newDirectoryStream(THREADS)) {
             for (Path thread : threads) {
                 String status = status(thread);
-                if (status.startsWith(prefix, status.indexOf('(') + 1)) {
+                if (hasName(status, prefixes)) {
                     found.add(new Found(Integer.parseInt(thread.getFileName().toString()), status));
                 }
             }
         }
         return found;
+    }
+
+    private static boolean hasName(String status, List<String> prefixes) {
+        for (String prefix : prefixes) {
+            if (status.startsWith(prefix, status.indexOf('(') + 1)) {
+                return true;
+            }
+        }
+        return false;
     }
 
     /** Returns nothing if the thread has just ended. */

@@ -1,11 +1,7 @@
 package dev.plinth.walio.io;
 
-import static java.lang.foreign.ValueLayout.JAVA_INT;
-
 import java.io.IOException;
-import java.lang.foreign.FunctionDescriptor;
-import java.lang.foreign.Linker;
-import java.lang.invoke.MethodHandle;
+import java.util.List;
 
 /**
  * Changes the priorities of this process's threads, including those of the virtual machine. Java's
@@ -31,7 +27,7 @@ public final class ThreadPriorities {
      */
     public static int lower(String prefix, int steps) throws IOException {
         int changed = 0;
-        for (ProcessThreads.Found thread : ProcessThreads.named(prefix)) {
+        for (ProcessThreads.Found thread : ProcessThreads.named(List.of(prefix))) {
             changed += setNice(thread.id(), nice(thread.status()) + steps) ? 1 : 0;
         }
         return changed;
@@ -43,15 +39,6 @@ public final class ThreadPriorities {
     }
 
     private static boolean setNice(int thread, int nice) {
-        Linker linker = Linker.nativeLinker();
-        MethodHandle setPriority =
-                linker.downcallHandle(
-                        linker.defaultLookup().findOrThrow("setpriority"),
-                        FunctionDescriptor.of(JAVA_INT, JAVA_INT, JAVA_INT, JAVA_INT));
-        try {
-            return (int) setPriority.invokeExact(PRIO_PROCESS, thread, nice) == 0;
-        } catch (Throwable e) {
-            throw new IllegalStateException("setpriority", e);
-        }
+        return (int) CFunction.named("setpriority").call(PRIO_PROCESS, thread, nice, 0) == 0;
     }
 }

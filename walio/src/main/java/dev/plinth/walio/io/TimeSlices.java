@@ -1,15 +1,12 @@
 package dev.plinth.walio.io;
 
-import static java.lang.foreign.ValueLayout.ADDRESS;
 import static java.lang.foreign.ValueLayout.JAVA_INT;
 import static java.lang.foreign.ValueLayout.JAVA_LONG;
 
 import java.io.IOException;
 import java.lang.foreign.Arena;
-import java.lang.foreign.FunctionDescriptor;
-import java.lang.foreign.Linker;
 import java.lang.foreign.MemorySegment;
-import java.lang.invoke.MethodHandle;
+import java.util.List;
 
 /**
  * Sets how long Linux lets a thread run at a time. A thread that wakes up takes the core at once
@@ -32,27 +29,21 @@ public final class TimeSlices {
     private static final int SCHED_OTHER = 0;
     private static final int CALLING_THREAD = 0;
 
-    private static final MethodHandle SYSCALL =
-            Linker.nativeLinker()
-                    .downcallHandle(
-                            Linker.nativeLinker().defaultLookup().findOrThrow("syscall"),
-                            FunctionDescriptor.of(
-                                    JAVA_LONG, JAVA_LONG, JAVA_LONG, ADDRESS, JAVA_LONG, JAVA_LONG),
-                            Linker.Option.firstVariadicArg(1));
+    private static final CFunction SYSCALL = CFunction.named("syscall");
 
     private TimeSlices() {}
 
     /**
-     * Sets the slice of the threads whose name starts with a prefix.
+     * Sets the slice of the threads whose name starts with one of the prefixes.
      *
-     * @param prefix at most 15 characters, because the kernel keeps no more of a name
+     * @param prefixes at most 15 characters each, because the kernel keeps no more of a name
      * @param nanos between 0.1 and 100 ms
      * @return how many threads were changed
      * @throws IOException if the threads cannot be listed
      */
-    public static int set(String prefix, long nanos) throws IOException {
+    public static int set(List<String> prefixes, long nanos) throws IOException {
         int changed = 0;
-        for (ProcessThreads.Found thread : ProcessThreads.named(prefix)) {
+        for (ProcessThreads.Found thread : ProcessThreads.named(prefixes)) {
             changed += set(thread.id(), nanos) ? 1 : 0;
         }
         return changed;
@@ -89,10 +80,6 @@ public final class TimeSlices {
     }
 
     private static boolean call(long number, long thread, MemorySegment attributes, long third) {
-        try {
-            return (long) SYSCALL.invokeExact(number, thread, attributes, third, 0L) == 0;
-        } catch (Throwable e) {
-            throw new IllegalStateException("system call " + number, e);
-        }
+        return SYSCALL.callWith(attributes, number, thread, attributes.address(), third) == 0;
     }
 }

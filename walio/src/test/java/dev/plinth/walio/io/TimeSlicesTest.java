@@ -7,6 +7,7 @@ import static org.junit.jupiter.api.Assumptions.assumeTrue;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.List;
 import java.util.concurrent.FutureTask;
 import org.junit.jupiter.api.Test;
 
@@ -19,7 +20,7 @@ class TimeSlicesTest {
                 new FutureTask<>(() -> {
                     assertEquals(1, ThreadPriorities.lower("to be sliced", 2));
                     int nice = ownNice();
-                    assertEquals(1, TimeSlices.set("to be sliced", 20_000_000));
+                    assertEquals(1, TimeSlices.set(List.of("nobody", "to be sliced"), 20_000_000));
                     assertEquals(20_000_000, TimeSlices.own());
                     assertEquals(nice, ownNice());
                     assertTrue(TimeSlices.setOwn(300_000));

@@ -45,12 +45,8 @@ final class Scheduling {
     /** Lets requests interrupt background work. Only if the member has the process to itself. */
     static void setSlices(Log log) {
         try {
-            for (String name : URGENT) {
-                var _ = TimeSlices.set(name, SHORT_SLICE_NANOS);
-            }
-            for (String name : PATIENT) {
-                var _ = TimeSlices.set(name, LONG_SLICE_NANOS);
-            }
+            var _ = TimeSlices.set(URGENT, SHORT_SLICE_NANOS);
+            var _ = TimeSlices.set(PATIENT, LONG_SLICE_NANOS);
         } catch (IOException | RuntimeException e) {
             log.debug("did not set time slices", "error", String.valueOf(e.getMessage()));
         }
