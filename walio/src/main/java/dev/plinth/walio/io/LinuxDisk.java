@@ -39,6 +39,11 @@ public final class LinuxDisk implements Disk {
 
     @Override
     public DiskFile open(Path path, int mode, OpenFlag... flags) throws IOException {
+        return open(path, path, mode, flags);
+    }
+
+    /** Opens a file that has another name in messages. */
+    static DiskFile open(Path path, Path shown, int mode, OpenFlag... flags) throws IOException {
         int bits = LinuxCalls.O_CLOEXEC;
         boolean read = false;
         boolean write = false;
@@ -57,7 +62,7 @@ public final class LinuxDisk implements Disk {
         if (direct) {
             bits |= LinuxCalls.O_DIRECT;
         }
-        return new LinuxFile(path, descriptor(path, bits, mode), direct);
+        return new LinuxFile(shown, descriptor(path, bits, mode), direct);
     }
 
     private static int descriptor(Path path, int bits, int mode) throws PosixException {
