@@ -2,13 +2,8 @@ package dev.plinth.server.boot;
 
 import dev.plinth.server.api.CallThreads;
 import dev.plinth.server.api.ClusterActions;
-import dev.plinth.server.api.Measurements;
-import dev.plinth.server.api.MemberState;
-import dev.plinth.server.api.MemoryBudget;
 import dev.plinth.server.api.OwnLeases;
 import dev.plinth.server.api.ServiceContext;
-import dev.plinth.server.api.ServiceLimits;
-import dev.plinth.server.api.SlowCalls;
 import dev.plinth.server.api.SocketLoops;
 import dev.plinth.server.apply.BackendQuota;
 import dev.plinth.server.auth.AuthStore;
@@ -56,8 +51,6 @@ import org.jspecify.annotations.Nullable;
  * RunningParts} as soon as it runs. This is the only place that knows all parts.
  */
 final class Assembly {
-    private static final long MILLI = 1_000_000L;
-
     /** How often to look for requests that have waited too long. */
     private static final long EXPIRY_SECONDS = 1;
 
@@ -140,7 +133,8 @@ final class Assembly {
                         threads.background(),
                         clock::monotonicNanos);
         ClusterActions cluster = clusterActions(engine, consensus.member(), transport, ownLeases);
-        ServiceContext services = services(engine, core, cluster, threads, passwords);
+        ServiceContext services =
+                core.services(around, engine, cluster, threads, passwords, random);
         peerPort.serve(
                 parts,
                 consensus.member(),
@@ -311,45 +305,9 @@ final class Assembly {
                 new Downgrades(local, log));
     }
 
-    private ServiceContext services(
-            Engine engine,
-            MemberCore core,
-            ClusterActions cluster,
-            CallThreads threads,
-            Passwords passwords) {
-        ServerConfig.Requests requests = config.requests();
-        return new ServiceContext(
-                new MemberState(
-                        core.consensus().member(),
-                        engine.store(),
-                        engine.backend(),
-                        engine.alarms(),
-                        core.auth(),
-                        core.quota()),
-                cluster,
-                threads,
-                new ServiceLimits(
-                        (int) requests.requestBytesMax(),
-                        (int) Math.min(requests.txnOpsMax(), Integer.MAX_VALUE),
-                        requests.watchProgressNanos(),
-                        config.raft().electionMillis() * MILLI,
-                        config.raft().requestTimeoutNanos()),
-                memoryBudget(),
-                new Measurements(
-                        clock::monotonicNanos,
-                        metrics,
-                        core.recorder(),
-                        new SlowCalls(
-                                clock::monotonicNanos,
-                                clock::wallMillis,
-                                requests.warningUnaryNanos(),
-                                log)),
-                passwords,
-                random);
-    }
-
     private void ready(ClientPort clients, ServiceContext services, DiskWatchdog watchdog) {
         try {
+            lifecycle.beforeServing();
             clients.serve(services, metrics, watchdog, clock::wallMillis);
             lifecycle.served(sockets);
         } catch (StartException | RuntimeException | Error e) {
@@ -357,12 +315,6 @@ final class Assembly {
             log.fatal("listener failed", "error", String.valueOf(e.getMessage()));
             lifecycle.fail(e);
         }
-    }
-
-    private MemoryBudget memoryBudget() {
-        MemoryBudget budget = new MemoryBudget(config.requests().memoryBytesMax());
-        new MemoryMetrics(metrics).register(budget);
-        return budget;
     }
 
     private static int cores() {

@@ -20,6 +20,7 @@ final class Lifecycle {
 
     private final Log log;
     private final Runnable halt;
+    private final Runnable beforeServing;
     private final Consumer<SocketLoops> onServing;
     private final CountDownLatch ended = new CountDownLatch(1);
     private final CompletableFuture<Void> serving = new CompletableFuture<>();
@@ -36,11 +37,13 @@ final class Lifecycle {
      * For a standalone server.
      *
      * @param notifySocket where systemd waits until clients are served; empty if it does not
+     * @param beforeServing may delay the first clients for a moment
      */
-    Lifecycle(Log log, String notifySocket) {
+    Lifecycle(Log log, String notifySocket, Runnable beforeServing) {
         this(
                 log,
                 () -> Runtime.getRuntime().halt(FAILED),
+                beforeServing,
                 sockets -> InitDaemon.ready(notifySocket, sockets, log));
     }
 
@@ -49,7 +52,13 @@ final class Lifecycle {
      * @param onServing runs when clients are served
      */
     Lifecycle(Log log, Runnable halt, Consumer<SocketLoops> onServing) {
+        this(log, halt, () -> {}, onServing);
+    }
+
+    private Lifecycle(
+            Log log, Runnable halt, Runnable beforeServing, Consumer<SocketLoops> onServing) {
         this.log = log;
+        this.beforeServing = beforeServing;
         this.halt = halt;
         this.onServing = onServing;
     }
@@ -57,6 +66,11 @@ final class Lifecycle {
     /** Completes when clients are served. Fails if that will never happen. */
     CompletableFuture<Void> serving() {
         return serving;
+    }
+
+    /** Call this when the member could serve clients, before it opens their ports. */
+    void beforeServing() {
+        beforeServing.run();
     }
 
     /** Call this when clients are served. */

@@ -1,6 +1,14 @@
 package dev.plinth.server.boot;
 
 import dev.plinth.raft.RaftException;
+import dev.plinth.server.api.CallThreads;
+import dev.plinth.server.api.ClusterActions;
+import dev.plinth.server.api.Measurements;
+import dev.plinth.server.api.MemberState;
+import dev.plinth.server.api.MemoryBudget;
+import dev.plinth.server.api.ServiceContext;
+import dev.plinth.server.api.ServiceLimits;
+import dev.plinth.server.api.SlowCalls;
 import dev.plinth.server.api.SpaceCheck;
 import dev.plinth.server.apply.Applier;
 import dev.plinth.server.apply.ApplyRecorder;
@@ -148,6 +156,49 @@ record MemberCore(
         consensus.applyWith(applier::apply);
         PinnedStates states = new PinnedStates(backend, consensus.applyLoop()::viewAt);
         return new MemberCore(consensus, auth, quota, recorder, received, states);
+    }
+
+    /** Collects what the services for clients need. */
+    ServiceContext services(
+            Surroundings around,
+            Engine engine,
+            ClusterActions cluster,
+            CallThreads threads,
+            Passwords passwords,
+            RandomGenerator random) {
+        ServerConfig config = around.config();
+        ServerConfig.Requests requests = config.requests();
+        Clock clock = around.clock();
+        MemoryBudget memory = new MemoryBudget(requests.memoryBytesMax());
+        new MemoryMetrics(around.metrics()).register(memory);
+        return new ServiceContext(
+                new MemberState(
+                        consensus.member(),
+                        engine.store(),
+                        engine.backend(),
+                        engine.alarms(),
+                        auth,
+                        quota),
+                cluster,
+                threads,
+                new ServiceLimits(
+                        (int) requests.requestBytesMax(),
+                        (int) Math.min(requests.txnOpsMax(), Integer.MAX_VALUE),
+                        requests.watchProgressNanos(),
+                        config.raft().electionMillis() * MILLI,
+                        config.raft().requestTimeoutNanos()),
+                memory,
+                new Measurements(
+                        clock::monotonicNanos,
+                        around.metrics(),
+                        recorder,
+                        new SlowCalls(
+                                clock::monotonicNanos,
+                                clock::wallMillis,
+                                requests.warningUnaryNanos(),
+                                around.log())),
+                passwords,
+                random);
     }
 
     private static SnapshotInstaller counted(SnapshotInstaller installer, Metrics metrics) {

@@ -1,7 +1,5 @@
 package dev.plinth.server.boot;
 
-import dev.plinth.mvcc.IndexWarmUp;
-import dev.plinth.server.api.WarmUp;
 import dev.plinth.server.config.AdvertisedHost;
 import dev.plinth.server.config.CompatVersion;
 import dev.plinth.server.config.ConfigException;
@@ -14,7 +12,6 @@ import dev.plinth.server.config.FlagParser;
 import dev.plinth.server.config.FlagTable;
 import dev.plinth.server.config.FlagValues;
 import dev.plinth.server.config.ServerConfig;
-import dev.plinth.server.gateway.HttpGateway;
 import dev.plinth.server.member.StartException;
 import dev.plinth.server.observe.Log;
 import dev.plinth.server.observe.LogSink;
@@ -132,11 +129,13 @@ final class ServerProcess {
                     "data-dir",
                     config.identity().dataDir().toString());
         }
-        warmUpThread(this::warmUp).start();
+        WarmUp warmUp = new WarmUp(new SystemClock(), log);
+        warmUpThread(warmUp::run).start();
         try {
             while (true) {
                 Lifecycle lifecycle =
-                        new Lifecycle(log, environment.getOrDefault("NOTIFY_SOCKET", ""));
+                        new Lifecycle(
+                                log, environment.getOrDefault("NOTIFY_SOCKET", ""), warmUp::finish);
                 lifecycle.starting();
                 RunningParts parts =
                         new Bootstrap(config, new SystemClock(), log, lifecycle).start();
@@ -161,23 +160,6 @@ final class ServerProcess {
 
     private static Thread warmUpThread(Runnable task) {
         return Thread.ofPlatform().daemon().name("warm-up").unstarted(task);
-    }
-
-    /**
-     * Answers a few calls in memory, so that the first clients do not wait for classes and the
-     * compiler. If this fails, the member starts anyway.
-     */
-    private void warmUp() {
-        try {
-            boolean isDone = WarmUp.run(ServerProcess::warmUpThread);
-            int _ = IndexWarmUp.run();
-            HttpGateway.warmUp();
-            log.debug("warmed up the request path", "done", isDone);
-        } catch (IOException | RuntimeException e) {
-            log.debug("did not warm up the request path", "error", String.valueOf(e.getMessage()));
-        } catch (InterruptedException _) {
-            Thread.currentThread().interrupt();
-        }
     }
 
     private void logRunning(List<String> arguments) {
