@@ -54,7 +54,10 @@ final class ScratchMember implements AutoCloseable {
                             .withWritePath(WritePath.BUFFERED_DSYNC)
                             .withZeroAhead(false)
                             .withBackgroundFiller(false),
-                    EngineOptions.SERVER.database().withPopulate(false),
+                    EngineOptions.SERVER
+                            .database()
+                            .withInitialMapBytes(FILE_BYTES)
+                            .withPopulate(false),
                     EngineOptions.SERVER.backend());
 
     private final Clock clock;
