@@ -13,7 +13,6 @@ import dev.plinth.raft.Ready;
 import dev.plinth.raft.Role;
 import dev.plinth.raft.SoftState;
 import dev.plinth.raft.Status;
-import dev.plinth.server.cluster.MemberIds;
 import dev.plinth.server.member.Barrier;
 import dev.plinth.server.member.Proposal;
 import dev.plinth.server.member.RefusedException;
@@ -102,7 +101,7 @@ public final class RaftLoop implements Agent, MessageReceiver {
     private PeerTransport transport = PeerTransport.NONE;
     private final MpscQueue<Command> inbox = new MpscQueue<>(INBOX_MAX);
     private final List<Message> outgoing = new ArrayList<>();
-    private final List<Consumer<RaftStatus>> statusListeners = new ArrayList<>();
+    private final StatusPublisher publisher;
     private Runnable waker = () -> {};
     private volatile long lastTickNanos;
     private volatile long lastStallNanos;
@@ -123,8 +122,6 @@ public final class RaftLoop implements Agent, MessageReceiver {
     /** Number of entries that the apply loop was given and not started on yet. */
     private int applying;
 
-    private ConfState confState;
-    private volatile RaftStatus status = RaftStatus.INITIAL;
     private volatile long committedIndex;
     private volatile long confirmedIndex;
     private volatile SortedMap<Long, ProgressStatus> progress = Collections.emptySortedMap();
@@ -141,7 +138,9 @@ public final class RaftLoop implements Agent, MessageReceiver {
             LateHeartbeats heartbeats) {
         this.node = start.node();
         this.settings = settings;
-        this.confState = start.confState();
+        this.publisher =
+                new StatusPublisher(
+                        node, settings.localId(), start.confState(), clock, log.named("raft"));
         this.committedIndex = start.committedIndex();
         this.confirmedIndex = start.node().appliedIndex();
         this.clock = clock;
@@ -177,12 +176,12 @@ public final class RaftLoop implements Agent, MessageReceiver {
      * the start.
      */
     void onStatus(Consumer<RaftStatus> listener) {
-        statusListeners.add(listener);
+        publisher.addListener(listener);
     }
 
     /** The current leader, term and role. Any thread. */
     public RaftStatus status() {
-        return status;
+        return publisher.status();
     }
 
     /**
@@ -239,7 +238,7 @@ public final class RaftLoop implements Agent, MessageReceiver {
      * election, so skipping ticks would start another one.
      */
     private boolean waitsForLeader(RawNode target) {
-        return status.leaderId() == 0
+        return status().leaderId() == 0
                 && !target.hasReady()
                 && target.basicStatus().softState().role() == Role.FOLLOWER;
     }
@@ -274,14 +273,14 @@ public final class RaftLoop implements Agent, MessageReceiver {
     @Override
     public void ended(long memberId) {
         // If the inbox is full, this report is lost. The transport repeats it.
-        var _ = offer(target -> endedLeader.ended(target, memberId, confState));
+        var _ = offer(target -> endedLeader.ended(target, memberId, publisher.members()));
     }
 
     @Override
     public void removed(long peerId) {
         isToldRemoved = true;
         // If the inbox is full, this report is lost, and the member stays a little longer.
-        var _ = offer(_ -> isReleased |= !confState.learners().contains(peerId));
+        var _ = offer(_ -> isReleased |= !publisher.members().learners().contains(peerId));
     }
 
     /** Whether a peer has told us that this member was removed. Any thread. */
@@ -344,10 +343,7 @@ public final class RaftLoop implements Agent, MessageReceiver {
      * @param index index of the change's entry
      */
     void applyConfChange(long index, ConfChange change) {
-        enqueue(target -> {
-            confState = target.applyConfChange(index, change);
-            publishMembers();
-        });
+        enqueue(target -> publisher.membersChanged(target.applyConfChange(index, change)));
     }
 
     /**
@@ -377,10 +373,7 @@ public final class RaftLoop implements Agent, MessageReceiver {
 
     /** Takes over the members from a leader's snapshot that has replaced the state. */
     void restored(ConfState members) {
-        enqueue(_ -> {
-            confState = members;
-            publishMembers();
-        });
+        enqueue(_ -> publisher.membersChanged(members));
     }
 
     /**
@@ -460,7 +453,8 @@ public final class RaftLoop implements Agent, MessageReceiver {
             }
             lastTickNanos = now;
             stalls.tick(node);
-            progress = status.isLeader() ? node.status().progress() : Collections.emptySortedMap();
+            progress =
+                    status().isLeader() ? node.status().progress() : Collections.emptySortedMap();
             deliveries.tick(node, progress, now);
             isCampaignWanted |= endedLeader.tick(node);
             ticked.accept(now);
@@ -475,7 +469,7 @@ public final class RaftLoop implements Agent, MessageReceiver {
         if (!wal.isBehind()) {
             done += proposals.append(node);
         }
-        done += reads.doWork(node, status, committedIndex, now);
+        done += reads.doWork(node, status(), committedIndex, now);
         while (node.hasReady()) {
             work(node.ready());
             if (!node.hasReady()) {
@@ -506,7 +500,7 @@ public final class RaftLoop implements Agent, MessageReceiver {
      * the loop only wakes it.
      */
     private void handOver() {
-        boolean isAlone = settings.drivesWorkers() && status.soleLeaderTerm() != 0;
+        boolean isAlone = settings.drivesWorkers() && status().soleLeaderTerm() != 0;
         if (hasAppended) {
             hasAppended = false;
             if (!isAlone || wal.doWork() == 0) {
@@ -603,11 +597,11 @@ public final class RaftLoop implements Agent, MessageReceiver {
         if (soft != null) {
             leaderMayHaveChanged(soft);
         }
-        if (state != null && state.term() != status.term()) {
-            publish(state.term(), status.leaderId(), status.isLeader());
+        if (state != null) {
+            publisher.termIs(state.term());
         }
         if (!ready.readStates().isEmpty()) {
-            reads.confirmed(ready.readStates(), status.term());
+            reads.confirmed(ready.readStates(), status().term());
         }
         for (Message message : ready.messages()) {
             if (message.type() == MessageType.STORAGE_APPEND) {
@@ -645,66 +639,10 @@ public final class RaftLoop implements Agent, MessageReceiver {
     }
 
     private void leaderMayHaveChanged(SoftState soft) {
-        RaftStatus old = status;
-        boolean isLeader = soft.role() == Role.LEADER;
         heartbeats.reset();
-        if (soft.lead() != old.leaderId()) {
+        if (soft.lead() != status().leaderId()) {
             reads.leaderChanged();
-            logLeader(old.leaderId(), soft.lead());
         }
-        publish(node.basicStatus().hardState().term(), soft.lead(), isLeader);
-    }
-
-    private void logLeader(long from, long to) {
-        String self = "raft.node: " + MemberIds.text(settings.localId());
-        String term = " at term " + Long.toUnsignedString(node.basicStatus().hardState().term());
-        Log raftLog = log.named("raft");
-        if (from == 0) {
-            raftLog.info(self + " elected leader " + MemberIds.text(to) + term);
-        } else if (to == 0) {
-            raftLog.info(self + " lost leader " + MemberIds.text(from) + term);
-        } else {
-            raftLog.info(
-                    self
-                            + " changed leader from "
-                            + MemberIds.text(from)
-                            + " to "
-                            + MemberIds.text(to)
-                            + term);
-        }
-    }
-
-    /**
-     * Publishes the effects of a membership change. raft may already be in a later term, which it
-     * reports with the next {@link Ready}. Until then, we publish the old term and leader.
-     */
-    private void publishMembers() {
-        publish(status.term(), status.leaderId(), status.isLeader());
-    }
-
-    private void publish(long term, long leaderId, boolean isLeader) {
-        RaftStatus old = status;
-        long soleTerm = isLeader && isOnlyMember() ? term : 0;
-        boolean wasSole = soleTerm != 0 && soleTerm == old.soleLeaderTerm();
-        boolean isNewLeader = leaderId != 0 && leaderId != old.leaderId();
-        boolean isLost = old.leaderId() != 0 && leaderId != old.leaderId();
-        status =
-                new RaftStatus(
-                        term,
-                        leaderId,
-                        isLeader,
-                        soleTerm,
-                        wasSole ? old.soleSinceIndex() : node.basicStatus().hardState().commit(),
-                        isLost ? clock.monotonicNanos() : old.lastLeaderLossNanos(),
-                        old.leaderChanges() + (isNewLeader ? 1 : 0));
-        statusListeners.forEach(listener -> listener.accept(status));
-    }
-
-    /** Whether no one else gets the log, not even a learner. */
-    private boolean isOnlyMember() {
-        return confState.voters().equals(List.of(settings.localId()))
-                && confState.votersOutgoing().isEmpty()
-                && confState.learners().isEmpty()
-                && confState.learnersNext().isEmpty();
+        publisher.roleOrLeaderChanged(soft);
     }
 }
