@@ -36,6 +36,7 @@ import java.util.concurrent.Executor;
 import java.util.function.LongSupplier;
 import java.util.function.Supplier;
 import java.util.function.ToLongFunction;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Keys and values: range, put, delete, transactions, compaction.
@@ -353,21 +354,38 @@ final class KvService {
             start(isShort, call, read);
             return;
         }
-        Thread caller = Thread.currentThread();
-        member.readBarrier(
-                new Barrier() {
-                    @Override
-                    public void passed() {
-                        // If the call had to wait, this thread belongs to the raft or apply loop
-                        // and must not read for clients.
-                        start(isShort && Thread.currentThread().equals(caller), call, read);
-                    }
+        ReadAfterBarrier barrier = new ReadAfterBarrier(isShort, call, read);
+        member.readBarrier(barrier);
+        barrier.caller = null;
+    }
 
-                    @Override
-                    public void failed(RefusedException reason) {
-                        call.refuse(reason);
-                    }
-                });
+    /**
+     * Runs a short read itself only if the barrier is passed at once. A later call comes from
+     * within a turn of the raft or apply loop, even on the caller's thread, and must not read for
+     * clients.
+     */
+    private final class ReadAfterBarrier implements Barrier {
+        private final UnaryCall call;
+        private final Step read;
+
+        /** Not volatile: for other threads, the old value means the same as null. */
+        private @Nullable Thread caller;
+
+        ReadAfterBarrier(boolean isShort, UnaryCall call, Step read) {
+            this.caller = isShort ? Thread.currentThread() : null;
+            this.call = call;
+            this.read = read;
+        }
+
+        @Override
+        public void passed() {
+            start(Thread.currentThread().equals(caller), call, read);
+        }
+
+        @Override
+        public void failed(RefusedException reason) {
+            call.refuse(reason);
+        }
     }
 
     /**

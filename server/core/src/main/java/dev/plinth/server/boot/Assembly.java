@@ -120,7 +120,7 @@ final class Assembly {
         // The pools end after the loops, which still pass tasks to them.
         CallThreads threads = pools.calls();
         Loops loops = new Loops(clock, metrics, lifecycle, parts, cores());
-        loops.start(engine, consensus, transport);
+        loops.start(engine, consensus, transport, sockets.group());
         parts.onClose("peers", transport);
         ClientPort clients =
                 ClientPort.open(

@@ -6,9 +6,11 @@ import dev.plinth.server.consensus.ApplyLoop;
 import dev.plinth.server.consensus.Consensus;
 import dev.plinth.server.consensus.PeerTransport;
 import dev.plinth.server.consensus.RaftLoop;
+import dev.plinth.server.consensus.SharedAgent;
 import dev.plinth.server.consensus.WalWriter;
 import dev.plinth.server.observe.Metrics;
 import dev.plinth.walio.io.Clock;
+import io.netty.util.concurrent.EventExecutor;
 import java.util.List;
 
 /**
@@ -77,8 +79,16 @@ final class Loops {
         }
     }
 
-    /** Starts the loops. The member stops them. */
-    void start(Engine engine, Consensus consensus, PeerTransport transport) {
+    /**
+     * Starts the loops. The member stops them.
+     *
+     * @param sockets the event loops, which run the raft loop's turns when they bring it work
+     */
+    void start(
+            Engine engine,
+            Consensus consensus,
+            PeerTransport transport,
+            Iterable<EventExecutor> sockets) {
         parts.onClose(
                 "last checkpoint",
                 () -> {
@@ -95,13 +105,21 @@ final class Loops {
         engine.store().watchHub().onWork(watches::wake);
         AgentThread apply = thread(agents.apply(), spins);
         AgentThread wal = thread(agents.wal(), spins);
-        AgentThread raft = thread(agents.raft(), spins);
-        consensus.connect(transport, raft::wake, wal::wake, apply::wake);
+        SharedAgent shared =
+                new SharedAgent(
+                        agents.raft(), agents.raft()::doWorkAsGuest, lifecycle::agentFailed);
+        AgentThread raft = thread(shared, spins);
+        shared.wakeWith(raft::wake);
+        consensus.connect(
+                transport, new RaftTurns(shared, raft::wake, sockets), wal::wake, apply::wake);
         // They stop in the reverse order: first raft, which gives work to the others.
-        for (AgentThread loop : List.of(committer, compactor, watches, apply, wal, raft)) {
+        for (AgentThread loop : List.of(committer, compactor, watches, apply, wal)) {
             loop.start();
             parts.onClose("loop", loop);
         }
+        parts.onClose("raft turns of other threads", shared::stop);
+        raft.start();
+        parts.onClose("loop", raft);
     }
 
     /** Starts another agent on a separate thread. The member stops it. */

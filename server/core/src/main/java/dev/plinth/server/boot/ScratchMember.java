@@ -101,7 +101,7 @@ final class ScratchMember implements AutoCloseable {
         CallThreads threads = pools.calls();
         // If a loop fails, calls get no answer, and the warm-up ends at its time limit.
         new Loops(clock, metrics, new Lifecycle(log, () -> {}, _ -> {}), parts, 1)
-                .start(engine, core.consensus(), PeerTransport.NONE);
+                .start(engine, core.consensus(), PeerTransport.NONE, List.of());
         parts.onClose("proposals", core.consensus());
         core.consensus().begin();
         return core.services(

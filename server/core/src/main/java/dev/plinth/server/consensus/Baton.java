@@ -43,4 +43,11 @@ final class Baton {
         }
         return done;
     }
+
+    /** Returns when no thread holds the baton. Only for turns that never block. */
+    void awaitRelease() {
+        while (isHeld.get()) {
+            Thread.onSpinWait();
+        }
+    }
 }

@@ -391,7 +391,7 @@ public final class Consensus implements AutoCloseable {
      * @param peers sends messages to the other members; it gives theirs to {@link #raftLoop}
      */
     public void connect(
-            PeerTransport peers, Runnable wakeRaft, Runnable wakeWal, Runnable wakeApply) {
+            PeerTransport peers, RaftWaker wakeRaft, Runnable wakeWal, Runnable wakeApply) {
         transport = peers;
         raft.connect(
                 transport,

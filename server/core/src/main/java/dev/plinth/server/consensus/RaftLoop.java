@@ -36,6 +36,9 @@ import java.util.function.Consumer;
  * be applied. Messages to peers are sent immediately; raft itself holds back those that must wait
  * until something is stored. The workers' results return through {@link #step}.
  *
+ * <p>Threads that bring work may run a turn themselves ({@link RaftWaker}). "The loop's thread" is
+ * the one that runs the current turn.
+ *
  * <p>Any thread may read {@link #status} and {@link #committedIndex}.
  */
 public final class RaftLoop implements Agent, MessageReceiver {
@@ -102,11 +105,11 @@ public final class RaftLoop implements Agent, MessageReceiver {
     private final MpscQueue<Command> inbox = new MpscQueue<>(INBOX_MAX);
     private final List<Message> outgoing = new ArrayList<>();
     private final StatusPublisher publisher;
-    private Runnable waker = () -> {};
+    private volatile RaftWaker waker = () -> {};
     private volatile long lastTickNanos;
     private volatile long lastStallNanos;
     private Consumer<Long> ticked = _ -> {};
-    private long nextTickNanos;
+    private volatile long nextTickNanos;
     private volatile boolean isToldRemoved;
     private boolean isReleased;
     private boolean isCampaignWanted;
@@ -165,7 +168,7 @@ public final class RaftLoop implements Agent, MessageReceiver {
      * Connects the loop to the other members and to the thread that runs it. {@code onTick} runs
      * once per tick and gets the monotonic time in nanoseconds.
      */
-    void connect(PeerTransport peers, Runnable newWaker, Consumer<Long> onTick) {
+    void connect(PeerTransport peers, RaftWaker newWaker, Consumer<Long> onTick) {
         transport = peers;
         waker = newWaker;
         ticked = onTick;
@@ -211,14 +214,14 @@ public final class RaftLoop implements Agent, MessageReceiver {
         if (!proposals.offer(proposal)) {
             return false;
         }
-        waker.run();
+        runSoon();
         return true;
     }
 
     /** Queues a read for the next read index round. */
     void read(Barrier barrier, long deadlineNanos) {
         reads.add(barrier, deadlineNanos);
-        waker.run();
+        runSoon();
     }
 
     /**
@@ -243,12 +246,17 @@ public final class RaftLoop implements Agent, MessageReceiver {
                 && target.basicStatus().softState().role() == Role.FOLLOWER;
     }
 
-    /** Handles messages from the workers. */
+    /** Handles messages from the workers, possibly within this call. Hold no lock. */
     public void step(List<Message> messages) {
-        enqueue(target -> {
+        add(target -> {
             stepAll(target, messages);
             confirmedIndex = target.appliedIndex();
         });
+        if (drivesWorkers()) {
+            waker.wake();
+        } else {
+            waker.runNow();
+        }
     }
 
     @Override
@@ -257,10 +265,13 @@ public final class RaftLoop implements Agent, MessageReceiver {
             return false;
         }
         long receivedNanos = clock.monotonicNanos();
-        return offer(target -> {
-            stepReceived(target, messages, receivedNanos);
-            taken.run();
-        });
+        boolean isAdded =
+                inbox.offer(target -> {
+                    stepReceived(target, messages, receivedNanos);
+                    taken.run();
+                });
+        runSoon();
+        return isAdded;
     }
 
     @Override
@@ -402,8 +413,26 @@ public final class RaftLoop implements Agent, MessageReceiver {
         enqueue(target -> target.transferLeader(memberId));
     }
 
+    private void runSoon() {
+        if (drivesWorkers()) {
+            waker.wake();
+        } else {
+            waker.runSoon();
+        }
+    }
+
+    /** Whether the loop runs the workers itself. Such turns block, so they need its own thread. */
+    private boolean drivesWorkers() {
+        return settings.drivesWorkers() && status().soleLeaderTerm() != 0;
+    }
+
     private void enqueue(Command command) {
-        if (!offer(command)) {
+        add(command);
+        waker.wake();
+    }
+
+    private void add(Command command) {
+        if (!inbox.offer(command)) {
             throw new IllegalStateException("the raft loop's inbox is full: " + inbox.size());
         }
     }
@@ -412,7 +441,7 @@ public final class RaftLoop implements Agent, MessageReceiver {
         if (!inbox.offer(command)) {
             return false;
         }
-        waker.run();
+        waker.wake();
         return true;
     }
 
@@ -442,27 +471,19 @@ public final class RaftLoop implements Agent, MessageReceiver {
 
     @Override
     public int doWork() {
+        return turn(/* isGuest= */ false);
+    }
+
+    /** A turn on another thread than the loop's own. It never waits for a disk. */
+    public int doWorkAsGuest() {
+        return turn(/* isGuest= */ true);
+    }
+
+    private int turn(boolean isGuest) {
         int done = runCommands() + campaignIfWanted();
         long now = clock.monotonicNanos();
         if (now - nextTickNanos >= 0) {
-            if (!isStoringVote()) {
-                node.tick();
-            }
-            if (now - lastTickNanos >= STALL_TICKS * settings.tickNanos()) {
-                lastStallNanos = now;
-            }
-            lastTickNanos = now;
-            stalls.tick(node);
-            progress =
-                    status().isLeader() ? node.status().progress() : Collections.emptySortedMap();
-            deliveries.tick(node, progress, now);
-            isCampaignWanted |= endedLeader.tick(node);
-            ticked.accept(now);
-            proposals.forgetLate();
-            proposedChanges.removeIf(late -> !apply.isChangeInTime(late.change.id(), now));
-            // After a stall, skip the missed ticks. Running them all at once would start an
-            // election.
-            nextTickNanos = Math.max(nextTickNanos + settings.tickNanos(), now);
+            tick(now);
             done++;
         }
         proposeChanges();
@@ -473,11 +494,30 @@ public final class RaftLoop implements Agent, MessageReceiver {
         while (node.hasReady()) {
             work(node.ready());
             if (!node.hasReady()) {
-                handOver();
+                handOver(!isGuest && drivesWorkers());
             }
             done += 1 + runCommands();
         }
         return done;
+    }
+
+    private void tick(long now) {
+        if (!isStoringVote()) {
+            node.tick();
+        }
+        if (now - lastTickNanos >= STALL_TICKS * settings.tickNanos()) {
+            lastStallNanos = now;
+        }
+        lastTickNanos = now;
+        stalls.tick(node);
+        progress = status().isLeader() ? node.status().progress() : Collections.emptySortedMap();
+        deliveries.tick(node, progress, now);
+        isCampaignWanted |= endedLeader.tick(node);
+        ticked.accept(now);
+        proposals.forgetLate();
+        proposedChanges.removeIf(late -> !apply.isChangeInTime(late.change.id(), now));
+        // After a stall, skip the missed ticks. Running them all at once would start an election.
+        nextTickNanos = Math.max(nextTickNanos + settings.tickNanos(), now);
     }
 
     /**
@@ -499,8 +539,7 @@ public final class RaftLoop implements Agent, MessageReceiver {
      * responses are in the inbox afterwards. If a worker's own thread is in the middle of a turn,
      * the loop only wakes it.
      */
-    private void handOver() {
-        boolean isAlone = settings.drivesWorkers() && status().soleLeaderTerm() != 0;
+    private void handOver(boolean isAlone) {
         if (hasAppended) {
             hasAppended = false;
             if (!isAlone || wal.doWork() == 0) {

@@ -69,6 +69,8 @@ public final class WalWriter implements Agent {
     private final SnapshotKeeper.SnapshotFiles snapshotFiles;
     private final MpscQueue<Work> queue = new MpscQueue<>(QUEUE_MAX);
     private final List<Work> batch = new ArrayList<>();
+    private final List<Message> forSelf = new ArrayList<>();
+    private final List<Message> forPeers = new ArrayList<>();
     private Consumer<List<Message>> toSelf = _ -> {};
     private Consumer<List<Message>> toPeers = _ -> {};
     private Installer installer = (_, _) -> {};
@@ -227,6 +229,7 @@ public final class WalWriter implements Agent {
             installing = null;
             isInstalled = false;
             stored(waiting.message());
+            deliver();
         }
         boolean mustSync = false;
         boolean hasSnapshot = false;
@@ -277,6 +280,7 @@ public final class WalWriter implements Agent {
             finish(work);
         }
         batch.clear();
+        deliver();
         return done;
     }
 
@@ -319,6 +323,10 @@ public final class WalWriter implements Agent {
     }
 
     private void finish(Work work) throws IOException {
+        if (!(work instanceof Work.Append plain) || plain.message().snapshot() != null) {
+            // The responses so far must not wait for this work, or be overtaken by it.
+            deliver();
+        }
         switch (work) {
             case Work.Append append -> {
                 Snapshot snapshot = append.message().snapshot();
@@ -350,7 +358,9 @@ public final class WalWriter implements Agent {
             takeOver(snapshot);
         }
         storage.append(message.entries());
-        deliver(message.responses());
+        for (Message response : message.responses()) {
+            (response.to() == localId ? forSelf : forPeers).add(response);
+        }
     }
 
     private void takeOver(Snapshot snapshot) throws IOException {
@@ -362,18 +372,15 @@ public final class WalWriter implements Agent {
         log.releaseTo(snapshot.index());
     }
 
-    private void deliver(List<Message> responses) {
-        boolean isAllOwn = true;
-        for (Message response : responses) {
-            isAllOwn &= response.to() == localId;
+    /** Peers come first, because the raft loop may run its turn on this thread. */
+    private void deliver() {
+        if (!forPeers.isEmpty()) {
+            toPeers.accept(List.copyOf(forPeers));
+            forPeers.clear();
         }
-        if (isAllOwn) {
-            if (!responses.isEmpty()) {
-                toSelf.accept(responses);
-            }
-            return;
+        if (!forSelf.isEmpty()) {
+            toSelf.accept(List.copyOf(forSelf));
+            forSelf.clear();
         }
-        toSelf.accept(responses.stream().filter(m -> m.to() == localId).toList());
-        toPeers.accept(responses.stream().filter(m -> m.to() != localId).toList());
     }
 }

@@ -76,6 +76,28 @@ class WalWriterTest {
     }
 
     @Test
+    void responsesOfABatchAreDeliveredTogetherAndBeforeLaterWork() {
+        List<String> events = new ArrayList<>();
+        writer.connect(
+                own -> events.add(own.size() + " to itself"),
+                others -> events.add(others.size() + " to peers"),
+                (_, _) -> {},
+                () -> {});
+        List<Message> responses =
+                List.of(
+                        Message.of(MessageType.APP_RESP).to(SELF + 1).build(),
+                        Message.of(MessageType.STORAGE_APPEND_RESP).to(SELF).build());
+        writer.append(append().responses(responses).build());
+        writer.append(append().responses(responses).build());
+        writer.sync(() -> events.add("synced"));
+        writer.append(append().responses(responses).build());
+        writer.doWork();
+        assertThat(events)
+                .containsExactly(
+                        "2 to peers", "2 to itself", "synced", "1 to peers", "1 to itself");
+    }
+
+    @Test
     void snapshotRecordsOnlyMoveForward() {
         appendEntries(100, 100);
         mark(60);

@@ -22,6 +22,9 @@ public final class FakeMember implements LocalMember {
     /** Whether entries are still to be applied. Those who wait for them are in {@link #late}. */
     public volatile boolean isBehind;
 
+    /** Whether reads wait in {@link #late} too. */
+    public volatile boolean confirmsReadsLate;
+
     public final List<Barrier> late = new ArrayList<>();
 
     /** Applies the entries that this member lacks, before a read barrier passes. */
@@ -109,7 +112,11 @@ public final class FakeMember implements LocalMember {
     @Override
     public void readBarrier(Barrier barrier) {
         catchUp.run();
-        barrier.passed();
+        if (confirmsReadsLate) {
+            late.add(barrier);
+        } else {
+            barrier.passed();
+        }
     }
 
     @Override
