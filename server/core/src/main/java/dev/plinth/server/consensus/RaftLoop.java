@@ -101,6 +101,7 @@ public final class RaftLoop implements Agent, MessageReceiver {
     private final LateHeartbeats heartbeats;
     private final SnapshotDeliveries deliveries = new SnapshotDeliveries();
     private final EndedLeader endedLeader;
+    private final AppendUrgency urgency = new AppendUrgency();
     private PeerTransport transport = PeerTransport.NONE;
     private final MpscQueue<Command> inbox = new MpscQueue<>(INBOX_MAX);
     private final List<Message> outgoing = new ArrayList<>();
@@ -121,6 +122,9 @@ public final class RaftLoop implements Agent, MessageReceiver {
 
     /** Whether the log writer was given work and not started yet. */
     private boolean hasAppended;
+
+    /** Whether the log writer was given work that can wait until the next tick. */
+    private boolean hasDeferred;
 
     /** Number of entries that the apply loop was given and not started on yet. */
     private int applying;
@@ -509,6 +513,10 @@ public final class RaftLoop implements Agent, MessageReceiver {
             lastStallNanos = now;
         }
         lastTickNanos = now;
+        if (hasDeferred) {
+            hasDeferred = false;
+            wal.wake();
+        }
         stalls.tick(node);
         progress = status().isLeader() ? node.status().progress() : Collections.emptySortedMap();
         deliveries.tick(node, progress, now);
@@ -645,7 +653,8 @@ public final class RaftLoop implements Agent, MessageReceiver {
         for (Message message : ready.messages()) {
             if (message.type() == MessageType.STORAGE_APPEND) {
                 wal.append(message);
-                hasAppended = true;
+                hasAppended |= urgency.isUrgent(message) || drivesWorkers();
+                hasDeferred = !hasAppended;
             } else if (message.type() == MessageType.STORAGE_APPLY) {
                 apply.apply(message);
                 applying += message.entries().size();
