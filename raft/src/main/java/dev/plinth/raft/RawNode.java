@@ -254,6 +254,11 @@ public final class RawNode {
         stepQuietly(Message.of(MessageType.TRANSFER_LEADER).from(transferee));
     }
 
+    /** Index of the last entry in the log, whether it is stored yet or not. */
+    public long lastIndex() {
+        return raft.log.lastIndex();
+    }
+
     /**
      * Whether the node would accept a proposal. It drops them while it knows no leader, and while
      * it is transferring its leadership.

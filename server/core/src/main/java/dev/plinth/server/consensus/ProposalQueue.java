@@ -76,6 +76,11 @@ final class ProposalQueue {
         return true;
     }
 
+    /** Number of waiting proposals. */
+    int size() {
+        return queue.size();
+    }
+
     /**
      * Removes the oldest proposals whose callers no longer wait. Call this after timing out
      * callers.

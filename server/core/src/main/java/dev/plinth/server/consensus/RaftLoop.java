@@ -102,6 +102,7 @@ public final class RaftLoop implements Agent, MessageReceiver {
     private final SnapshotDeliveries deliveries = new SnapshotDeliveries();
     private final EndedLeader endedLeader;
     private final AppendUrgency urgency = new AppendUrgency();
+    private ProposalPacer pacer = new ProposalPacer();
     private PeerTransport transport = PeerTransport.NONE;
     private final MpscQueue<Command> inbox = new MpscQueue<>(INBOX_MAX);
     private final List<Message> outgoing = new ArrayList<>();
@@ -110,7 +111,11 @@ public final class RaftLoop implements Agent, MessageReceiver {
     private volatile long lastTickNanos;
     private volatile long lastStallNanos;
     private Consumer<Long> ticked = _ -> {};
-    private volatile long nextTickNanos;
+    private long nextTickNanos;
+
+    /** When the next turn is due even if nothing arrives. */
+    private volatile long nextTurnNanos;
+
     private volatile boolean isToldRemoved;
     private boolean isReleased;
     private boolean isCampaignWanted;
@@ -166,6 +171,7 @@ public final class RaftLoop implements Agent, MessageReceiver {
         this.lastTickNanos = clock.monotonicNanos();
         this.lastStallNanos = lastTickNanos;
         this.nextTickNanos = lastTickNanos + settings.tickNanos();
+        this.nextTurnNanos = nextTickNanos;
     }
 
     /**
@@ -470,7 +476,7 @@ public final class RaftLoop implements Agent, MessageReceiver {
 
     @Override
     public long idleNanosMax() {
-        return nextTickNanos - clock.monotonicNanos();
+        return nextTurnNanos - clock.monotonicNanos();
     }
 
     @Override
@@ -480,7 +486,13 @@ public final class RaftLoop implements Agent, MessageReceiver {
 
     /** A turn on another thread than the loop's own. It never waits for a disk. */
     public int doWorkAsGuest() {
-        return turn(/* isGuest= */ true);
+        long planned = nextTurnNanos;
+        int done = turn(/* isGuest= */ true);
+        if (nextTurnNanos - planned < 0) {
+            // The loop's own thread would sleep too long.
+            waker.wake();
+        }
+        return done;
     }
 
     private int turn(boolean isGuest) {
@@ -491,9 +503,7 @@ public final class RaftLoop implements Agent, MessageReceiver {
             done++;
         }
         proposeChanges();
-        if (!wal.isBehind()) {
-            done += proposals.append(node);
-        }
+        done += appendProposals(now);
         done += reads.doWork(node, status(), committedIndex, now);
         while (node.hasReady()) {
             work(node.ready());
@@ -526,6 +536,27 @@ public final class RaftLoop implements Agent, MessageReceiver {
         proposedChanges.removeIf(late -> !apply.isChangeInTime(late.change.id(), now));
         // After a stall, skip the missed ticks. Running them all at once would start an election.
         nextTickNanos = Math.max(nextTickNanos + settings.tickNanos(), now);
+    }
+
+    /**
+     * Appends the waiting proposals, or plans the turn that will. A member that is alone needs no
+     * pacing, because its proposals collect while this loop writes the log.
+     */
+    private int appendProposals(long now) {
+        boolean isPaced = status().isLeader() && !drivesWorkers();
+        long applied = node.appliedIndex();
+        pacer.applied(applied, now);
+        long last = node.lastIndex();
+        long delay = isPaced ? pacer.delayNanos(proposals.size(), last - applied, now) : 0;
+        nextTurnNanos = delay > 0 && delay < nextTickNanos - now ? now + delay : nextTickNanos;
+        if (delay > 0 || wal.isBehind()) {
+            return 0;
+        }
+        int taken = proposals.append(node);
+        if (isPaced && node.lastIndex() > last) {
+            pacer.appended(node.lastIndex(), now);
+        }
+        return taken;
     }
 
     /**
@@ -688,6 +719,7 @@ public final class RaftLoop implements Agent, MessageReceiver {
 
     private void leaderMayHaveChanged(SoftState soft) {
         heartbeats.reset();
+        pacer = new ProposalPacer();
         if (soft.lead() != status().leaderId()) {
             reads.leaderChanged();
         }
