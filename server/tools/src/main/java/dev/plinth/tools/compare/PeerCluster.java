@@ -1,14 +1,12 @@
 package dev.plinth.tools.compare;
 
 import dev.plinth.api.etcdserverpb.StatusResponse;
+import dev.plinth.tools.client.FreePorts;
 import dev.plinth.tools.client.StatusQuery;
 import java.io.IOException;
-import java.net.InetAddress;
-import java.net.ServerSocket;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
-import java.util.Locale;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
@@ -40,15 +38,10 @@ record PeerCluster(String name, List<PeerProcess> members) implements AutoClosea
             throws IOException, InterruptedException {
         List<String> clients = new ArrayList<>();
         List<String> cluster = new ArrayList<>();
-        // Keep each port in use until all are chosen, so that none is chosen twice.
-        List<ServerSocket> held = new ArrayList<>();
+        List<Integer> ports = FreePorts.find(2 * members);
         for (int i = 0; i < members; i++) {
-            clients.add(freeAddress(held));
-            cluster.add(
-                    String.format(Locale.ROOT, "%s%d=http://%s", name, i + 1, freeAddress(held)));
-        }
-        for (ServerSocket socket : held) {
-            socket.close();
+            clients.add("127.0.0.1:" + ports.get(i));
+            cluster.add(name + (i + 1) + "=http://127.0.0.1:" + ports.get(members + i));
         }
         List<Future<PeerProcess>> starting = new ArrayList<>();
         try (ExecutorService starter = Executors.newVirtualThreadPerTaskExecutor()) {
@@ -67,12 +60,6 @@ record PeerCluster(String name, List<PeerProcess> members) implements AutoClosea
             }
         }
         return new PeerCluster(name, all(starting));
-    }
-
-    private static String freeAddress(List<ServerSocket> held) throws IOException {
-        ServerSocket socket = new ServerSocket(0, 1, InetAddress.getLoopbackAddress());
-        held.add(socket);
-        return "127.0.0.1:" + socket.getLocalPort();
     }
 
     /** Waits for all members. If one does not start, it stops the others. */

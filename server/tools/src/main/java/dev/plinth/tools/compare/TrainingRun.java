@@ -5,9 +5,9 @@ import dev.plinth.server.boot.Main;
 import dev.plinth.server.member.StartException;
 import dev.plinth.server.observe.LogLevel;
 import dev.plinth.server.observe.LogSink;
+import dev.plinth.tools.client.FreePorts;
 import java.io.IOException;
 import java.net.InetAddress;
-import java.net.ServerSocket;
 import java.net.Socket;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Path;
@@ -15,6 +15,7 @@ import java.time.Duration;
 import java.time.InstantSource;
 import java.time.ZoneOffset;
 import java.util.ArrayList;
+import java.util.Iterator;
 import java.util.List;
 import java.util.stream.Collectors;
 
@@ -33,8 +34,8 @@ public final class TrainingRun {
 
     /** A member's name and ports. */
     private record Address(String name, int clientPort, int peerPort) {
-        static Address of(String name) throws IOException {
-            return new Address(name, freePort(), freePort());
+        static Address of(String name, Iterator<Integer> ports) {
+            return new Address(name, ports.next(), ports.next());
         }
 
         String client() {
@@ -64,9 +65,20 @@ public final class TrainingRun {
     private TrainingRun() {}
 
     /** Runs the training with its data in {@code arguments[0]}, and ends the process. */
-    public static void main(String[] arguments) throws Exception {
-        Address alone = Address.of("alone");
-        List<String> flags = alone.flags(arguments[0], List.of(alone));
+    public static void main(String[] arguments) {
+        try {
+            System.exit(train(arguments[0]));
+        } catch (Exception | Error e) {
+            // The members that have started would keep the process alive.
+            System.err.println("the training failed: " + e);
+            Runtime.getRuntime().halt(1);
+        }
+    }
+
+    private static int train(String folder) throws Exception {
+        Iterator<Integer> ports = FreePorts.find(2 * (1 + MEMBERS)).iterator();
+        Address alone = Address.of("alone", ports);
+        List<String> flags = alone.flags(folder, List.of(alone));
         try (EmbeddedMember first = start(flags)) {
             first.awaitServing(START_LIMIT);
             putKey(alone);
@@ -78,12 +90,12 @@ public final class TrainingRun {
 
         List<Address> cluster = new ArrayList<>();
         for (int number = 0; number < MEMBERS; number++) {
-            cluster.add(Address.of("member" + number));
+            cluster.add(Address.of("member" + number, ports));
         }
         for (Address member : cluster) {
-            var _ = start(member.flags(arguments[0], cluster));
+            var _ = start(member.flags(folder, cluster));
         }
-        System.exit(load(alone, cluster.getFirst()));
+        return load(alone, cluster.getFirst());
     }
 
     private static EmbeddedMember start(List<String> flags) throws StartException {
@@ -136,11 +148,5 @@ public final class TrainingRun {
     private static String forChild(String pathProperty) {
         return System.getProperty(pathProperty)
                 .replace("/proc/self/", "/proc/" + ProcessHandle.current().pid() + "/");
-    }
-
-    private static int freePort() throws IOException {
-        try (ServerSocket socket = new ServerSocket(0, 1, InetAddress.getLoopbackAddress())) {
-            return socket.getLocalPort();
-        }
     }
 }

@@ -1,13 +1,12 @@
 package dev.plinth.tools.ctl;
 
+import dev.plinth.tools.client.FreePorts;
 import dev.plinth.tools.text.Console;
 import dev.plinth.tools.text.ProcessWords;
 import java.io.ByteArrayInputStream;
 import java.io.IOException;
 import java.io.InputStream;
 import java.io.OutputStream;
-import java.net.InetAddress;
-import java.net.ServerSocket;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Path;
 import java.util.ArrayList;
@@ -49,8 +48,9 @@ public final class TrainingRun {
      * server's data.
      */
     public static void main(String[] arguments) throws IOException {
-        String endpoint = "127.0.0.1:" + freePort();
-        Process server = server(arguments[0], endpoint);
+        List<Integer> ports = FreePorts.find(2);
+        String endpoint = "127.0.0.1:" + ports.getFirst();
+        Process server = server(arguments[0], endpoint, "http://127.0.0.1:" + ports.getLast());
         int code = 0;
         try {
             // This waits for the server to start. Only its exit code counts, since some of the
@@ -65,8 +65,7 @@ public final class TrainingRun {
         Runtime.getRuntime().halt(code);
     }
 
-    private static Process server(String data, String endpoint) throws IOException {
-        String peer = "http://127.0.0.1:" + freePort();
+    private static Process server(String data, String endpoint, String peer) throws IOException {
         List<String> command =
                 new ArrayList<>(
                         List.of(
@@ -100,11 +99,5 @@ public final class TrainingRun {
         String[] words = (command + " --endpoints=" + endpoint).split(" ");
         return CtlTool.run(
                 console, Map.of(), Path.of(""), new ProcessSignals(), ProcessWords.of(words));
-    }
-
-    private static int freePort() throws IOException {
-        try (ServerSocket socket = new ServerSocket(0, 1, InetAddress.getLoopbackAddress())) {
-            return socket.getLocalPort();
-        }
     }
 }
