@@ -6,6 +6,7 @@ import dev.plinth.server.member.StartException;
 import dev.plinth.server.observe.LogLevel;
 import dev.plinth.server.observe.LogSink;
 import dev.plinth.tools.client.FreePorts;
+import dev.plinth.tools.text.Console;
 import java.io.IOException;
 import java.net.InetAddress;
 import java.net.Socket;
@@ -70,7 +71,7 @@ public final class TrainingRun {
             System.exit(train(arguments[0]));
         } catch (Exception | Error e) {
             // The members that have started would keep the process alive.
-            System.err.println("the training failed: " + e);
+            Console.ofProcess().error("the training failed: " + e);
             Runtime.getRuntime().halt(1);
         }
     }
