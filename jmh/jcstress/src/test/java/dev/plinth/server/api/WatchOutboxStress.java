@@ -39,7 +39,10 @@ public class WatchOutboxStress {
                     Runnable::run,
                     MemoryBudget.unbounded(),
                     new WatchSendTimes(new Metrics(), () -> 0),
-                    () -> {});
+                    () -> {},
+                    status -> {
+                        throw new AssertionError(status);
+                    });
 
     private void answerTwice() {
         for (int i = 0; i < 2; i++) {
