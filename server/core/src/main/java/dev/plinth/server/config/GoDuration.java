@@ -1,12 +1,14 @@
 package dev.plinth.server.config;
 
 import java.math.BigDecimal;
-import java.math.RoundingMode;
 import java.util.Map;
 
 /**
  * Durations in Go's format, which etcd's flags and logs use: a series of decimal numbers with
  * units, such as {@code 300ms}, {@code 1.5h} or {@code 2h45m}. Values are nanoseconds in a long.
+ *
+ * <p>Only the parsing of fractions uses {@link BigDecimal}. Its initialization takes 30 ms, and
+ * each start parses durations.
  */
 public final class GoDuration {
     private static final Map<String, Long> UNITS =
@@ -41,7 +43,7 @@ public final class GoDuration {
         if (rest.isEmpty()) {
             throw invalid(text);
         }
-        BigDecimal total = BigDecimal.ZERO;
+        long total = 0;
         int at = 0;
         while (at < rest.length()) {
             int digits = at;
@@ -71,14 +73,22 @@ public final class GoDuration {
                                 + text
                                 + "\"");
             }
-            total = total.add(new BigDecimal(number).multiply(BigDecimal.valueOf(unit)));
+            try {
+                total = Math.addExact(total, nanos(number, unit));
+            } catch (ArithmeticException | NumberFormatException _) {
+                throw invalid(text);
+            }
         }
-        BigDecimal whole = total.setScale(0, RoundingMode.DOWN);
-        if (whole.toBigInteger().bitLength() > 63) {
-            throw invalid(text);
+        return negative ? -total : total;
+    }
+
+    /** Drops what is less than a nanosecond. */
+    private static long nanos(String number, long unit) {
+        if (number.indexOf('.') < 0) {
+            return Math.multiplyExact(Long.parseLong(number), unit);
         }
-        long nanos = whole.longValue();
-        return negative ? -nanos : nanos;
+        BigDecimal exact = new BigDecimal(number).multiply(BigDecimal.valueOf(unit));
+        return exact.toBigInteger().longValueExact();
     }
 
     /** Formats nanoseconds like Go: {@code 0s}, {@code 1.5ms}, {@code 100ms}, {@code 1m0s}. */
@@ -86,32 +96,40 @@ public final class GoDuration {
         if (nanos == 0) {
             return "0s";
         }
-        BigDecimal magnitude = BigDecimal.valueOf(nanos).abs();
         String sign = nanos < 0 ? "-" : "";
-        // Only chooses the unit. The limit is there because Math.abs(Long.MIN_VALUE) is negative.
-        long abs = Math.abs(Math.max(nanos, -Long.MAX_VALUE));
-        if (abs < 1_000L) {
-            return sign + abs + "ns";
+        // Divides first, because Long.MIN_VALUE has no positive counterpart.
+        long seconds = Math.abs(nanos / 1_000_000_000L);
+        long rest = Math.abs(nanos % 1_000_000_000L);
+        if (seconds == 0) {
+            if (rest < 1_000L) {
+                return sign + rest + "ns";
+            }
+            return sign
+                    + (rest < 1_000_000L
+                            ? decimal(rest, 1_000L) + "µs"
+                            : decimal(rest, 1_000_000L) + "ms");
         }
-        if (abs < 1_000_000L) {
-            return sign + plain(magnitude.movePointLeft(3)) + "µs";
-        }
-        if (abs < 1_000_000_000L) {
-            return sign + plain(magnitude.movePointLeft(6)) + "ms";
-        }
-        long seconds = magnitude.movePointLeft(9).longValue();
-        BigDecimal fraction = magnitude.movePointLeft(9).subtract(BigDecimal.valueOf(seconds));
         long hours = seconds / 3600;
         long minutes = seconds / 60 % 60;
-        String tail = plain(fraction.add(BigDecimal.valueOf(seconds % 60))) + "s";
+        String tail = decimal(seconds % 60 * 1_000_000_000L + rest, 1_000_000_000L) + "s";
         if (hours > 0) {
             return sign + hours + "h" + minutes + "m" + tail;
         }
         return minutes > 0 ? sign + minutes + "m" + tail : sign + tail;
     }
 
-    private static String plain(BigDecimal value) {
-        return value.signum() == 0 ? "0" : value.stripTrailingZeros().toPlainString();
+    /** Formats nanoseconds in a unit that is a power of ten, without trailing zeros. */
+    private static String decimal(long nanos, long unit) {
+        StringBuilder text = new StringBuilder().append(nanos / unit);
+        long fraction = nanos % unit;
+        if (fraction != 0) {
+            text.append('.');
+        }
+        for (long digit = unit / 10; fraction != 0; digit /= 10) {
+            text.append(fraction / digit);
+            fraction %= digit;
+        }
+        return text.toString();
     }
 
     private static boolean isNumberPart(char c) {

@@ -21,6 +21,9 @@ class GoDurationTest {
         "+5us, 5000",
         "1h1m1.5s, 3661500000000",
         ".5s, 500000000",
+        "1.s, 1000000000",
+        "1.9ns, 1",
+        "00000000000000000000001s, 1000000000",
         "9223372036854775807ns, 9223372036854775807"
     })
     void parsesLikeGo(String text, long nanos) {
@@ -29,7 +32,20 @@ class GoDurationTest {
 
     @ParameterizedTest
     @ValueSource(
-            strings = {"", "-", "5", "1.s.", "s", "1x", "1..5s", ".s", "9223372036854775808ns"})
+            strings = {
+                "",
+                "-",
+                "5",
+                "1.s.",
+                "s",
+                "1x",
+                "1..5s",
+                ".s",
+                "9223372036854775808ns",
+                "2562048h",
+                "2562047.9h",
+                "2562047h1h"
+            })
     void invalidDurationsAreRefused(String text) {
         assertThatThrownBy(() -> GoDuration.parseNanos(text))
                 .isInstanceOf(IllegalArgumentException.class);
@@ -46,6 +62,10 @@ class GoDurationTest {
         "60000000000, 1m0s",
         "7200000000000, 2h0m0s",
         "3661500000000, 1h1m1.5s",
+        "1000000001, 1.000000001s",
+        "1005000, 1.005ms",
+        "-999, -999ns",
+        "-9223372036854775808, -2562047h47m16.854775808s",
         "-1000000000, -1s"
     })
     void formatsLikeGo(long nanos, String text) {
