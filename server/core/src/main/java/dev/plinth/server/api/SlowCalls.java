@@ -85,7 +85,7 @@ public final class SlowCalls {
         long nanos = now - times.start();
         boolean isTraced = nanos > TRACE_NANOS && traces.take(now);
         boolean isWarned = nanos > thresholdNanos && warnings.take(now);
-        if (!isTraced && !isWarned) {
+        if ((!isTraced && !isWarned) || !log.isLoggable(System.Logger.Level.WARNING)) {
             return;
         }
         Instant start = Instant.ofEpochMilli(wallMillis.getAsLong() - nanos / 1_000_000);

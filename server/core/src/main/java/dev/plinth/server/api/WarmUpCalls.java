@@ -43,8 +43,8 @@ import java.util.function.BooleanSupplier;
  * memory. So they take the way of a client's calls, except for the socket.
  */
 public final class WarmUpCalls {
-    /** The virtual machine compiles a method after about 200 calls, and needs time for that. */
-    public static final int ROUNDS = 300;
+    /** The virtual machine decides whether to compile a method after 128 and 256 calls. */
+    public static final int ROUNDS = 260;
 
     private static final int LIMIT_SECONDS = 10;
     private static final int MESSAGE_BYTES_MAX = 1 << 20;

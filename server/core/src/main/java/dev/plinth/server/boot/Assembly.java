@@ -307,8 +307,7 @@ final class Assembly {
 
     private void ready(ClientPort clients, ServiceContext services, DiskWatchdog watchdog) {
         try {
-            lifecycle.beforeServing();
-            clients.serve(services, metrics, watchdog, clock::wallMillis);
+            clients.serve(services, metrics, watchdog, clock::wallMillis, lifecycle::beforeServing);
             lifecycle.served(sockets);
         } catch (StartException | RuntimeException | Error e) {
             log.error("clients cannot be served", e);

@@ -147,9 +147,17 @@ final class ClientPort implements AutoCloseable {
         }
     }
 
-    /** Starts the listeners for clients. */
+    /**
+     * Starts the listeners for clients.
+     *
+     * @param beforeListening runs when only the ports are left to open, and may wait for a moment
+     */
     synchronized void serve(
-            ServiceContext context, Metrics metrics, DiskWatchdog watchdog, LongSupplier wallMillis)
+            ServiceContext context,
+            Metrics metrics,
+            DiskWatchdog watchdog,
+            LongSupplier wallMillis,
+            Runnable beforeListening)
             throws StartException {
         if (isClosed) {
             return;
@@ -181,6 +189,7 @@ final class ClientPort implements AutoCloseable {
                         context.state().auth()::isEnabled,
                         sites(context),
                         background);
+        beforeListening.run();
         boolean isSplit = !config.listeners().clientHttp().isEmpty();
         for (ListenUrl url : config.listeners().client()) {
             try {

@@ -110,7 +110,8 @@ final class ScratchMember implements AutoCloseable {
 
     private static ServerConfig config() {
         try {
-            List<String> flags = List.of("--data-dir=/scratch");
+            // The first calls are slow, and describing them would only delay the next ones.
+            List<String> flags = List.of("--data-dir=/scratch", "--warning-apply-duration=1h");
             return ConfigRules.conclude(new FlagParser(FlagTable.standard()).parse(flags).values());
         } catch (FlagException | ConfigException e) {
             throw new IllegalStateException("the default settings are not valid", e);

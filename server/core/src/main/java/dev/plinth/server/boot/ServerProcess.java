@@ -34,15 +34,17 @@ final class ServerProcess {
     private static final int FAILED = 1;
 
     private final Map<String, String> environment;
+    private final WarmUp warmUp;
     private final LogSink sink = SinkLoggerFinder.processSink();
     private final Log log = new Log(sink, "");
 
-    ServerProcess(Map<String, String> environment) {
+    ServerProcess(Map<String, String> environment, WarmUp warmUp) {
         this.environment = environment;
+        this.warmUp = warmUp;
     }
 
     int run(List<String> arguments) {
-        warmUpThread(() -> Scheduling.lowerCompiler(log)).start();
+        WarmUp.threads().newThread(() -> Scheduling.lowerCompiler(log)).start();
         FlagTable table = FlagTable.standard();
         FlagParser.Result parsed;
         try {
@@ -129,17 +131,17 @@ final class ServerProcess {
                     "data-dir",
                     config.identity().dataDir().toString());
         }
-        WarmUp warmUp = new WarmUp(new SystemClock(), log);
-        warmUpThread(warmUp::run).start();
         try {
             while (true) {
                 Lifecycle lifecycle =
                         new Lifecycle(
-                                log, environment.getOrDefault("NOTIFY_SOCKET", ""), warmUp::finish);
+                                log,
+                                environment.getOrDefault("NOTIFY_SOCKET", ""),
+                                () -> warmUp.finish(log));
                 lifecycle.starting();
                 RunningParts parts =
                         new Bootstrap(config, new SystemClock(), log, lifecycle).start();
-                warmUpThread(() -> Scheduling.setSlices(log)).start();
+                WarmUp.threads().newThread(() -> Scheduling.setSlices(log)).start();
                 int code = lifecycle.awaitEnd(parts);
                 if (!lifecycle.isToStartAgain()) {
                     return code;
@@ -156,10 +158,6 @@ final class ServerProcess {
             log.fatal("discovery failed", "error", String.valueOf(e.getMessage()));
             return FAILED;
         }
-    }
-
-    private static Thread warmUpThread(Runnable task) {
-        return Thread.ofPlatform().daemon().name("warm-up").unstarted(task);
     }
 
     private void logRunning(List<String> arguments) {

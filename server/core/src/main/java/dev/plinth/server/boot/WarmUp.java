@@ -6,39 +6,69 @@ import dev.plinth.server.member.StartException;
 import dev.plinth.server.observe.Log;
 import dev.plinth.walio.io.Clock;
 import java.io.IOException;
+import java.time.Duration;
 import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.ThreadFactory;
 import java.util.concurrent.TimeUnit;
+import java.util.function.BooleanSupplier;
 
 /**
  * Prepares a new process for its first clients. It needs a tenth of a second of processor time to
  * initialize the classes for a request, and most of a second until the quick compiler has
- * translated their methods. So while the member opens its files and waits for a leader, a {@link
- * ScratchMember} answers some hundred calls. If this fails, the member starts anyway.
+ * translated their methods. So while the member reads its flags, opens its files and waits for a
+ * leader, a {@link ScratchMember} answers some hundred calls. If this fails, the member starts
+ * anyway.
  */
 final class WarmUp {
     /** How long the warm-up may delay a member that could serve clients. */
-    private static final long DELAY_MILLIS_MAX = 500;
+    private static final Duration DELAY_MAX = Duration.ofMillis(400);
 
-    private final Clock clock;
-    private final Log log;
+    /** What a warm-up does. */
+    interface Work {
+        /** Ends early when it is no longer wanted. */
+        void run(BooleanSupplier isWanted) throws StartException, IOException, InterruptedException;
+    }
+
+    private final Work work;
+    private final Duration delayMax;
     private final CountDownLatch ended = new CountDownLatch(1);
     private volatile boolean isWanted = true;
+    private volatile String outcome = "cut short";
 
-    WarmUp(Clock clock, Log log) {
-        this.clock = clock;
-        this.log = log;
+    WarmUp(Work work, Duration delayMax) {
+        this.work = work;
+        this.delayMax = delayMax;
+    }
+
+    /** Starts the warm-up of this process. It needs no log, which takes 60 ms to set up. */
+    static WarmUp start(Clock clock) {
+        WarmUp warmUp = new WarmUp(isWanted -> callScratchMember(clock, isWanted), DELAY_MAX);
+        threads().newThread(warmUp::run).start();
+        return warmUp;
+    }
+
+    /** Creates threads for work that only makes the member faster. */
+    static ThreadFactory threads() {
+        return Thread.ofPlatform().daemon().name("warm-up").factory();
+    }
+
+    private static void callScratchMember(Clock clock, BooleanSupplier isWanted)
+            throws StartException, IOException, InterruptedException {
+        try (ScratchMember member = new ScratchMember(clock)) {
+            var _ = WarmUpCalls.run(member.start(), threads(), isWanted);
+        }
+        HttpGateway.warmUp();
     }
 
     /** Does the work on the calling thread. */
     void run() {
-        try (ScratchMember member = new ScratchMember(clock)) {
-            ThreadFactory threads = Thread.ofPlatform().daemon().name("warm-up").factory();
-            int rounds = WarmUpCalls.run(member.start(), threads, () -> isWanted);
-            HttpGateway.warmUp();
-            log.debug("warmed up the request path", "rounds", rounds);
+        try {
+            work.run(() -> isWanted);
+            if (isWanted) {
+                outcome = "complete";
+            }
         } catch (StartException | IOException | RuntimeException | LinkageError e) {
-            log.debug("did not warm up the request path", "error", String.valueOf(e.getMessage()));
+            outcome = "failed: " + e;
         } catch (InterruptedException _) {
             Thread.currentThread().interrupt();
         } finally {
@@ -47,12 +77,13 @@ final class WarmUp {
     }
 
     /** Gives {@link #run} a moment to end, and cuts it short after that. */
-    void finish() {
+    void finish(Log log) {
         try {
-            boolean _ = ended.await(DELAY_MILLIS_MAX, TimeUnit.MILLISECONDS);
+            boolean _ = ended.await(delayMax.toNanos(), TimeUnit.NANOSECONDS);
         } catch (InterruptedException _) {
             Thread.currentThread().interrupt();
         }
         isWanted = false;
+        log.debug("ended the warm-up", "outcome", outcome);
     }
 }
