@@ -21,7 +21,7 @@ import java.util.List;
  * this member rejects, and the members' data would differ from then on. We decide based on a state
  * that was current when the request arrived.
  *
- * <p>Any thread. If the cluster has no such old member, this only checks a version.
+ * <p>Any thread. If the cluster has no such old member, this does not read the store.
  */
 final class RangeGate {
     private static final String FIRST_WITHOUT_FAULT = "3.7.0";
@@ -43,7 +43,7 @@ final class RangeGate {
     /** Continues with a transaction that contains writes, unless it would be rejected. */
     void pass(TxnRequest request, Caller caller, UnaryCall call, NamespaceGate.Proposal proposal)
             throws RefusedException {
-        if (!canBeOldMembers() || !hasCheckedRange(request) || isAccepted(request, caller)) {
+        if (!hasCheckedRange(request) || !canBeOldMembers() || isAccepted(request, caller)) {
             proposal.run();
             return;
         }
