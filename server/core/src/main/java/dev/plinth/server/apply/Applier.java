@@ -166,6 +166,13 @@ public final class Applier {
         if (AuthApplier.onlyReads(entry.field()) && !waiters.isWaiting(id)) {
             return;
         }
+        // Other requests are rare. They may take long, and their waiters may look at the state.
+        boolean isFrequent =
+                entry.field() == InternalRaftRequest.PUT_FIELD_NUMBER
+                        || entry.field() == InternalRaftRequest.TXN_FIELD_NUMBER;
+        if (!isFrequent) {
+            waiters.release();
+        }
         long startNanos = recorder.now();
         ApplyResult result;
         try {
@@ -182,7 +189,11 @@ public final class Applier {
         if (isRefused(result, EtcdError.NO_SPACE) && !alarms.isActive(AlarmType.NOSPACE)) {
             raiseNoSpace.run();
         }
-        waiters.complete(id, result);
+        if (isFrequent) {
+            waiters.completeSoon(id, result, startNanos);
+        } else {
+            waiters.complete(id, result);
+        }
         recorder.applied(entry, result, startNanos);
     }
 

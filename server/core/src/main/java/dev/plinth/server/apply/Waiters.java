@@ -11,4 +11,16 @@ public interface Waiters {
 
     /** Passes the result to the waiting request, if there is one, and removes it. */
     void complete(long requestId, ApplyResult result);
+
+    /**
+     * Like {@link #complete}, but the result may be held until {@link #release}.
+     *
+     * @param startNanos when applying the entry began
+     */
+    default void completeSoon(long requestId, ApplyResult result, long startNanos) {
+        complete(requestId, result);
+    }
+
+    /** Completes the waiters whose results are held, in the order of their entries. */
+    default void release() {}
 }

@@ -115,6 +115,7 @@ public final class ApplyLoop implements Agent {
 
     private Backend backend;
     private @Nullable EntryApplier applier;
+    private Runnable release = () -> {};
     private @Nullable RaftLoop raft;
     private @Nullable Events events;
     private Runnable waker = () -> {};
@@ -148,9 +149,14 @@ public final class ApplyLoop implements Agent {
         waker = newWaker;
     }
 
-    /** Sets what executes entries. Call this before handing over any work. */
-    void applyWith(EntryApplier newApplier) {
+    /**
+     * Sets what executes entries. Call this before handing over any work.
+     *
+     * @param newRelease completes the waiters whose results the applier has held back
+     */
+    void applyWith(EntryApplier newApplier, Runnable newRelease) {
         applier = newApplier;
+        release = newRelease;
     }
 
     /** Sets the listener. Call this before handing over any work. */
@@ -304,6 +310,7 @@ public final class ApplyLoop implements Agent {
         for (int i = 0; i < entries.size(); i++) {
             applyEntry(entries.get(i));
         }
+        release.run();
         advance(entries.getLast().index());
         raft().step(message.responses());
         appliedChanges.forEach(change -> raft().completeConfChange(change.type(), change.done()));
@@ -419,6 +426,8 @@ public final class ApplyLoop implements Agent {
     }
 
     private void applyConfChange(Entry entry) {
+        // The change may remove this member, which then fails all waiters.
+        release.run();
         ConfChange change;
         try {
             change = ConfChange.decode(entry.data());
