@@ -1,6 +1,5 @@
 package dev.plinth.server.boot;
 
-import dev.plinth.walio.io.SystemClock;
 import java.util.Arrays;
 import java.util.List;
 
@@ -17,18 +16,13 @@ public final class Main {
         int code =
                 switch (command) {
                     case "version" -> VersionReport.print(System.out);
-                    case "server" -> serve(rest);
+                    case "server" -> ServerProcess.runMember(rest);
                     default -> {
                         System.err.println("plinth: unknown command \"" + command + "\"");
                         yield 2;
                     }
                 };
         System.exit(code);
-    }
-
-    private static int serve(List<String> arguments) {
-        WarmUp warmUp = WarmUp.start(new SystemClock());
-        return new ServerProcess(System.getenv(), warmUp).run(arguments);
     }
 
     /**

@@ -38,12 +38,18 @@ final class ServerProcess {
     private final LogSink sink = SinkLoggerFinder.processSink();
     private final Log log = new Log(sink, "");
 
-    ServerProcess(Map<String, String> environment, WarmUp warmUp) {
+    private ServerProcess(Map<String, String> environment, WarmUp warmUp) {
         this.environment = environment;
         this.warmUp = warmUp;
     }
 
-    int run(List<String> arguments) {
+    /** Returns the exit code. The warm-up starts first, so that it need not wait for the log. */
+    static int runMember(List<String> arguments) {
+        WarmUp warmUp = WarmUp.start(new SystemClock());
+        return new ServerProcess(System.getenv(), warmUp).run(arguments);
+    }
+
+    private int run(List<String> arguments) {
         WarmUp.threads().newThread(() -> Scheduling.lowerCompiler(log)).start();
         FlagTable table = FlagTable.standard();
         FlagParser.Result parsed;

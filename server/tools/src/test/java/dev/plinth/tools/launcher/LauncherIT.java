@@ -86,11 +86,17 @@ class LauncherIT {
     /** {@code mvn verify} makes the archives, as does {@code ./plinth --archive-classes}. */
     @Test
     void serverAndCtlStartFromArchivesOfClasses() throws IOException, InterruptedException {
-        Map<String, String> classesNamed = Map.of("PLINTH_JAVA_OPTS", "-Xlog:class+load");
-        assertThat(typed("\"$1\" version", classesNamed).output())
-                .contains("dev.plinth.server.boot.Main source: shared objects file");
-        assertThat(typed("\"$1\" ctl version", classesNamed).output())
-                .contains("dev.plinth.tools.ctl.CtlTool source: shared objects file");
+        assertLoadsFromArchive("version", "dev.plinth.server.boot.Main");
+        assertLoadsFromArchive("ctl version", "dev.plinth.tools.ctl.CtlTool");
+    }
+
+    private void assertLoadsFromArchive(String command, String className)
+            throws IOException, InterruptedException {
+        Ended ended = typed("\"$1\" " + command, Map.of("PLINTH_JAVA_OPTS", "-Xlog:class+load"));
+        assertThat(ended.output().lines().filter(line -> line.contains(className + " source:")))
+                .singleElement()
+                .asString()
+                .contains("source: shared objects file");
     }
 
     @Test
