@@ -105,7 +105,8 @@ class HangingDiskIT {
         seen.add(Http.get(member.endpoint(), "/health").replaceFirst("RANGE ERROR:[^\"]*", "..."));
         seen.add(Http.get(member.endpoint(), "/health?serializable=true"));
         disk.thaw();
-        member.revision();
+        // Only a write shows that the disk works again. Plinth answers reads while it hangs.
+        member.putPatiently(key, key);
         seen.add(Http.get(member.endpoint(), "/readyz"));
         return seen;
     }
