@@ -13,6 +13,7 @@ import xml.etree.ElementTree as xml
 
 MODULE_ROW = "{:>7.2f} min  {}"
 SLOW_SECONDS = 5.0
+MESSAGE_LINES = 40
 # If a test got no answer, the name of its exception begins with one of these.
 NO_ANSWER = ("io.grpc.Status", "java.util.concurrent.TimeoutException", "java.net.")
 
@@ -41,5 +42,8 @@ for name, reason in sorted(skipped):
     print(f"skipped: {name}: {reason}")
 for name, had_no_answer, message in sorted(flaky):
     verdict = "flaky, got no answer at first" if had_no_answer else "flaky, fails the gate"
-    print(f"{verdict}: {name}: {message.splitlines()[0] if message else ''}")
+    print(f"{verdict}: {name}:")
+    # The message of a failed assertion starts with an empty line, and the values follow on later ones.
+    for line in message.strip().splitlines()[:MESSAGE_LINES]:
+        print(f"    {line}")
 sys.exit(not all(had_no_answer for _, had_no_answer, _ in flaky))
