@@ -9,6 +9,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Map;
 import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
@@ -28,17 +29,20 @@ class NewCheckoutTest {
             """
             #!/bin/sh
             read -r outcome <go
-            mkdir -p target/dist/lib/classpath target/dist/lib/modules target/dist/lib/tools
+            for folder in classpath modules tools; do
+              mkdir -p "target/dist/lib/$folder"
+              : >"target/dist/lib/$folder/some.jar"
+            done
             exit "$outcome"
             """;
 
-    /** Leaves the cache that a training run is asked for. */
+    /** In a training run, writes its environment in place of the cache. */
     private static final String JAVA =
             """
             #!/bin/sh
             for word; do
               case "$word" in
-                -XX:AOTCacheOutput=*) : >"${word#*=}" ;;
+                -XX:AOTCacheOutput=*) env >"${word#*=}" ;;
                 -XX:AOTCache=*) echo "uses the cache" ;;
               esac
             done
@@ -65,9 +69,14 @@ class NewCheckoutTest {
     }
 
     private Process start() throws IOException {
+        return start(Map.of());
+    }
+
+    private Process start(Map<String, String> variables) throws IOException {
         ProcessBuilder command =
                 new ProcessBuilder(checkout.resolve("plinth").toString(), "version")
                         .redirectErrorStream(true);
+        command.environment().putAll(variables);
         command.environment().put("JAVA_HOME", checkout.resolve("jdk").toString());
         command.environment()
                 .merge(
@@ -121,14 +130,39 @@ class NewCheckoutTest {
     /** The virtual machine would take the old classes from the cache. */
     @Test
     void changedLibrariesAreNotRunFromTheCache() throws IOException, InterruptedException {
-        Process first = start();
+        buildAndTrain(Map.of());
+        Files.writeString(lib("classpath/some.jar"), "changed");
+        Process next = start();
+        assertThat(rest(next.inputReader(), next)).containsExactly("started");
+    }
+
+    /** With these, a member of the training would open the files of the user's member. */
+    @Test
+    void trainingDoesNotSeeTheSettingsOfARealMember() throws IOException, InterruptedException {
+        buildAndTrain(
+                Map.of(
+                        "ETCD_CONFIG_FILE", "real.yaml",
+                        "ETCD_WAL_DIR", "real wal",
+                        "ETCDCTL_USER", "root:secret",
+                        "NOTIFY_SOCKET", "@systemd"));
+        for (String cache : List.of("server.aot", "ctl.aot")) {
+            assertThat(Files.readAllLines(lib(cache)).stream().map(line -> line.split("=", 2)[0]))
+                    .contains("PATH")
+                    .doesNotContain(
+                            "ETCD_CONFIG_FILE", "ETCD_WAL_DIR", "ETCDCTL_USER", "NOTIFY_SOCKET");
+        }
+    }
+
+    private void buildAndTrain(Map<String, String> variables)
+            throws IOException, InterruptedException {
+        Process first = start(variables);
         BufferedReader output = first.inputReader();
         assertThat(output.readLine()).contains(BUILDS);
         endBuild(0);
         assertThat(rest(output, first)).containsExactly(CACHED, "started");
+    }
 
-        Files.writeString(checkout.resolve("target/dist/lib/classpath/server.jar"), "changed");
-        Process next = start();
-        assertThat(rest(next.inputReader(), next)).containsExactly("started");
+    private Path lib(String name) {
+        return checkout.resolve("target/dist/lib").resolve(name);
     }
 }
