@@ -86,17 +86,30 @@ class LauncherIT {
     /** {@code mvn verify} makes the archives, as does {@code ./plinth --archive-classes}. */
     @Test
     void serverAndCtlStartFromArchivesOfClasses() throws IOException, InterruptedException {
-        assertLoadsFromArchive("version", "dev.plinth.server.boot.Main");
-        assertLoadsFromArchive("ctl version", "dev.plinth.tools.ctl.CtlTool");
+        assertLoadsFromArchive("version", "dev.plinth.server.boot.Main", "");
+        assertLoadsFromArchive("version", "dev.plinth.server.boot.Main", "-XX:MaxRAM=512g");
+        assertLoadsFromArchive("ctl version", "dev.plinth.tools.ctl.CtlTool", "");
     }
 
-    private void assertLoadsFromArchive(String command, String className)
+    private void assertLoadsFromArchive(String command, String className, String flags)
             throws IOException, InterruptedException {
-        Ended ended = typed("\"$1\" " + command, Map.of("PLINTH_JAVA_OPTS", "-Xlog:class+load"));
+        String options = "-Xlog:class+load " + flags;
+        Ended ended = typed("\"$1\" " + command, Map.of("PLINTH_JAVA_OPTS", options));
         assertThat(ended.output().lines().filter(line -> line.contains(className + " source:")))
+                .as("%s %s", command, flags)
                 .singleElement()
                 .asString()
                 .contains("source: shared objects file");
+    }
+
+    @Test
+    void usersHeapMayBeLargerThanTheArchivesAllow() throws IOException, InterruptedException {
+        for (String heap : List.of("-Xmx64g", "-XX:MaxRAM=128g -XX:MaxRAMPercentage=50")) {
+            Map<String, String> options = Map.of("PLINTH_JAVA_OPTS", heap + " -Xlog:gc+init");
+            assertThat(typed("\"$1\" version", options).output())
+                    .contains("Heap Max Capacity: 64G")
+                    .doesNotContain("warning");
+        }
     }
 
     @Test

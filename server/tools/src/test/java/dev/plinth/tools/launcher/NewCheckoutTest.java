@@ -136,6 +136,16 @@ class NewCheckoutTest {
         assertThat(rest(next.inputReader(), next)).containsExactly("started");
     }
 
+    /** Container engines link equal files, and report other owners, modes and block counts. */
+    @Test
+    void cacheSurvivesAnotherWayOfStoringTheLibraries() throws IOException, InterruptedException {
+        buildAndTrain(Map.of());
+        Files.createLink(checkout.resolve("same.jar"), lib("classpath/some.jar"));
+        assertThat(lib("tools/some.jar").toFile().setReadOnly()).isTrue();
+        Process next = start();
+        assertThat(rest(next.inputReader(), next)).containsExactly(CACHED, "started");
+    }
+
     /** With these, a member of the training would open the files of the user's member. */
     @Test
     void trainingDoesNotSeeTheSettingsOfARealMember() throws IOException, InterruptedException {
