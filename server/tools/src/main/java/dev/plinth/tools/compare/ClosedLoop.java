@@ -73,10 +73,10 @@ final class ClosedLoop implements AutoCloseable {
     /**
      * Makes {@code total} calls with {@code clients} clients.
      *
-     * @throws IllegalStateException with the first error if every call failed
+     * @throws IOException with the first error if every call failed
      */
     Outcome run(Workload workload, Workload.Requests requests, int clients, long total)
-            throws InterruptedException {
+            throws IOException, InterruptedException {
         LongFunction<MessageLite> numbered = number -> workload.request(requests, number);
         return workload == Workload.LEASE_KEEP_ALIVE
                 ? renew(numbered, clients, total)
@@ -89,7 +89,7 @@ final class ClosedLoop implements AutoCloseable {
             LongFunction<MessageLite> requests,
             int clients,
             long total)
-            throws InterruptedException {
+            throws IOException, InterruptedException {
         return call(new ClosedLoopRun(clients, total, Long.MAX_VALUE), method, requests);
     }
 
@@ -99,7 +99,7 @@ final class ClosedLoop implements AutoCloseable {
             LongFunction<MessageLite> requests,
             int clients,
             Duration time)
-            throws InterruptedException {
+            throws IOException, InterruptedException {
         return call(new ClosedLoopRun(clients, Long.MAX_VALUE, time.toNanos()), method, requests);
     }
 
@@ -120,12 +120,12 @@ final class ClosedLoop implements AutoCloseable {
 
     private Outcome call(
             ClosedLoopRun run, MethodDescriptor<?, ?> method, LongFunction<MessageLite> requests)
-            throws InterruptedException {
+            throws IOException, InterruptedException {
         return complete(run, client -> run.startCaller(connectionOf(client), method, requests));
     }
 
     private Outcome renew(LongFunction<MessageLite> renewals, int clients, long total)
-            throws InterruptedException {
+            throws IOException, InterruptedException {
         if (leases < clients) {
             long first = firstLease + leases;
             int missing = clients - leases;
@@ -149,7 +149,7 @@ final class ClosedLoop implements AutoCloseable {
     }
 
     private Outcome complete(ClosedLoopRun run, IntConsumer startClient)
-            throws InterruptedException {
+            throws IOException, InterruptedException {
         loop.group()
                 .execute(() -> {
                     for (int client = 0; client < run.clients(); client++) {

@@ -60,13 +60,13 @@ final class ClosedLoopRun {
     /**
      * Waits for the last answer.
      *
-     * @throws IllegalStateException with the first error if every call failed
+     * @throws IOException with the first error if every call failed
      */
-    ClosedLoop.Outcome await() throws InterruptedException {
+    ClosedLoop.Outcome await() throws IOException, InterruptedException {
         busyClients.await();
         long elapsed = System.nanoTime() - start;
         if (latencies.getTotalCount() == 0) {
-            throw new IllegalStateException("every call failed: " + firstError);
+            throw new IOException("every call failed: " + firstError);
         }
         return new ClosedLoop.Outcome(latencies, elapsed, failures, firstError);
     }

@@ -185,7 +185,8 @@ final class DisturbanceCommand extends PeerMeasurement {
                 .requireNoFailure();
     }
 
-    private static void compact(ClosedLoop admin, StatusResponse upTo) throws InterruptedException {
+    private static void compact(ClosedLoop admin, StatusResponse upTo)
+            throws IOException, InterruptedException {
         MessageLite request =
                 CompactionRequest.newBuilder()
                         .setRevision(upTo.getHeader().getRevision())
@@ -194,7 +195,7 @@ final class DisturbanceCommand extends PeerMeasurement {
         admin.run(KVGrpc.getCompactMethod(), _ -> request, 1, 1);
     }
 
-    private static void defragment(ClosedLoop admin) throws InterruptedException {
+    private static void defragment(ClosedLoop admin) throws IOException, InterruptedException {
         MessageLite request = DefragmentRequest.getDefaultInstance();
         admin.run(MaintenanceGrpc.getDefragmentMethod(), _ -> request, 1, 1);
     }

@@ -166,7 +166,7 @@ final class FootprintCommand extends PeerMeasurement {
         measured.first().overwritten = Resident.of(measured.peer());
     }
 
-    private double putAll(PeerProcess peer) throws InterruptedException {
+    private double putAll(PeerProcess peer) throws IOException, InterruptedException {
         try (ClosedLoop loop = new ClosedLoop(peer.endpoint(), connections)) {
             return loop.run(Workload.PUT, requests(), clients, keys).perSecond();
         }

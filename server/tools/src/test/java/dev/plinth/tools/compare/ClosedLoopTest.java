@@ -81,7 +81,7 @@ class ClosedLoopTest {
 
     private static ClosedLoop.Outcome put(
             String endpoint, Workload.Requests requests, int clients, int total)
-            throws InterruptedException {
+            throws IOException, InterruptedException {
         try (ClosedLoop loop = new ClosedLoop(endpoint, 1)) {
             return loop.run(Workload.PUT, requests, clients, total);
         }
@@ -129,6 +129,7 @@ class ClosedLoopTest {
         Workload.Requests tooLarge = Workload.Requests.of(1, 3 << 20);
         try (ClosedLoop loop = new ClosedLoop(endpoint, 1)) {
             assertThatThrownBy(() -> loop.run(Workload.PUT, tooLarge, 1, STREAMS_MAX + 1))
+                    .isInstanceOf(IOException.class)
                     .hasMessageStartingWith("every call failed");
             assertThat(loop.run(Workload.PUT, SMALL, 1, 1).failures()).isZero();
         }
