@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
-"""Builds a container image without a container engine. Called by try-packages.
+"""Builds a container image without a container engine. try-packages runs this through in-root.
 
-usage: dockerfile.py DOCKERFILE CONTEXT ROOT
+usage: dockerfile.py ROOT DOCKERFILE CONTEXT
 
 Carries out the instructions of the Dockerfile in the folder ROOT, which must already contain the root file system of
 the base image. CONTEXT is the folder with the files that ADD copies. Writes USER, WORKDIR and CMD to the file
@@ -16,7 +16,7 @@ import re
 import subprocess
 import sys
 
-dockerfile, context, root = (pathlib.Path(argument) for argument in sys.argv[1:])
+root, dockerfile, context = (pathlib.Path(argument) for argument in sys.argv[1:])
 text = re.sub(r"^#.*\n", "", dockerfile.read_text(), flags=re.MULTILINE).replace("\\\n", " ")
 start = {"USER": "0:0", "WORKDIR": "/"}
 for line in filter(None, map(str.strip, text.splitlines())):

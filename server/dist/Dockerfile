@@ -9,6 +9,8 @@ ADD plinth-*-linux-*.tar.gz /opt/
 RUN ln -s /opt/plinth-* /opt/plinth && \
     for name in plinth etcd etcdctl etcdutl; do ln -s /opt/plinth/bin/plinth "/usr/local/bin/$name"; done && \
     install -d -m 0700 -o 65532 -g 65532 /var/lib/etcd
+# Makes members fast right after their start. A running container could not do this, because it cannot write to /opt.
+RUN plinth train
 USER 65532:65532
 WORKDIR /var/lib/etcd
 VOLUME /var/lib/etcd
