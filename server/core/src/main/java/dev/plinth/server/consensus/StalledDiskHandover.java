@@ -53,7 +53,9 @@ final class StalledDiskHandover {
         if (own == null) {
             return;
         }
-        OptionalLong successor = Successors.best(status, own.match() + 1, _ -> true);
+        // If no voter has answered since the last quorum check, the next tick tries again.
+        OptionalLong successor =
+                Successors.best(status, own.match() + 1, id -> hasAnswered(status, id));
         if (successor.isPresent()) {
             log.warn(
                     "a write to the log hangs; transferring leadership to a member that has stored"
@@ -66,5 +68,10 @@ final class StalledDiskHandover {
                     "check the kernel log for disk errors; replace the member if they continue");
             node.transferLeader(successor.getAsLong());
         }
+    }
+
+    private static boolean hasAnswered(Status status, long id) {
+        ProgressStatus progress = status.progress().get(id);
+        return progress != null && progress.recentActive();
     }
 }

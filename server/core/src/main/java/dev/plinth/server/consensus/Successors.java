@@ -8,10 +8,15 @@ import java.util.OptionalLong;
 import java.util.function.LongPredicate;
 
 /**
- * Chooses the next leader for a transfer: the voter that has stored more of the log than all others
- * that have answered recently, so that it can take over immediately.
+ * Chooses the next leader for a transfer: the voter that has stored the most of the log, so that it
+ * can take over immediately. Voters that have answered since the last quorum check come first. The
+ * others still count, because right after a check no voter has answered yet.
  */
 public final class Successors {
+    private static final Comparator<ProgressStatus> WORST_FIRST =
+            Comparator.comparing(ProgressStatus::recentActive)
+                    .thenComparingLong(ProgressStatus::match);
+
     private Successors() {}
 
     /**
@@ -26,7 +31,7 @@ public final class Successors {
                 .filter(member -> member.getKey() != status.id())
                 .filter(member -> isEligible(member.getValue(), matchMin))
                 .filter(member -> isReached.test(member.getKey()))
-                .max(Comparator.comparingLong(member -> member.getValue().match()))
+                .max(Map.Entry.comparingByValue(WORST_FIRST))
                 .map(Map.Entry::getKey)
                 .stream()
                 .mapToLong(Long::longValue)
@@ -34,6 +39,6 @@ public final class Successors {
     }
 
     private static boolean isEligible(ProgressStatus progress, long matchMin) {
-        return !progress.learner() && progress.recentActive() && progress.match() >= matchMin;
+        return !progress.learner() && progress.match() >= matchMin;
     }
 }
