@@ -50,7 +50,10 @@ abstract class ClusterConformance {
 
     @AfterEach
     void stop() {
-        client.close();
+        // Without the real etcd, the test is skipped before there is a client.
+        if (client != null) {
+            client.close();
+        }
         members.forEach(ClusterNode::close);
     }
 

@@ -33,8 +33,13 @@ abstract class OneMember {
 
     @AfterAll
     void stopServer() {
-        whole.close();
-        server.close();
+        // Without the real etcd, the tests are skipped before there is a server.
+        if (whole != null) {
+            whole.close();
+        }
+        if (server != null) {
+            server.close();
+        }
     }
 
     @BeforeEach
