@@ -1,6 +1,10 @@
 package dev.plinth.server.api;
 
-import dev.plinth.server.api.MemoryBudget.Use;
+import dev.plinth.server.call.MemoryBudget;
+import dev.plinth.server.call.MemoryBudget.Use;
+import dev.plinth.server.call.ReceivedBytes;
+import dev.plinth.server.call.SlowCalls;
+import dev.plinth.server.call.UnaryCall;
 import dev.plinth.server.member.RefusedException;
 import io.grpc.Metadata;
 import io.grpc.ServerStreamTracer;

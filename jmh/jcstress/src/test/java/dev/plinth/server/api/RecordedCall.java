@@ -1,14 +1,15 @@
 package dev.plinth.server.api;
 
+import dev.plinth.server.call.Reply;
 import io.grpc.Metadata;
 import io.grpc.MethodDescriptor;
 import io.grpc.ServerCall;
 import io.grpc.Status;
 
 /** A call whose client accepts everything and counts what it received. Not thread-safe. */
-final class RecordedCall extends ServerCall<Object, Reply> {
-    int messages;
-    int ends;
+public final class RecordedCall extends ServerCall<Object, Reply> {
+    public int messages;
+    public int ends;
 
     @Override
     public void request(int numMessages) {}

@@ -1,6 +1,7 @@
 package dev.plinth.server.api;
 
 import dev.plinth.api.etcdserverpb.WatchResponse;
+import dev.plinth.server.call.MemoryBudget;
 import dev.plinth.server.member.LocalMember;
 import dev.plinth.server.observe.Metrics;
 import java.lang.reflect.Proxy;

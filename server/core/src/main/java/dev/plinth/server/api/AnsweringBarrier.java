@@ -1,5 +1,6 @@
 package dev.plinth.server.api;
 
+import dev.plinth.server.call.UnaryCall;
 import dev.plinth.server.member.Barrier;
 import dev.plinth.server.member.RefusedException;
 

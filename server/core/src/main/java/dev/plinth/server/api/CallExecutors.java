@@ -20,7 +20,7 @@ public record CallExecutors(Executor background, Executor computations)
     }
 
     /** The executor for a method; null to stay on the thread that has received the call. */
-    @Nullable Executor of(String method) {
+    public @Nullable Executor of(String method) {
         if (Services.runsOnEventLoop(method)) {
             return null;
         }

@@ -1,5 +1,6 @@
 package dev.plinth.server.api;
 
+import dev.plinth.server.call.ErrorMapping;
 import dev.plinth.server.observe.Buckets;
 import dev.plinth.server.observe.Counter;
 import dev.plinth.server.observe.Histogram;

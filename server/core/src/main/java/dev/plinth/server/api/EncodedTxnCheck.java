@@ -5,6 +5,7 @@ import com.google.protobuf.WireFormat;
 import dev.plinth.api.etcdserverpb.RequestOp;
 import dev.plinth.api.etcdserverpb.TxnRequest;
 import dev.plinth.server.apply.RequestValidator;
+import dev.plinth.server.call.RequestMarshaller;
 import dev.plinth.server.error.EtcdError;
 import dev.plinth.server.member.RefusedException;
 import java.io.IOException;

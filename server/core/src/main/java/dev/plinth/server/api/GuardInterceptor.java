@@ -1,5 +1,6 @@
 package dev.plinth.server.api;
 
+import dev.plinth.server.call.CallGuard;
 import io.grpc.Metadata;
 import io.grpc.ServerCall;
 import io.grpc.ServerCallHandler;

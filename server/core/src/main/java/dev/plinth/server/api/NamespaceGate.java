@@ -2,6 +2,7 @@ package dev.plinth.server.api;
 
 import dev.plinth.mvcc.KeyValueStore;
 import dev.plinth.mvcc.ReadView;
+import dev.plinth.server.call.UnaryCall;
 import dev.plinth.server.error.EtcdError;
 import dev.plinth.server.member.Barrier;
 import dev.plinth.server.member.LocalMember;

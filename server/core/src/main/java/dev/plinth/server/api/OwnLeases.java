@@ -2,6 +2,7 @@ package dev.plinth.server.api;
 
 import dev.plinth.mvcc.lease.LeaseTimeToLive;
 import dev.plinth.mvcc.lease.Lessor;
+import dev.plinth.server.call.MemoryBudget;
 import dev.plinth.server.error.EtcdError;
 import dev.plinth.server.member.Barrier;
 import dev.plinth.server.member.LeaseCalls;

@@ -2,9 +2,11 @@ package dev.plinth.server.api;
 
 import com.google.protobuf.MessageLite;
 import dev.plinth.api.etcdserverpb.RequestHeader;
-import dev.plinth.server.api.MemoryBudget.Use;
 import dev.plinth.server.apply.EntryWriter;
 import dev.plinth.server.auth.Caller;
+import dev.plinth.server.call.MemoryBudget;
+import dev.plinth.server.call.MemoryBudget.Use;
+import dev.plinth.server.call.UnaryCall;
 import dev.plinth.server.error.EtcdError;
 import dev.plinth.server.member.ApplyResult;
 import dev.plinth.server.member.EntryProposal;

@@ -8,6 +8,8 @@ import dev.plinth.server.apply.TxnExecutor;
 import dev.plinth.server.auth.AuthStore;
 import dev.plinth.server.auth.Caller;
 import dev.plinth.server.auth.RequestRights;
+import dev.plinth.server.call.MemberState;
+import dev.plinth.server.call.UnaryCall;
 import dev.plinth.server.maintenance.Versions;
 import dev.plinth.server.member.LocalMember;
 import dev.plinth.server.member.RefusedException;

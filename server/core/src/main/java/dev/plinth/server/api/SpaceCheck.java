@@ -6,6 +6,7 @@ import dev.plinth.api.etcdserverpb.InternalRaftRequest;
 import dev.plinth.server.apply.AlarmStore;
 import dev.plinth.server.apply.BackendQuota;
 import dev.plinth.server.auth.Caller;
+import dev.plinth.server.call.MemoryBudget;
 import dev.plinth.server.error.EtcdError;
 import dev.plinth.server.member.ApplyResult;
 import dev.plinth.server.member.LocalMember;

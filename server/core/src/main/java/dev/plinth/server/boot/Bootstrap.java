@@ -1,24 +1,30 @@
 package dev.plinth.server.boot;
 
-import dev.plinth.server.api.SocketLoops;
 import dev.plinth.server.config.GoDuration;
 import dev.plinth.server.config.ListenUrl;
 import dev.plinth.server.config.ServerConfig;
 import dev.plinth.server.discovery.DnsNameService;
+import dev.plinth.server.formation.ClusterPlan;
+import dev.plinth.server.formation.Founders;
+import dev.plinth.server.formation.JoinedCluster;
+import dev.plinth.server.formation.NewCluster;
 import dev.plinth.server.member.Build;
 import dev.plinth.server.member.StartException;
 import dev.plinth.server.observe.Log;
 import dev.plinth.server.observe.LogMetrics;
 import dev.plinth.server.observe.Metrics;
-import dev.plinth.server.peer.PeerHttp;
-import dev.plinth.server.peer.Rejoining;
 import dev.plinth.server.peer.RemoteCluster;
+import dev.plinth.server.peer.http.PeerHttp;
+import dev.plinth.server.repair.Rejoining;
+import dev.plinth.server.socket.SocketLoops;
 import dev.plinth.server.storage.DamageException;
 import dev.plinth.server.storage.DataDir;
 import dev.plinth.server.storage.EngineOptions;
 import dev.plinth.server.storage.MarkFile;
 import dev.plinth.server.storage.RejoinMark;
 import dev.plinth.server.storage.StorageCheck;
+import dev.plinth.server.threads.RunningParts;
+import dev.plinth.server.threads.Scheduling;
 import dev.plinth.walio.check.LinuxSystemView;
 import dev.plinth.walio.io.Clock;
 import dev.plinth.walio.io.Disk;
@@ -36,7 +42,7 @@ import org.jspecify.annotations.Nullable;
  * Decides whether this is a new, a joining or a restarted member, and opens its files. Then passes
  * everything to {@link Assembly}, which creates the loops.
  */
-final class Bootstrap {
+public final class Bootstrap {
     private final ServerConfig config;
     private final Log log;
     private final Lifecycle lifecycle;

@@ -3,6 +3,7 @@ package dev.plinth.server.boot;
 import dev.plinth.mvcc.HashResult;
 import dev.plinth.mvcc.KeyValueStore;
 import dev.plinth.mvcc.error.MvccException;
+import dev.plinth.server.agent.Timers;
 import dev.plinth.server.cluster.MemberIds;
 import dev.plinth.server.config.ServerConfig;
 import dev.plinth.server.maintenance.CorruptionChecks;

@@ -9,6 +9,7 @@ import dev.plinth.server.config.ServerConfig;
 import dev.plinth.server.member.StartException;
 import dev.plinth.server.observe.Log;
 import dev.plinth.server.observe.LogSink;
+import dev.plinth.server.threads.RunningParts;
 import dev.plinth.walio.io.Clock;
 import dev.plinth.walio.io.SystemClock;
 import java.time.Duration;

@@ -1,7 +1,7 @@
 package dev.plinth.server.boot;
 
-import dev.plinth.server.api.SocketLoops;
 import dev.plinth.server.observe.Log;
+import dev.plinth.server.socket.SocketLoops;
 import io.netty.bootstrap.Bootstrap;
 import io.netty.buffer.Unpooled;
 import io.netty.channel.Channel;

@@ -1,8 +1,9 @@
 package dev.plinth.server.boot;
 
-import dev.plinth.server.api.SocketLoops;
 import dev.plinth.server.member.StartException;
 import dev.plinth.server.observe.Log;
+import dev.plinth.server.socket.SocketLoops;
+import dev.plinth.server.threads.RunningParts;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CountDownLatch;
 import java.util.function.Consumer;

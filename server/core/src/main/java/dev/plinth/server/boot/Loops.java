@@ -1,14 +1,19 @@
 package dev.plinth.server.boot;
 
-import dev.plinth.server.consensus.Agent;
-import dev.plinth.server.consensus.AgentThread;
+import dev.plinth.server.agent.Agent;
+import dev.plinth.server.agent.AgentThread;
+import dev.plinth.server.agent.SharedAgent;
+import dev.plinth.server.agent.TurnAgent;
 import dev.plinth.server.consensus.ApplyLoop;
 import dev.plinth.server.consensus.Consensus;
 import dev.plinth.server.consensus.PeerTransport;
 import dev.plinth.server.consensus.RaftLoop;
-import dev.plinth.server.consensus.SharedAgent;
+import dev.plinth.server.consensus.RaftTurns;
 import dev.plinth.server.consensus.WalWriter;
 import dev.plinth.server.observe.Metrics;
+import dev.plinth.server.threads.CommitTurn;
+import dev.plinth.server.threads.CompactionTimer;
+import dev.plinth.server.threads.RunningParts;
 import dev.plinth.walio.io.Clock;
 import io.netty.util.concurrent.EventExecutor;
 import java.util.List;

@@ -3,6 +3,7 @@ package dev.plinth.server.boot;
 import dev.plinth.mvcc.lease.Lessor;
 import dev.plinth.server.config.GoDuration;
 import dev.plinth.server.consensus.Consensus;
+import dev.plinth.server.metrics.ClusterVersionMetric;
 import dev.plinth.server.observe.Counter;
 import dev.plinth.server.observe.Log;
 import dev.plinth.server.observe.Metrics;

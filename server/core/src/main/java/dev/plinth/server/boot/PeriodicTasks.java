@@ -1,8 +1,9 @@
 package dev.plinth.server.boot;
 
 import dev.plinth.mvcc.KeyValueStore;
-import dev.plinth.server.api.ServiceContext;
+import dev.plinth.server.agent.Timers;
 import dev.plinth.server.auth.AuthStore;
+import dev.plinth.server.call.ServiceContext;
 import dev.plinth.server.config.GoDuration;
 import dev.plinth.server.config.ListenUrl;
 import dev.plinth.server.config.ServerConfig;
@@ -15,13 +16,15 @@ import dev.plinth.server.maintenance.VersionKeeper;
 import dev.plinth.server.member.LocalMember;
 import dev.plinth.server.observe.Log;
 import dev.plinth.server.observe.Metrics;
-import dev.plinth.server.peer.Rejoining;
 import dev.plinth.server.peer.RemoteCluster;
+import dev.plinth.server.repair.Rejoining;
+import dev.plinth.server.repair.VoteRequest;
 import dev.plinth.server.storage.DataDir;
 import dev.plinth.server.storage.FilePurge;
 import dev.plinth.server.storage.ReceivedSnapshots;
 import dev.plinth.server.storage.RejoinMark;
 import dev.plinth.server.storage.WalEntryLog;
+import dev.plinth.server.threads.OldGenerationWatch;
 import dev.plinth.walio.io.Clock;
 import dev.plinth.walio.io.Disk;
 import dev.plinth.walio.io.Errno;

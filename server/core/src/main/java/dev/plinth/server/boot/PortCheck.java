@@ -1,9 +1,9 @@
 package dev.plinth.server.boot;
 
-import dev.plinth.server.api.SocketLoops;
 import dev.plinth.server.config.ListenUrl;
 import dev.plinth.server.member.StartException;
 import dev.plinth.server.observe.Log;
+import dev.plinth.server.socket.SocketLoops;
 import java.io.IOException;
 import java.net.BindException;
 import java.net.InetAddress;

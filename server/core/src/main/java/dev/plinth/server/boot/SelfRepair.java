@@ -3,12 +3,14 @@ package dev.plinth.server.boot;
 import dev.plinth.server.cluster.MemberIds;
 import dev.plinth.server.config.ListenUrl;
 import dev.plinth.server.config.ServerConfig;
+import dev.plinth.server.formation.ClusterPlan;
+import dev.plinth.server.formation.NewCluster;
 import dev.plinth.server.member.ClusterMember;
 import dev.plinth.server.member.StartException;
 import dev.plinth.server.observe.Log;
-import dev.plinth.server.peer.Rejoining;
 import dev.plinth.server.peer.RemoteCluster;
 import dev.plinth.server.peer.RemoteCluster.Described;
+import dev.plinth.server.repair.Rejoining;
 import dev.plinth.server.storage.DataDir;
 import dev.plinth.server.storage.MarkFile;
 import dev.plinth.server.storage.RejoinMark;
@@ -34,7 +36,7 @@ import org.jspecify.annotations.Nullable;
  *
  * <p>It only touches the files after the others have agreed, so a refusal loses nothing.
  */
-final class SelfRepair {
+public final class SelfRepair {
     /** The others may take this many request timeouts, so that there is time for an election. */
     private static final int REQUEST_TIMEOUTS = 2;
 

@@ -16,6 +16,8 @@ import dev.plinth.server.member.StartException;
 import dev.plinth.server.observe.Log;
 import dev.plinth.server.observe.LogSink;
 import dev.plinth.server.observe.SinkLoggerFinder;
+import dev.plinth.server.threads.RunningParts;
+import dev.plinth.server.threads.Scheduling;
 import dev.plinth.walio.io.SystemClock;
 import java.io.IOException;
 import java.nio.file.Files;

@@ -1,7 +1,7 @@
 package dev.plinth.server.boot;
 
-import dev.plinth.server.api.WarmUpCalls;
 import dev.plinth.server.gateway.HttpGateway;
+import dev.plinth.server.listener.WarmUpCalls;
 import dev.plinth.server.member.StartException;
 import dev.plinth.server.observe.Log;
 import dev.plinth.walio.io.Clock;

@@ -5,6 +5,7 @@ import dev.plinth.raft.Entry;
 import dev.plinth.raft.RaftException;
 import dev.plinth.raft.RawNode;
 import dev.plinth.raft.Role;
+import dev.plinth.server.agent.MpscQueue;
 import dev.plinth.server.error.EtcdError;
 import dev.plinth.server.member.Proposal;
 import dev.plinth.server.member.RefusedException;

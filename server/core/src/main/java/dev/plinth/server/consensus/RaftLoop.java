@@ -13,6 +13,8 @@ import dev.plinth.raft.Ready;
 import dev.plinth.raft.Role;
 import dev.plinth.raft.SoftState;
 import dev.plinth.raft.Status;
+import dev.plinth.server.agent.Agent;
+import dev.plinth.server.agent.MpscQueue;
 import dev.plinth.server.member.Barrier;
 import dev.plinth.server.member.Proposal;
 import dev.plinth.server.member.RefusedException;

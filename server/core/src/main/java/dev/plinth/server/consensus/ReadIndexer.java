@@ -3,6 +3,7 @@ package dev.plinth.server.consensus;
 import dev.plinth.raft.Bytes;
 import dev.plinth.raft.RawNode;
 import dev.plinth.raft.ReadState;
+import dev.plinth.server.agent.MpscQueue;
 import dev.plinth.server.error.EtcdError;
 import dev.plinth.server.member.Barrier;
 import dev.plinth.server.member.RefusedException;

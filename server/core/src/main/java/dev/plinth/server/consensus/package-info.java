@@ -7,7 +7,7 @@
  *               └ read index ─────────────> AppliedIndex <───────────────────┘
  * </pre>
  *
- * <p>Each loop is an {@link dev.plinth.server.consensus.Agent}. It owns its state, does a limited
+ * <p>Each loop is an {@link dev.plinth.server.agent.Agent}. It owns its state, does a limited
  * amount of work in {@code doWork}, and never blocks, except for the log writer's disk calls.
  * Either a thread or a test runs it. Time comes from a clock, and nothing here starts a thread.
  *

@@ -1,6 +1,6 @@
 package dev.plinth.server.gateway;
 
-import dev.plinth.server.api.Pace;
+import dev.plinth.server.call.Pace;
 import java.util.concurrent.Executor;
 import java.util.concurrent.Semaphore;
 

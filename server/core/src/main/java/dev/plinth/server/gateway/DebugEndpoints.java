@@ -1,5 +1,6 @@
 package dev.plinth.server.gateway;
 
+import dev.plinth.server.gateway.json.JsonMapping;
 import dev.plinth.server.json.JsonStrings;
 import dev.plinth.server.member.LocalMember;
 import io.netty.handler.codec.http.HttpMethod;

@@ -1,7 +1,7 @@
 package dev.plinth.server.gateway;
 
-import dev.plinth.server.api.PlainHttp;
 import dev.plinth.server.http2.RequestHandler;
+import dev.plinth.server.listener.PlainHttp;
 import io.netty.channel.ChannelPipeline;
 
 /**

@@ -1,7 +1,11 @@
 package dev.plinth.server.gateway;
 
 import com.google.protobuf.Message;
-import dev.plinth.server.api.LongReply;
+import dev.plinth.server.call.LongReply;
+import dev.plinth.server.gateway.json.JsonAnswers;
+import dev.plinth.server.gateway.json.JsonMapping;
+import dev.plinth.server.gateway.json.JsonSplitter;
+import dev.plinth.server.gateway.json.JsonSyntaxException;
 import io.grpc.CallOptions;
 import io.grpc.Channel;
 import io.grpc.ClientCall;

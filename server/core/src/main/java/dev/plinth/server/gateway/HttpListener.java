@@ -1,8 +1,8 @@
 package dev.plinth.server.gateway;
 
-import dev.plinth.server.api.ConnectionLimit;
-import dev.plinth.server.api.PlainHttp;
-import dev.plinth.server.api.SocketLoops;
+import dev.plinth.server.listener.PlainHttp;
+import dev.plinth.server.socket.ConnectionLimit;
+import dev.plinth.server.socket.SocketLoops;
 import dev.plinth.server.tls.ServerTls;
 import io.netty.bootstrap.ServerBootstrap;
 import io.netty.channel.Channel;

@@ -1,5 +1,6 @@
 package dev.plinth.server.gateway;
 
+import dev.plinth.server.gateway.json.JsonMapping;
 import dev.plinth.server.tls.RemoteIdentity;
 import io.netty.handler.codec.http.HttpRequest;
 import io.netty.handler.codec.http.HttpResponseStatus;

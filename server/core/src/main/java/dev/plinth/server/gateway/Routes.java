@@ -14,7 +14,7 @@ import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /** Maps paths of the JSON gateway to methods. All of them use POST. */
-final class Routes {
+public final class Routes {
     /** The prefix of all paths. */
     static final String PREFIX = "/v3/";
 
@@ -91,7 +91,7 @@ final class Routes {
     }
 
     /** All methods that have a path. */
-    static Stream<MethodDescriptor<?, ?>> methods() {
+    public static Stream<MethodDescriptor<?, ?>> methods() {
         return METHODS.values().stream();
     }
 

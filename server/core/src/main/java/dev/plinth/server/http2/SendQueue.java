@@ -165,7 +165,7 @@ final class SendQueue {
     }
 
     /** Writes parts as frames, with at most {@code bytesMax} of data. */
-    synchronized Rest drain(FrameWriter out, int streamId, int bytesMax) {
+    synchronized Rest drain(Http2FrameWriter out, int streamId, int bytesMax) {
         int left = bytesMax;
         Part part = first;
         for (; part != null; part = part.next) {

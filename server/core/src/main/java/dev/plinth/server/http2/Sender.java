@@ -23,7 +23,7 @@ final class Sender implements Runnable {
     private static final int ROUND_BYTES = 128 << 10;
 
     private final Channel channel;
-    private final FrameWriter out;
+    private final Http2FrameWriter out;
     private final Consumer<ServerStream> onResponseEnd;
 
     /** Streams that have something to send. */
@@ -45,7 +45,7 @@ final class Sender implements Runnable {
     /**
      * @param onResponseEnd called when the last frame of a response has been written
      */
-    Sender(Channel channel, FrameWriter out, Consumer<ServerStream> onResponseEnd) {
+    Sender(Channel channel, Http2FrameWriter out, Consumer<ServerStream> onResponseEnd) {
         this.channel = channel;
         this.out = out;
         this.onResponseEnd = onResponseEnd;

@@ -1,7 +1,7 @@
 package dev.plinth.server.http2;
 
-import static dev.plinth.server.http2.FrameReader.check;
-import static dev.plinth.server.http2.FrameReader.checkWindow;
+import static dev.plinth.server.http2.Http2FrameReader.check;
+import static dev.plinth.server.http2.Http2FrameReader.checkWindow;
 import static io.netty.handler.codec.http2.Http2Error.FLOW_CONTROL_ERROR;
 import static io.netty.handler.codec.http2.Http2Error.NO_ERROR;
 import static io.netty.handler.codec.http2.Http2Error.PROTOCOL_ERROR;
@@ -26,7 +26,7 @@ import org.jspecify.annotations.Nullable;
  * The server's side of an HTTP/2 connection: its streams, and what each frame does to them. For the
  * connection's event loop. {@link ConnectionHandler} connects it to Netty.
  */
-final class ServerConnection implements FrameReader.Listener {
+final class ServerConnection implements Http2FrameReader.Listener {
     /** The content of the ping that follows the announcement of a shutdown. */
     private static final long LAST_PING = 1;
 
@@ -45,8 +45,8 @@ final class ServerConnection implements FrameReader.Listener {
     private final ChannelHandlerContext ctx;
     private final int streamsMax;
     private final RequestHandler requests;
-    private final FrameReader in;
-    private final FrameWriter out;
+    private final Http2FrameReader in;
+    private final Http2FrameWriter out;
     private final Sender sender;
     private final FloodGuard floodGuard;
     private final KeepAlive keepAlive;
@@ -71,8 +71,8 @@ final class ServerConnection implements FrameReader.Listener {
         this.ctx = ctx;
         this.streamsMax = settings.streamsMax();
         this.requests = requests;
-        this.in = new FrameReader(ctx.alloc(), this);
-        this.out = new FrameWriter(ctx);
+        this.in = new Http2FrameReader(ctx.alloc(), this);
+        this.out = new Http2FrameWriter(ctx);
         this.sender = new Sender(ctx.channel(), out, this::responseEnded);
         this.floodGuard = new FloodGuard(clock);
         this.keepAlive = new KeepAlive(settings, ctx.executor(), clock, () -> ask(0), this::cut);

@@ -8,6 +8,10 @@ import dev.plinth.mvcc.HashResult;
 import dev.plinth.mvcc.error.MvccException;
 import dev.plinth.server.cluster.MemberIds;
 import dev.plinth.server.member.LocalMember;
+import dev.plinth.server.peer.http.PeerExchange;
+import dev.plinth.server.peer.http.PeerHeaders;
+import dev.plinth.server.peer.http.RequestBody;
+import dev.plinth.server.peer.http.WholeBody;
 import java.nio.charset.StandardCharsets;
 import java.util.concurrent.Executor;
 

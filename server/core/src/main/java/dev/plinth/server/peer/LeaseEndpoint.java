@@ -16,6 +16,9 @@ import dev.plinth.server.member.Barrier;
 import dev.plinth.server.member.LeaseCalls;
 import dev.plinth.server.member.LocalMember;
 import dev.plinth.server.member.RefusedException;
+import dev.plinth.server.peer.http.PeerExchange;
+import dev.plinth.server.peer.http.RequestBody;
+import dev.plinth.server.peer.http.WholeBody;
 
 /**
  * {@code /leases} and {@code /leases/internal}: lets followers ask the leader about leases, because

@@ -5,6 +5,9 @@ import dev.plinth.server.cluster.MemberJson;
 import dev.plinth.server.member.Barrier;
 import dev.plinth.server.member.LocalMember;
 import dev.plinth.server.member.RefusedException;
+import dev.plinth.server.peer.http.PeerExchange;
+import dev.plinth.server.peer.http.PeerHeaders;
+import dev.plinth.server.peer.http.RequestBody;
 import java.time.Instant;
 import java.util.function.LongSupplier;
 

@@ -19,14 +19,14 @@ import org.jspecify.annotations.Nullable;
  * them in memory anyway until they time out. A proposal that has waited too long is dropped,
  * because its caller may already have got an error and sent something else.
  */
-final class MessageQueue {
-    static final int MESSAGES_MAX = 4096;
+public final class MessageQueue {
+    public static final int MESSAGES_MAX = 4096;
 
     /**
      * Far above {@link PeerTransport#UNANSWERED_BYTES_MAX}, which counts only payloads, and which
      * the last entry may exceed by its whole size.
      */
-    static final long BYTES_MAX = 64L << 20;
+    public static final long BYTES_MAX = 64L << 20;
 
     private static final int OVERHEAD_BYTES = 128;
 
@@ -40,7 +40,7 @@ final class MessageQueue {
     /** Size of all messages except proposals. */
     private long bytes;
 
-    MessageQueue(LongSupplier nanoClock) {
+    public MessageQueue(LongSupplier nanoClock) {
         this.nanoClock = nanoClock;
     }
 
@@ -48,7 +48,7 @@ final class MessageQueue {
      * Adds a message. Returns false if the queue is full. An empty queue accepts a message of any
      * size.
      */
-    boolean offer(Message message) {
+    public boolean offer(Message message) {
         if (message.type() == MessageType.PROP) {
             long nowNanos = nanoClock.getAsLong();
             dropLate(nowNanos);
@@ -66,7 +66,7 @@ final class MessageQueue {
     }
 
     /** Removes and returns the next message; null if there is none. */
-    @Nullable Message poll() {
+    public @Nullable Message poll() {
         if (urgent.isEmpty() && !proposals.isEmpty()) {
             dropLate(nanoClock.getAsLong());
             Proposed proposed = proposals.poll();
@@ -94,7 +94,7 @@ final class MessageQueue {
         return urgent.size() + proposals.size() + appends.size();
     }
 
-    long bytes() {
+    public long bytes() {
         return bytes;
     }
 

@@ -3,6 +3,7 @@ package dev.plinth.server.peer;
 import dev.plinth.raft.Message;
 import dev.plinth.raft.MessageType;
 import dev.plinth.server.cluster.MemberIds;
+import dev.plinth.server.peer.codec.StreamKind;
 import io.netty.channel.Channel;
 import io.netty.channel.EventLoop;
 import java.util.List;

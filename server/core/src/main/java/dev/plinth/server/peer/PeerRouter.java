@@ -1,7 +1,13 @@
 package dev.plinth.server.peer;
 
 import dev.plinth.server.cluster.MemberIds;
+import dev.plinth.server.member.SnapshotSink;
 import dev.plinth.server.observe.Log;
+import dev.plinth.server.peer.http.PeerExchange;
+import dev.plinth.server.peer.http.PeerHeaders;
+import dev.plinth.server.peer.http.PeerIdentity;
+import dev.plinth.server.peer.http.PeerRequests;
+import dev.plinth.server.peer.http.RequestBody;
 import org.jspecify.annotations.Nullable;
 
 /** Finds the endpoint for a request, using {@link PeerRoute}. */

@@ -2,6 +2,9 @@ package dev.plinth.server.peer;
 
 import dev.plinth.server.consensus.MessageReceiver;
 import dev.plinth.server.observe.Log;
+import dev.plinth.server.peer.http.PeerDialer;
+import dev.plinth.server.peer.http.PeerHttp;
+import dev.plinth.server.peer.http.PeerIdentity;
 import java.util.function.LongSupplier;
 
 /**

@@ -2,6 +2,9 @@ package dev.plinth.server.peer;
 
 import dev.plinth.raft.Message;
 import dev.plinth.server.cluster.MemberIds;
+import dev.plinth.server.peer.http.PeerHeaders;
+import dev.plinth.server.peer.http.PeerHttp;
+import dev.plinth.server.peer.http.PeerUrl;
 import io.netty.buffer.Unpooled;
 import io.netty.handler.codec.http.HttpHeaderNames;
 import java.util.Locale;

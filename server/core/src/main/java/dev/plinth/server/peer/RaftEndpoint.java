@@ -3,6 +3,11 @@ package dev.plinth.server.peer;
 import dev.plinth.raft.Message;
 import dev.plinth.raft.RaftDecodeException;
 import dev.plinth.server.observe.Log;
+import dev.plinth.server.peer.codec.StreamDecoder;
+import dev.plinth.server.peer.http.PeerExchange;
+import dev.plinth.server.peer.http.PeerHeaders;
+import dev.plinth.server.peer.http.RequestBody;
+import dev.plinth.server.peer.http.WholeBody;
 import java.util.List;
 
 /** {@code POST /raft}: receives a single message in the body. */

@@ -10,6 +10,11 @@ import dev.plinth.server.member.ClusterCalls;
 import dev.plinth.server.member.ClusterMember;
 import dev.plinth.server.member.LocalMember;
 import dev.plinth.server.member.RefusedException;
+import dev.plinth.server.peer.http.PeerExchange;
+import dev.plinth.server.peer.http.PeerHeaders;
+import dev.plinth.server.peer.http.PeerHttp;
+import dev.plinth.server.peer.http.RequestBody;
+import dev.plinth.server.peer.http.WholeBody;
 import java.nio.charset.StandardCharsets;
 import java.util.ArrayList;
 import java.util.Collection;
@@ -44,8 +49,8 @@ import org.jspecify.annotations.Nullable;
  * while the member in question is reachable, because the request then comes from someone else.
  */
 public final class RejoinEndpoint implements PeerRouter.Endpoint {
-    static final String REJOIN = "/plinth/members/rejoin";
-    static final String VOTE = "/plinth/members/vote/";
+    public static final String REJOIN = "/plinth/members/rejoin";
+    public static final String VOTE = "/plinth/members/vote/";
     static final String PREFIX = "/plinth/members/";
     private static final int REQUEST_BYTES_MAX = 64 << 10;
 

@@ -1,5 +1,9 @@
 package dev.plinth.server.peer;
 
+import dev.plinth.server.peer.http.PeerExchange;
+import dev.plinth.server.peer.http.PeerHttp;
+import dev.plinth.server.peer.http.PeerUrl;
+import dev.plinth.server.peer.http.RequestBody;
 import io.netty.buffer.Unpooled;
 import java.util.Collection;
 import java.util.Locale;
@@ -27,7 +31,7 @@ public enum RepairWish {
     /** To become a voter again. */
     VOTE;
 
-    static final String PATH = "/plinth/members/repair";
+    public static final String PATH = "/plinth/members/repair";
     private static final int ANSWER_BYTES_MAX = 1024;
 
     private String text() {
@@ -35,7 +39,8 @@ public enum RepairWish {
     }
 
     /** Responds with what this member currently wants; null means nothing. */
-    static RequestBody answer(PeerExchange exchange, Supplier<@Nullable RepairWish> present) {
+    public static RequestBody answer(
+            PeerExchange exchange, Supplier<@Nullable RepairWish> present) {
         return RequestBody.ignored(() -> {
             RepairWish wish = present.get();
             if (wish == null) {

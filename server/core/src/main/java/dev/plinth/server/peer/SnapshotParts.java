@@ -1,6 +1,6 @@
 package dev.plinth.server.peer;
 
-import dev.plinth.server.peer.SnapshotSink.IncomingDatabase;
+import dev.plinth.server.member.SnapshotSink.IncomingDatabase;
 import io.netty.channel.Channel;
 import io.netty.channel.EventLoop;
 import java.util.HashMap;

@@ -2,7 +2,7 @@ package dev.plinth.server.peer;
 
 import dev.plinth.raft.Message;
 import dev.plinth.server.cluster.MemberIds;
-import dev.plinth.server.peer.SnapshotSource.PinnedSnapshot;
+import dev.plinth.server.member.SnapshotSource.PinnedSnapshot;
 import java.io.IOException;
 import java.util.concurrent.atomic.AtomicBoolean;
 import org.jspecify.annotations.Nullable;

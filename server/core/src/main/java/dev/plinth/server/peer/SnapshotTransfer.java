@@ -1,7 +1,10 @@
 package dev.plinth.server.peer;
 
 import dev.plinth.server.cluster.MemberIds;
-import dev.plinth.server.peer.SnapshotSource.PinnedSnapshot;
+import dev.plinth.server.member.SnapshotSource.PinnedSnapshot;
+import dev.plinth.server.peer.http.PeerHeaders;
+import dev.plinth.server.peer.http.PeerHttp;
+import dev.plinth.server.peer.http.PeerUrl;
 import java.io.IOException;
 import java.io.InterruptedIOException;
 import java.nio.ByteBuffer;

@@ -1,5 +1,6 @@
 package dev.plinth.server.peer;
 
+import dev.plinth.server.member.SnapshotSource;
 import java.util.concurrent.Executor;
 
 /**

@@ -1,5 +1,7 @@
 package dev.plinth.server.peer;
 
+import dev.plinth.server.peer.http.PeerHeaders;
+import dev.plinth.server.peer.http.PeerUrl;
 import io.netty.buffer.ByteBuf;
 import io.netty.buffer.Unpooled;
 import io.netty.channel.Channel;

@@ -1,6 +1,10 @@
 package dev.plinth.server.peer;
 
 import dev.plinth.server.cluster.MemberIds;
+import dev.plinth.server.peer.codec.StreamKind;
+import dev.plinth.server.peer.http.PeerExchange;
+import dev.plinth.server.peer.http.PeerHeaders;
+import dev.plinth.server.peer.http.RequestBody;
 import io.netty.channel.Channel;
 import io.netty.handler.timeout.IdleStateHandler;
 

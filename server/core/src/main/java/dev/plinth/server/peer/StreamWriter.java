@@ -2,6 +2,8 @@ package dev.plinth.server.peer;
 
 import dev.plinth.raft.Message;
 import dev.plinth.server.cluster.MemberIds;
+import dev.plinth.server.peer.codec.StreamEncoder;
+import dev.plinth.server.peer.codec.StreamKind;
 import io.netty.buffer.ByteBuf;
 import io.netty.channel.Channel;
 import io.netty.channel.ChannelFutureListener;

@@ -1,5 +1,6 @@
 package dev.plinth.server.peer;
 
+import dev.plinth.server.peer.http.PeerUrl;
 import java.util.List;
 
 /** Uses the same URL of a member until it fails, then the next one. Any thread. */

@@ -8,7 +8,7 @@ import dev.plinth.raft.Snapshot;
 import dev.plinth.raft.SnapshotMetadata;
 import dev.plinth.server.cluster.ClusterView;
 import dev.plinth.server.cluster.V2Store;
-import dev.plinth.server.peer.SnapshotSource;
+import dev.plinth.server.member.SnapshotSource;
 import java.io.IOException;
 import java.nio.channels.WritableByteChannel;
 import java.util.function.LongFunction;

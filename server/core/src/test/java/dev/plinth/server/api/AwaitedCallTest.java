@@ -2,6 +2,10 @@ package dev.plinth.server.api;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import dev.plinth.server.call.MemoryBudget;
+import dev.plinth.server.call.Reply;
+import dev.plinth.server.call.SlowCalls;
+import dev.plinth.server.call.UnaryCall;
 import dev.plinth.server.testing.FakeMember;
 import dev.plinth.server.testing.QuietLog;
 import io.grpc.Context;

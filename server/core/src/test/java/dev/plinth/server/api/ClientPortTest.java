@@ -10,6 +10,7 @@ import dev.plinth.api.etcdserverpb.MemberListRequest;
 import dev.plinth.api.etcdserverpb.MemberListResponse;
 import dev.plinth.api.etcdserverpb.PutRequest;
 import dev.plinth.api.etcdserverpb.RangeRequest;
+import dev.plinth.server.concurrency.ConcurrencyServices;
 import dev.plinth.server.gateway.EndpointTable;
 import dev.plinth.server.testing.NamedCall;
 import io.grpc.Metadata;

@@ -13,6 +13,7 @@ import dev.plinth.mvcc.WriteView;
 import dev.plinth.server.auth.AuthStore;
 import dev.plinth.server.auth.Caller;
 import dev.plinth.server.auth.RequestRights;
+import dev.plinth.server.call.MemoryBudget;
 import dev.plinth.server.error.EtcdError;
 import dev.plinth.server.member.RefusedException;
 import java.nio.file.Path;

@@ -1,11 +1,16 @@
 package dev.plinth.server.api;
 
+import dev.plinth.server.call.MemoryBudget;
+import dev.plinth.server.call.ServiceLimits;
 import dev.plinth.server.gateway.Console;
 import dev.plinth.server.gateway.DebugEndpoints;
 import dev.plinth.server.gateway.Endpoints;
 import dev.plinth.server.gateway.HttpGateway;
 import dev.plinth.server.gateway.HttpOptions;
+import dev.plinth.server.listener.ClientListener;
+import dev.plinth.server.listener.ListenerOptions;
 import dev.plinth.server.observe.Metrics;
+import dev.plinth.server.socket.SocketLoops;
 import dev.plinth.server.testing.FakeMember;
 import io.grpc.ManagedChannel;
 import io.grpc.netty.NettyChannelBuilder;

@@ -7,6 +7,7 @@ import dev.plinth.api.etcdserverpb.AlarmMember;
 import dev.plinth.api.etcdserverpb.AlarmType;
 import dev.plinth.mvcc.backend.SchemaBucket;
 import dev.plinth.server.apply.BackendQuota;
+import dev.plinth.server.call.MemoryBudget;
 import dev.plinth.server.error.EtcdError;
 import dev.plinth.server.member.ApplyResult;
 import dev.plinth.server.member.Proposal;

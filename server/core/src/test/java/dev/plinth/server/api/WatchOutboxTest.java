@@ -3,6 +3,8 @@ package dev.plinth.server.api;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.plinth.api.etcdserverpb.WatchResponse;
+import dev.plinth.server.call.MemoryBudget;
+import dev.plinth.server.call.Reply;
 import dev.plinth.server.observe.Metrics;
 import dev.plinth.server.testing.FakeMember;
 import io.grpc.Metadata;

@@ -3,6 +3,7 @@ package dev.plinth.server.boot;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.plinth.mvcc.HashResult;
+import dev.plinth.server.agent.Timers;
 import dev.plinth.server.maintenance.CorruptionChecks;
 import dev.plinth.server.maintenance.PeerHashes;
 import dev.plinth.server.testing.FakeMember;

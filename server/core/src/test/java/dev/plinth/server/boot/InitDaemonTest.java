@@ -2,7 +2,7 @@ package dev.plinth.server.boot;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import dev.plinth.server.api.SocketLoops;
+import dev.plinth.server.socket.SocketLoops;
 import dev.plinth.server.testing.CapturedLog;
 import io.netty.bootstrap.Bootstrap;
 import io.netty.channel.Channel;

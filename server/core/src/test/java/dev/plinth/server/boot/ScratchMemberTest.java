@@ -2,8 +2,8 @@ package dev.plinth.server.boot;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import dev.plinth.server.api.ServiceContext;
-import dev.plinth.server.api.WarmUpCalls;
+import dev.plinth.server.call.ServiceContext;
+import dev.plinth.server.listener.WarmUpCalls;
 import dev.plinth.walio.io.SystemClock;
 import java.io.IOException;
 import java.nio.file.Files;

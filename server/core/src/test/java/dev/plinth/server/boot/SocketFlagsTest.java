@@ -3,12 +3,12 @@ package dev.plinth.server.boot;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import dev.plinth.server.api.PlainHttp;
-import dev.plinth.server.api.SocketLoops;
 import dev.plinth.server.config.ListenUrl;
 import dev.plinth.server.gateway.HttpListener;
 import dev.plinth.server.http2.RequestHandler;
+import dev.plinth.server.listener.PlainHttp;
 import dev.plinth.server.member.StartException;
+import dev.plinth.server.socket.SocketLoops;
 import dev.plinth.server.testing.CapturedLog;
 import dev.plinth.server.testing.QuietLog;
 import dev.plinth.walio.peers.LoopbackPorts;

@@ -4,6 +4,10 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatIllegalStateException;
 
 import dev.plinth.server.observe.Log;
+import dev.plinth.server.peer.http.PeerConnection;
+import dev.plinth.server.peer.http.PeerExchange;
+import dev.plinth.server.peer.http.PeerRequests;
+import dev.plinth.server.peer.http.RequestBody;
 import dev.plinth.server.testing.FakeMember;
 import dev.plinth.server.testing.QuietLog;
 import io.netty.channel.embedded.EmbeddedChannel;

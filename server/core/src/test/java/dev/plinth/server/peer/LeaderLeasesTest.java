@@ -3,6 +3,7 @@ package dev.plinth.server.peer;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.plinth.server.member.ClusterMember;
+import dev.plinth.server.peer.http.PeerDialer;
 import dev.plinth.server.testing.FakeMember;
 import io.netty.channel.ManualIoEventLoop;
 import io.netty.channel.nio.NioIoHandler;

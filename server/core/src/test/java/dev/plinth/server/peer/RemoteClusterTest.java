@@ -4,6 +4,13 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.plinth.server.member.ClusterMember;
 import dev.plinth.server.observe.Log;
+import dev.plinth.server.peer.http.PeerDialer;
+import dev.plinth.server.peer.http.PeerExchange;
+import dev.plinth.server.peer.http.PeerHttp;
+import dev.plinth.server.peer.http.PeerListener;
+import dev.plinth.server.peer.http.PeerRequests;
+import dev.plinth.server.peer.http.PeerTimeouts;
+import dev.plinth.server.peer.http.RequestBody;
 import dev.plinth.server.testing.QuietLog;
 import io.netty.channel.EventLoopGroup;
 import io.netty.channel.MultiThreadIoEventLoopGroup;

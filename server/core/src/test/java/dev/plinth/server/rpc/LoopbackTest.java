@@ -4,10 +4,10 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import dev.plinth.server.api.CallExecutors;
-import dev.plinth.server.api.ClientListener;
-import dev.plinth.server.api.ListenerOptions;
-import dev.plinth.server.api.MemoryBudget;
-import dev.plinth.server.api.SocketLoops;
+import dev.plinth.server.call.MemoryBudget;
+import dev.plinth.server.listener.ClientListener;
+import dev.plinth.server.listener.ListenerOptions;
+import dev.plinth.server.socket.SocketLoops;
 import io.grpc.CallOptions;
 import io.grpc.ManagedChannel;
 import io.grpc.Metadata;

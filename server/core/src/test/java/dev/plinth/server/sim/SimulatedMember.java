@@ -1,11 +1,11 @@
 package dev.plinth.server.sim;
 
 import dev.plinth.raft.Entry;
+import dev.plinth.server.agent.Agent;
 import dev.plinth.server.boot.WholeMember;
 import dev.plinth.server.boot.WholeMember.Joining;
 import dev.plinth.server.boot.WholeMember.Loop;
 import dev.plinth.server.config.ServerConfig;
-import dev.plinth.server.consensus.Agent;
 import dev.plinth.server.consensus.ConsensusMember;
 import dev.plinth.server.consensus.EntryLog;
 import dev.plinth.server.member.StartException;

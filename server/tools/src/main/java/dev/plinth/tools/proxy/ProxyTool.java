@@ -1,12 +1,12 @@
 package dev.plinth.tools.proxy;
 
-import dev.plinth.server.api.SocketLoops;
 import dev.plinth.server.boot.InitDaemon;
 import dev.plinth.server.discovery.DnsNameService;
 import dev.plinth.server.observe.Log;
 import dev.plinth.server.observe.LogLevel;
 import dev.plinth.server.observe.LogSink;
 import dev.plinth.server.observe.SinkLoggerFinder;
+import dev.plinth.server.socket.SocketLoops;
 import dev.plinth.tools.cli.Command;
 import dev.plinth.tools.cli.CommandLine;
 import dev.plinth.tools.text.Console;

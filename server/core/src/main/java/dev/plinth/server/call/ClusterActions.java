@@ -1,0 +1,14 @@
+package dev.plinth.server.call;
+
+import dev.plinth.server.maintenance.Downgrades;
+import dev.plinth.server.member.ClusterCalls;
+import dev.plinth.server.member.LeaseCalls;
+
+/**
+ * What concerns the whole cluster or needs its leader.
+ *
+ * @param members changes the membership and the leader
+ * @param leases sends lease requests to the current leader
+ * @param downgrades prepares the cluster for a downgrade
+ */
+public record ClusterActions(ClusterCalls members, LeaseCalls leases, Downgrades downgrades) {}

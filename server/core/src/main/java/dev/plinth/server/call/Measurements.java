@@ -1,0 +1,16 @@
+package dev.plinth.server.call;
+
+import dev.plinth.server.apply.ApplyRecorder;
+import dev.plinth.server.observe.Metrics;
+import java.util.function.LongSupplier;
+
+/**
+ * Where the services record what they did and how long it took.
+ *
+ * @param nanoClock monotonic time
+ * @param metrics the services' metrics
+ * @param recorder records reads
+ * @param slowCalls logs calls that took long
+ */
+public record Measurements(
+        LongSupplier nanoClock, Metrics metrics, ApplyRecorder recorder, SlowCalls slowCalls) {}

@@ -1,0 +1,33 @@
+package dev.plinth.server.call;
+
+import dev.plinth.mvcc.KeyValueStore;
+import dev.plinth.mvcc.backend.Backend;
+import dev.plinth.mvcc.lease.Lessor;
+import dev.plinth.server.apply.AlarmStore;
+import dev.plinth.server.apply.BackendQuota;
+import dev.plinth.server.auth.AuthStore;
+import dev.plinth.server.member.LocalMember;
+import java.util.function.Supplier;
+
+/**
+ * This member and its data.
+ *
+ * @param member proposes writes, and waits for what others have written
+ * @param store the key-value store
+ * @param backend returns the current backend, which a leader's snapshot may replace
+ * @param alarms the alarms
+ * @param auth users, roles and tokens
+ * @param quota limit for the size of the database
+ */
+public record MemberState(
+        LocalMember member,
+        KeyValueStore store,
+        Supplier<Backend> backend,
+        AlarmStore alarms,
+        AuthStore auth,
+        BackendQuota quota) {
+    /** The leases. */
+    public Lessor lessor() {
+        return store.lessor();
+    }
+}

@@ -1,0 +1,142 @@
+package dev.plinth.server.call;
+
+import dev.plinth.server.error.EtcdError;
+import dev.plinth.server.member.RefusedException;
+import java.util.EnumMap;
+import java.util.Locale;
+import java.util.Map;
+import java.util.Objects;
+import java.util.concurrent.atomic.AtomicLong;
+
+/**
+ * A limit for the memory that all requests use together. A request that needs much memory charges
+ * it first, and is rejected if the total would exceed the budget. Afterwards, it releases the
+ * charge.
+ *
+ * <p>Charges are estimates of heap and network buffer memory, made before the memory is allocated.
+ * Any thread. A charge costs two atomic additions, or nothing if there is no budget.
+ */
+public final class MemoryBudget {
+    /** What the memory is used for. */
+    public enum Use {
+        /** Requests that are still being received. */
+        REQUESTS("request"),
+        /** Responses of ranges, and of writes that return pairs. */
+        READS("read"),
+        /** Entries between their proposal and their application. */
+        WRITES("write"),
+        /** Watchers, and events that wait for slow clients. */
+        WATCHES("watch");
+
+        private final String label;
+
+        Use(String label) {
+            this.label = label;
+        }
+
+        /** The name in metrics and error messages. */
+        public String label() {
+            return label;
+        }
+    }
+
+    private record Counts(AtomicLong chargedBytes, AtomicLong refusals) {}
+
+    private final long limitBytes;
+    private final AtomicLong charged = new AtomicLong();
+    private final Map<Use, Counts> counts = new EnumMap<>(Use.class);
+
+    /**
+     * @param limitBytes 0 for no limit
+     */
+    public MemoryBudget(long limitBytes) {
+        if (limitBytes < 0) {
+            throw new IllegalArgumentException("budget of " + limitBytes + " bytes");
+        }
+        this.limitBytes = limitBytes;
+        for (Use use : Use.values()) {
+            counts.put(use, new Counts(new AtomicLong(), new AtomicLong()));
+        }
+    }
+
+    private Counts of(Use use) {
+        return Objects.requireNonNull(counts.get(use));
+    }
+
+    /** Creates a budget without a limit. */
+    public static MemoryBudget unbounded() {
+        return new MemoryBudget(0);
+    }
+
+    /** Whether there is a limit. Without one, there is no need to estimate sizes. */
+    public boolean isBounded() {
+        return limitBytes > 0;
+    }
+
+    /** The limit; 0 if there is none. */
+    public long limitBytes() {
+        return limitBytes;
+    }
+
+    /** The current total charge for a use. */
+    public long chargedBytes(Use use) {
+        return of(use).chargedBytes().get();
+    }
+
+    /** How many times a charge for this use was rejected. */
+    public long refusals(Use use) {
+        return of(use).refusals().get();
+    }
+
+    /**
+     * Charges the full amount or nothing.
+     *
+     * @throws RefusedException if it would exceed the budget
+     */
+    public void charge(Use use, long bytes) throws RefusedException {
+        if (!tryCharge(use, bytes)) {
+            throw RefusedException.of(
+                    EtcdError.MEMORY_BUDGET_EXCEEDED,
+                    String.format(
+                            Locale.ROOT,
+                            "memory budget exceeded: %s of %d bytes, %d of %d in use",
+                            use.label(),
+                            bytes,
+                            charged.get(),
+                            limitBytes));
+        }
+    }
+
+    /** Charges the full amount or nothing. Returns whether it was charged. */
+    public boolean tryCharge(Use use, long bytes) {
+        if (!isBounded()) {
+            return true;
+        }
+        long now;
+        do {
+            now = charged.get();
+            if (bytes > limitBytes - now) {
+                of(use).refusals().incrementAndGet();
+                return false;
+            }
+        } while (!charged.compareAndSet(now, now + bytes));
+        of(use).chargedBytes().addAndGet(bytes);
+        return true;
+    }
+
+    /** Charges even if this exceeds the budget, for memory that cannot be refused. */
+    public void chargeAlways(Use use, long bytes) {
+        if (isBounded()) {
+            charged.addAndGet(bytes);
+            of(use).chargedBytes().addAndGet(bytes);
+        }
+    }
+
+    /** Releases a charge. */
+    public void release(Use use, long bytes) {
+        if (isBounded()) {
+            charged.addAndGet(-bytes);
+            of(use).chargedBytes().addAndGet(-bytes);
+        }
+    }
+}

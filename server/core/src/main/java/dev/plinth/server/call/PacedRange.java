@@ -1,0 +1,189 @@
+package dev.plinth.server.call;
+
+import com.google.protobuf.ByteString;
+import com.google.protobuf.CodedOutputStream;
+import com.google.protobuf.UnsafeByteOperations;
+import dev.plinth.api.etcdserverpb.RangeRequest;
+import dev.plinth.api.etcdserverpb.RangeRequest.SortOrder;
+import dev.plinth.api.etcdserverpb.RangeRequest.SortTarget;
+import dev.plinth.mvcc.HeldRevision;
+import dev.plinth.mvcc.RangeResult;
+import dev.plinth.mvcc.ReadView;
+import dev.plinth.mvcc.error.MvccException;
+import dev.plinth.server.apply.RangeBody;
+import dev.plinth.server.apply.RangeQueries;
+import dev.plinth.server.call.MemoryBudget.Use;
+import dev.plinth.server.key.KeyBytes;
+import dev.plinth.server.member.ResponseBody;
+import java.io.IOException;
+import java.io.InterruptedIOException;
+import java.util.concurrent.Semaphore;
+
+/**
+ * The body of a long range response. It reads the range again, part by part, as fast as the
+ * receiver accepts it.
+ *
+ * <p>gRPC needs the size before a message, so a first pass has already determined it. The content
+ * of a range at a certain revision never changes, so each part can be read through a new view. No
+ * view stays open while a slow receiver is awaited, so none holds memory. Compactions keep the
+ * revision until the response is complete, within the limits of {@link HeldRevision}.
+ *
+ * <p>If there are many long lists, they take turns at preparing their next part. So they leave CPU
+ * time for shorter requests.
+ *
+ * <p>It has one part in memory at a time. A part ends after {@value #PIECE_KEYS} keys, or with the
+ * pair that reaches {@value #PIECE_BYTES} bytes. If the first pair of a part is longer, it is read
+ * in several parts. gRPC's frames need additional memory.
+ */
+public final class PacedRange implements ResponseBody, AutoCloseable {
+    /** Shorter responses are built in memory, except for the gateway. */
+    private static final int BODY_BYTES_MIN = 1 << 20;
+
+    /** How much memory it uses at a time. */
+    public static final int HELD_BYTES = 3 << 20;
+
+    private static final int PIECE_KEYS = 256;
+    private static final int PIECE_BYTES = 512 << 10;
+
+    /**
+     * Size of the parts for clients of the gateway; shorter responses are built in memory. The
+     * parts are small, because many of these responses may wait for slow clients at the same time.
+     * For gRPC, {@link UntakenAnswers} limits that.
+     */
+    private static final int GATEWAY_PIECE_BYTES = 128 << 10;
+
+    private final HeldRevision held;
+    private final RangeRequest request;
+    private final ResponseBody tail;
+    private final int size;
+    private final int pairs;
+    private final Pace pace;
+    private final Semaphore turns;
+    private final MemoryBudget memory;
+
+    /**
+     * @param held the revision being read; released when the response is complete or closed
+     * @param result what the first pass has found; only the number of pairs is used
+     * @param whole the response made of it; only its size and the fields after the pairs are used
+     */
+    public PacedRange(
+            ServiceContext context,
+            RangeRequest request,
+            HeldRevision held,
+            RangeResult result,
+            RangeBody whole,
+            Pace pace) {
+        this.held = held;
+        this.turns = context.threads().listTurns();
+        this.memory = context.memory();
+        this.request = request;
+        this.tail = whole.tail();
+        this.size = whole.size();
+        this.pairs = result.size();
+        this.pace = pace;
+    }
+
+    /**
+     * Whether the response is long and can be read in parts: it must be in key order, and the
+     * request must not have minimum or maximum revisions. With those, the store would read the
+     * whole rest of the range for each part.
+     *
+     * @param ofGateway whether it is for the gateway
+     */
+    public static boolean suits(RangeRequest request, RangeBody body, boolean ofGateway) {
+        return body.size() >= (ofGateway ? GATEWAY_PIECE_BYTES : BODY_BYTES_MIN)
+                && request.getMinModRevision() == 0
+                && request.getMaxModRevision() == 0
+                && request.getMinCreateRevision() == 0
+                && request.getMaxCreateRevision() == 0
+                && request.getSortTarget() == SortTarget.KEY
+                && request.getSortOrder() != SortOrder.DESCEND;
+    }
+
+    @Override
+    public int size() {
+        return size;
+    }
+
+    @Override
+    public void writeTo(CodedOutputStream out) throws IOException {
+        write(out, pace, PIECE_BYTES);
+    }
+
+    /**
+     * Writes the response to a client of the gateway, at that client's speed. The call may have
+     * ended already, and its memory charge has then ended too. So this method charges the memory
+     * again.
+     */
+    void writeTo(CodedOutputStream out, Pace receiver) throws IOException {
+        memory.chargeAlways(Use.READS, HELD_BYTES);
+        try {
+            write(out, receiver, GATEWAY_PIECE_BYTES);
+        } finally {
+            memory.release(Use.READS, HELD_BYTES);
+        }
+    }
+
+    /** Releases the revision, even if nothing was written. */
+    @Override
+    public void close() {
+        held.close();
+    }
+
+    private void write(CodedOutputStream out, Pace receiver, int bytesMax) throws IOException {
+        try (held) {
+            writePieces(out, receiver, bytesMax);
+        }
+    }
+
+    private void writePieces(CodedOutputStream out, Pace receiver, int bytesMax)
+            throws IOException {
+        long revision = held.revision();
+        ByteString key = request.getKey();
+        int left = pairs;
+        int writtenOfPair = 0;
+        while (left > 0) {
+            out.flush();
+            awaitTurn(receiver);
+            try (ReadView view = held.read()) {
+                RangeResult piece =
+                        view.piece(
+                                RangeQueries.of(
+                                        request, key, Math.min(left, PIECE_KEYS), revision));
+                if (piece.size() == 0) {
+                    throw new IOException("a range has changed at revision " + revision);
+                }
+                int written = 1;
+                if (piece.encodedSize(0) > bytesMax) {
+                    writtenOfPair = RangeBody.writePart(piece, writtenOfPair, bytesMax, out);
+                    if (writtenOfPair < piece.encodedSize(0)) {
+                        continue;
+                    }
+                    writtenOfPair = 0;
+                } else {
+                    written = RangeBody.writePairs(piece, bytesMax, out);
+                }
+                left -= written;
+                key = UnsafeByteOperations.unsafeWrap(piece.key(written - 1)).concat(KeyBytes.ZERO);
+            } catch (MvccException compacted) {
+                throw new IOException("delayed a compaction for too long", compacted);
+            } finally {
+                turns.release();
+            }
+        }
+        tail.writeTo(out);
+    }
+
+    /** Waits for the receiver first, so that a slow one does not block a turn. */
+    private void awaitTurn(Pace receiver) throws IOException {
+        try {
+            if (!receiver.awaitRoom()) {
+                throw new IOException("the receiver has disconnected");
+            }
+            turns.acquire();
+        } catch (InterruptedException e) {
+            Thread.currentThread().interrupt();
+            throw new InterruptedIOException("the server is stopping");
+        }
+    }
+}

@@ -1,0 +1,181 @@
+package dev.plinth.server.call;
+
+import com.google.protobuf.CodedOutputStream;
+import com.google.protobuf.WireFormat;
+import dev.plinth.api.etcdserverpb.ResponseHeader;
+import dev.plinth.server.member.ResponseBody;
+import dev.plinth.server.rpc.EncodableMessage;
+import java.io.IOException;
+import java.io.OutputStream;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * A response: the four numbers of the header, followed by the body.
+ *
+ * <pre>
+ *  +------+--------+-----------------------------------------------+------+
+ *  | 0x0A | length | 1 cluster id, 2 member id, 3 revision, 4 term | body |
+ *  +------+--------+-----------------------------------------------+------+
+ *  field 1, the header; numbers that are 0 are omitted              fields 2…
+ * </pre>
+ *
+ * <p>It is written once, directly to the socket's buffer, without creating a header object. The
+ * term is the current one at the time of creation.
+ */
+public final class Reply implements EncodableMessage {
+    private static final int HEADER_FIELD = 1;
+    private static final int BUFFER_BYTES = 4096;
+
+    /** Largest size of the header's field: its tag and length, and four numbers with their tags. */
+    public static final int HEADER_BYTES_MAX = 2 + 4 * (1 + 10);
+
+    private final boolean hasHeader;
+    private final long clusterId;
+    private final long memberId;
+    private final long revision;
+    private final long raftTerm;
+    private final ResponseBody body;
+    private final int headerSize;
+    private final int size;
+
+    private Reply(
+            boolean hasHeader,
+            long clusterId,
+            long memberId,
+            long revision,
+            long raftTerm,
+            ResponseBody body) {
+        this.hasHeader = hasHeader;
+        this.clusterId = clusterId;
+        this.memberId = memberId;
+        this.revision = revision;
+        this.raftTerm = raftTerm;
+        this.body = body;
+        this.headerSize = hasHeader ? headerSize() : 0;
+        int headerField =
+                hasHeader
+                        ? 1 + CodedOutputStream.computeUInt32SizeNoTag(headerSize) + headerSize
+                        : 0;
+        this.size = Math.addExact(headerField, body.size());
+    }
+
+    /** Creates a reply with a header. */
+    public static Reply of(
+            long clusterId, long memberId, long revision, long raftTerm, ResponseBody body) {
+        return new Reply(true, clusterId, memberId, revision, raftTerm, body);
+    }
+
+    /** Creates a reply for one of the few methods without a header. */
+    public static Reply withoutHeader(ResponseBody body) {
+        return new Reply(false, 0, 0, 0, 0, body);
+    }
+
+    @Override
+    public int size() {
+        return size;
+    }
+
+    ResponseBody body() {
+        return body;
+    }
+
+    ResponseHeader header() {
+        return ResponseHeader.newBuilder()
+                .setClusterId(clusterId)
+                .setMemberId(memberId)
+                .setRevision(revision)
+                .setRaftTerm(raftTerm)
+                .build();
+    }
+
+    @Override
+    public void writeTo(OutputStream stream) throws IOException {
+        CodedOutputStream out = CodedOutputStream.newInstance(stream, BUFFER_BYTES);
+        writeTo(out);
+        out.flush();
+    }
+
+    @Override
+    public byte @Nullable [] sharedEnd() {
+        return body instanceof WatchBody events ? events.joined() : null;
+    }
+
+    /** Writes a possibly long message as fast as the receiver accepts it. */
+    int writeTo(OutputStream stream, int bufferBytes, Pace pace) throws IOException {
+        CodedOutputStream out = CodedOutputStream.newInstance(stream, bufferBytes);
+        writeHeader(out);
+        if (body instanceof PacedRange range) {
+            range.writeTo(out, pace);
+        } else {
+            body.writeTo(out);
+        }
+        out.flush();
+        return size;
+    }
+
+    /** Whether the body is read from the store while it is being written. */
+    boolean isPaced() {
+        return body instanceof PacedRange;
+    }
+
+    @Override
+    public void release() {
+        if (body instanceof PacedRange range) {
+            range.close();
+        }
+    }
+
+    /** The message as a new array. */
+    byte[] toByteArray() {
+        byte[] bytes = new byte[size];
+        writeTo(bytes, 0);
+        return bytes;
+    }
+
+    @Override
+    public void writeTo(byte[] target, int offset) {
+        CodedOutputStream out = CodedOutputStream.newInstance(target, offset, size);
+        try {
+            writeTo(out);
+        } catch (IOException e) {
+            throw new IllegalStateException("the size of a reply differs from what it declared", e);
+        }
+        out.checkNoSpaceLeft();
+    }
+
+    /** Writes the message as a part of a larger one. */
+    public void writeTo(CodedOutputStream out) throws IOException {
+        writeHeader(out);
+        body.writeTo(out);
+    }
+
+    private void writeHeader(CodedOutputStream out) throws IOException {
+        if (hasHeader) {
+            out.writeTag(HEADER_FIELD, WireFormat.WIRETYPE_LENGTH_DELIMITED);
+            out.writeUInt32NoTag(headerSize);
+            if (clusterId != 0) {
+                out.writeUInt64(ResponseHeader.CLUSTER_ID_FIELD_NUMBER, clusterId);
+            }
+            if (memberId != 0) {
+                out.writeUInt64(ResponseHeader.MEMBER_ID_FIELD_NUMBER, memberId);
+            }
+            if (revision != 0) {
+                out.writeInt64(ResponseHeader.REVISION_FIELD_NUMBER, revision);
+            }
+            if (raftTerm != 0) {
+                out.writeUInt64(ResponseHeader.RAFT_TERM_FIELD_NUMBER, raftTerm);
+            }
+        }
+    }
+
+    private int headerSize() {
+        return sizeUnlessZero(ResponseHeader.CLUSTER_ID_FIELD_NUMBER, clusterId)
+                + sizeUnlessZero(ResponseHeader.MEMBER_ID_FIELD_NUMBER, memberId)
+                + sizeUnlessZero(ResponseHeader.REVISION_FIELD_NUMBER, revision)
+                + sizeUnlessZero(ResponseHeader.RAFT_TERM_FIELD_NUMBER, raftTerm);
+    }
+
+    private static int sizeUnlessZero(int field, long value) {
+        return value == 0 ? 0 : CodedOutputStream.computeUInt64Size(field, value);
+    }
+}

@@ -1,0 +1,119 @@
+package dev.plinth.server.call;
+
+import dev.plinth.mvcc.error.MvccException;
+import dev.plinth.server.apply.MvccRefusals;
+import dev.plinth.server.auth.Caller;
+import dev.plinth.server.error.EtcdError;
+import dev.plinth.server.member.RefusedException;
+import io.grpc.Metadata;
+import io.grpc.ServerCall;
+import io.grpc.ServerCallHandler;
+import io.grpc.Status;
+import java.util.concurrent.Executor;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Receives the request of a server-streaming call and runs its method on a thread that may block.
+ */
+public final class ServerStreamHandler<Q> implements ServerCallHandler<ReceivedMessage<Q>, Reply> {
+    /** Produces the whole stream. */
+    public interface Method<Q> {
+        /**
+         * Waits, if necessary, until this member knows what the answer and the rights depend on.
+         */
+        default void prepare(Q request) throws RefusedException, InterruptedException {}
+
+        void run(Q request, Caller caller, StreamSender sender)
+                throws RefusedException, InterruptedException;
+    }
+
+    private final CallGuard guard;
+    private final boolean allowedOnLearner;
+    private final Callers callers;
+    private final Executor background;
+    private final Method<Q> method;
+
+    public ServerStreamHandler(
+            CallGuard guard,
+            boolean allowedOnLearner,
+            Callers callers,
+            Executor background,
+            Method<Q> method) {
+        this.callers = callers;
+        this.guard = guard;
+        this.allowedOnLearner = allowedOnLearner;
+        this.background = background;
+        this.method = method;
+    }
+
+    @Override
+    public ServerCall.Listener<ReceivedMessage<Q>> startCall(
+            ServerCall<ReceivedMessage<Q>, Reply> call, Metadata headers) {
+        // Request two messages, to notice a client that violates the protocol by sending a second
+        // one.
+        call.request(2);
+        StreamSender sender = new StreamSender(call);
+        return new ServerCall.Listener<>() {
+            private @Nullable ReceivedMessage<Q> request;
+            private boolean isOneTooMany;
+
+            @Override
+            public void onMessage(ReceivedMessage<Q> message) {
+                isOneTooMany = request != null;
+                request = message;
+            }
+
+            @Override
+            public void onHalfClose() {
+                ReceivedMessage<Q> received = request;
+                if (isOneTooMany) {
+                    sender.close(Status.INTERNAL.withDescription("Too many requests"));
+                    return;
+                }
+                if (received == null) {
+                    sender.close(Status.INTERNAL.withDescription("Half-closed without a request"));
+                    return;
+                }
+                Q decoded = received.request();
+                if (decoded == null) {
+                    sender.close(received.status());
+                    return;
+                }
+                background.execute(() -> run(call, headers, decoded, sender));
+            }
+
+            @Override
+            public void onReady() {
+                sender.signal();
+            }
+
+            @Override
+            public void onCancel() {
+                sender.signal();
+            }
+        };
+    }
+
+    private void run(
+            ServerCall<ReceivedMessage<Q>, Reply> call,
+            Metadata headers,
+            Q request,
+            StreamSender sender) {
+        try {
+            guard.check(allowedOnLearner, headers);
+            call.sendHeaders(new Metadata());
+            method.prepare(request);
+            method.run(request, callers.await(headers), sender);
+            sender.close(Status.OK);
+        } catch (RefusedException refused) {
+            sender.close(ErrorMapping.status(refused));
+        } catch (MvccException refused) {
+            sender.close(ErrorMapping.status(MvccRefusals.refusal(refused)));
+        } catch (InterruptedException e) {
+            Thread.currentThread().interrupt();
+            sender.close(EtcdError.STOPPED.status());
+        } catch (RuntimeException | Error e) {
+            sender.close(CallGuard.unexpected(call, e));
+        }
+    }
+}

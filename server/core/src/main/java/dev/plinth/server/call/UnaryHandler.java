@@ -1,0 +1,117 @@
+package dev.plinth.server.call;
+
+import dev.plinth.server.member.LocalMember;
+import dev.plinth.server.member.RefusedException;
+import dev.plinth.server.rpc.ContextFreeHandler;
+import io.grpc.Metadata;
+import io.grpc.ServerCall;
+import io.grpc.Status;
+import io.grpc.StatusRuntimeException;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Receives the request of a unary call, does the checks at the start of every call, and starts the
+ * method.
+ */
+public final class UnaryHandler<Q> implements ContextFreeHandler<ReceivedMessage<Q>, Reply> {
+    /** Starts a method. It may respond immediately or later. */
+    public interface Method<Q> {
+        void start(Q request, UnaryCall call) throws RefusedException;
+    }
+
+    private final LocalMember member;
+    private final MemoryBudget memory;
+    private final CallGuard guard;
+    private final CallGuard.LearnerRule<? super Q> learnerRule;
+    private final Method<Q> method;
+    private final SlowCalls slowCalls;
+
+    public UnaryHandler(
+            LocalMember member,
+            SlowCalls slowCalls,
+            MemoryBudget memory,
+            CallGuard guard,
+            CallGuard.LearnerRule<? super Q> learnerRule,
+            Method<Q> method) {
+        this.member = member;
+        this.memory = memory;
+        this.guard = guard;
+        this.learnerRule = learnerRule;
+        this.method = method;
+        this.slowCalls = slowCalls;
+    }
+
+    @Override
+    public ServerCall.Listener<ReceivedMessage<Q>> startCall(
+            ServerCall<ReceivedMessage<Q>, Reply> call, Metadata headers) {
+        UnaryCall answer = new UnaryCall(call, headers, member, slowCalls, memory);
+        if (memory.isBounded()) {
+            // Applies to the call that this thread is starting.
+            ReceivedBytes.onExcess(answer::refuse);
+        }
+        // Request two messages, to notice a client that violates the protocol by sending a second
+        // one.
+        call.request(2);
+        return new Receiver(answer);
+    }
+
+    private final class Receiver extends ServerCall.Listener<ReceivedMessage<Q>> {
+        private final UnaryCall call;
+        private @Nullable Q request;
+
+        Receiver(UnaryCall call) {
+            this.call = call;
+        }
+
+        @Override
+        public void onMessage(ReceivedMessage<Q> message) {
+            if (request != null) {
+                call.fail(Status.INTERNAL.withDescription("Too many requests"));
+                return;
+            }
+            request = message.request();
+            if (request == null) {
+                call.fail(message.status());
+            }
+        }
+
+        @Override
+        public void onReady() {
+            call.signal();
+        }
+
+        @Override
+        public void onCancel() {
+            call.ended();
+        }
+
+        @Override
+        public void onComplete() {
+            call.ended();
+        }
+
+        @Override
+        public void onHalfClose() {
+            if (call.isAnswered()) {
+                return;
+            }
+            Q received = request;
+            if (received == null) {
+                call.fail(Status.INTERNAL.withDescription("Half-closed without a request"));
+                return;
+            }
+            request = null; // The call decides how long it needs the request.
+            call.asks(received);
+            try {
+                guard.check(learnerRule.allows(received), call.headers());
+                method.start(received, call);
+            } catch (RefusedException refused) {
+                call.refuse(refused);
+            } catch (StatusRuntimeException e) {
+                call.fail(e.getStatus());
+            } catch (RuntimeException e) {
+                call.failUnexpectedly(e);
+            }
+        }
+    }
+}

@@ -1,0 +1,16 @@
+package dev.plinth.server.formation;
+
+import dev.plinth.raft.Peer;
+import dev.plinth.server.member.ClusterMember;
+import dev.plinth.server.storage.WalMetadata;
+import java.util.List;
+
+/**
+ * What a member without a log will become.
+ *
+ * @param identity the ids of the member and its cluster
+ * @param firstMembers the initial members sorted by id; empty if the member joins a cluster
+ * @param existing all members of the cluster that it joins, including itself; otherwise empty
+ */
+public record ClusterPlan(
+        WalMetadata identity, List<Peer> firstMembers, List<ClusterMember> existing) {}

@@ -1,0 +1,303 @@
+package dev.plinth.server.http2;
+
+import static io.netty.handler.codec.http2.Http2CodecUtil.DEFAULT_MAX_FRAME_SIZE;
+import static io.netty.handler.codec.http2.Http2CodecUtil.FRAME_HEADER_LENGTH;
+import static io.netty.handler.codec.http2.Http2Error.ENHANCE_YOUR_CALM;
+import static io.netty.handler.codec.http2.Http2Error.FLOW_CONTROL_ERROR;
+import static io.netty.handler.codec.http2.Http2Error.FRAME_SIZE_ERROR;
+import static io.netty.handler.codec.http2.Http2Error.PROTOCOL_ERROR;
+import static io.netty.handler.codec.http2.Http2Exception.connectionError;
+
+import io.netty.buffer.ByteBuf;
+import io.netty.buffer.ByteBufAllocator;
+import io.netty.handler.codec.http2.Http2CodecUtil;
+import io.netty.handler.codec.http2.Http2Exception;
+import io.netty.handler.codec.http2.Http2Flags;
+import io.netty.handler.codec.http2.Http2FrameTypes;
+import java.nio.charset.StandardCharsets;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Cuts the bytes from a client into frames, and checks their form. It removes padding, joins the
+ * parts of a header block, and skips the frames that a server may ignore.
+ *
+ * <pre>
+ *  +------------+----------+-----------+------------+---------+
+ *  | length (3) | type (1) | flags (1) | stream (4) | payload |
+ *  +------------+----------+-----------+------------+---------+
+ * </pre>
+ *
+ * <p>A frame is read where it is. Only one that arrives in several reads is copied.
+ */
+final class Http2FrameReader {
+    /** Receives the frames. Buffers are valid only during the call. */
+    interface Listener {
+        void headers(int streamId, ByteBuf block, boolean endsStream) throws Http2Exception;
+
+        /**
+         * A part of a request's body.
+         *
+         * @param windowBytes what the frame takes of the windows, including its padding
+         */
+        void data(int streamId, ByteBuf bytes, int windowBytes, boolean endsStream)
+                throws Http2Exception;
+
+        void reset(int streamId) throws Http2Exception;
+
+        /**
+         * The client's settings, as far as they concern a server.
+         *
+         * @param shrinksTable whether the client has made its header table smaller than usual
+         * @param initialWindow the size with which its windows start from now on; -1 for no change
+         */
+        void settings(boolean shrinksTable, int initialWindow) throws Http2Exception;
+
+        void ping(boolean isAnswer, long content) throws Http2Exception;
+
+        void windowUpdate(int streamId, int increment) throws Http2Exception;
+
+        /** A frame that has brought nothing. */
+        void useless() throws Http2Exception;
+    }
+
+    private static final byte[] PREFACE =
+            "PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n".getBytes(StandardCharsets.US_ASCII);
+
+    /** Headers that are a little too long only fail their request, not the connection. */
+    private static final int BLOCK_BYTES_MAX = RequestHead.BYTES_MAX + RequestHead.BYTES_MAX / 4;
+
+    private static final int GO_AWAY_BYTES_MIN = 8;
+
+    private final ByteBufAllocator allocator;
+    private final Listener listener;
+    private int prefaceBytes;
+    private boolean hasSettings;
+
+    /** The start of a frame whose end has not arrived yet. */
+    private @Nullable ByteBuf partial;
+
+    /** The start of a header block that more frames continue. */
+    private @Nullable ByteBuf block;
+
+    private int blockStream;
+    private boolean blockEndsStream;
+
+    Http2FrameReader(ByteBufAllocator allocator, Listener listener) {
+        this.allocator = allocator;
+        this.listener = listener;
+    }
+
+    /**
+     * Reads all bytes of a buffer.
+     *
+     * @throws Http2Exception if the connection cannot go on; do not call this method again then
+     */
+    void read(ByteBuf in) throws Http2Exception {
+        while (prefaceBytes < PREFACE.length && in.isReadable()) {
+            check(in.readByte() == PREFACE[prefaceBytes++], "wrong connection preface");
+        }
+        ByteBuf begun = partial;
+        if (begun != null) {
+            while (missingBytes(begun) > 0) {
+                if (!in.isReadable()) {
+                    return;
+                }
+                begun.writeBytes(in, Math.min(missingBytes(begun), in.readableBytes()));
+            }
+            partial = null;
+            try {
+                frame(begun);
+            } finally {
+                begun.release();
+            }
+        }
+        while (missingBytes(in) <= 0) {
+            frame(in);
+        }
+        if (in.isReadable()) {
+            partial = allocator.ioBuffer(in.readableBytes() + missingBytes(in)).writeBytes(in);
+        }
+    }
+
+    /** How many bytes the next frame lacks, or its header as long as that is incomplete. */
+    private static int missingBytes(ByteBuf in) throws Http2Exception {
+        int bytes = in.readableBytes();
+        if (bytes < FRAME_HEADER_LENGTH) {
+            return FRAME_HEADER_LENGTH - bytes;
+        }
+        int length = in.getInt(in.readerIndex()) >>> Byte.SIZE;
+        checkSize(length <= DEFAULT_MAX_FRAME_SIZE);
+        return FRAME_HEADER_LENGTH + length - bytes;
+    }
+
+    private void frame(ByteBuf in) throws Http2Exception {
+        int start = in.readerIndex();
+        int limit = in.writerIndex();
+        int lengthAndType = in.getInt(start);
+        int flags = in.getByte(start + 4);
+        int streamId = in.getInt(start + 5) & Integer.MAX_VALUE;
+        int end = start + FRAME_HEADER_LENGTH + (lengthAndType >>> Byte.SIZE);
+        // Narrowing the buffer to the payload saves a slice for each frame.
+        in.setIndex(start + FRAME_HEADER_LENGTH, end);
+        payload((byte) lengthAndType, flags, streamId, in);
+        in.setIndex(end, limit);
+    }
+
+    private void payload(byte type, int flags, int streamId, ByteBuf in) throws Http2Exception {
+        check(hasSettings || type == Http2FrameTypes.SETTINGS, "first frame is not SETTINGS");
+        ByteBuf begun = block;
+        if (begun != null) {
+            check(
+                    type == Http2FrameTypes.CONTINUATION && streamId == blockStream,
+                    "header block is interrupted");
+            continuation(begun, flags, in);
+        } else if (type == Http2FrameTypes.DATA) {
+            int windowBytes = in.readableBytes();
+            removePadding(flags, in);
+            listener.data(streamId, in, windowBytes, (flags & Http2Flags.END_STREAM) != 0);
+        } else if (type == Http2FrameTypes.HEADERS) {
+            headers(flags, streamId, in);
+        } else {
+            control(type, flags, streamId, in);
+        }
+    }
+
+    private static void removePadding(int flags, ByteBuf in) throws Http2Exception {
+        if ((flags & Http2Flags.PADDED) != 0) {
+            checkSize(in.isReadable());
+            int padding = in.readUnsignedByte();
+            check(padding <= in.readableBytes(), "padding is longer than its frame");
+            in.writerIndex(in.writerIndex() - padding);
+        }
+    }
+
+    private void headers(int flags, int streamId, ByteBuf in) throws Http2Exception {
+        removePadding(flags, in);
+        if ((flags & Http2Flags.PRIORITY) != 0) {
+            checkSize(in.readableBytes() >= Http2CodecUtil.PRIORITY_ENTRY_LENGTH);
+            in.skipBytes(Http2CodecUtil.PRIORITY_ENTRY_LENGTH);
+        }
+        boolean endsStream = (flags & Http2Flags.END_STREAM) != 0;
+        if ((flags & Http2Flags.END_HEADERS) != 0) {
+            listener.headers(streamId, in, endsStream);
+        } else {
+            block = allocator.ioBuffer(in.readableBytes()).writeBytes(in);
+            blockStream = streamId;
+            blockEndsStream = endsStream;
+        }
+    }
+
+    private void continuation(ByteBuf begun, int flags, ByteBuf in) throws Http2Exception {
+        if (begun.readableBytes() + in.readableBytes() > BLOCK_BYTES_MAX) {
+            throw connectionError(ENHANCE_YOUR_CALM, "headers are too long");
+        }
+        if (!in.isReadable()) {
+            listener.useless();
+        }
+        begun.writeBytes(in);
+        if ((flags & Http2Flags.END_HEADERS) != 0) {
+            block = null;
+            try {
+                listener.headers(blockStream, begun, blockEndsStream);
+            } finally {
+                begun.release();
+            }
+        }
+    }
+
+    private void control(byte type, int flags, int streamId, ByteBuf in) throws Http2Exception {
+        int length = in.readableBytes();
+        boolean isAnswer = (flags & Http2Flags.ACK) != 0;
+        switch (type) {
+            case Http2FrameTypes.WINDOW_UPDATE -> {
+                checkSize(length == Integer.BYTES);
+                listener.windowUpdate(streamId, in.readInt() & Integer.MAX_VALUE);
+            }
+            case Http2FrameTypes.RST_STREAM -> {
+                checkSize(length == Integer.BYTES);
+                listener.reset(streamId);
+            }
+            case Http2FrameTypes.PING -> {
+                check(streamId == 0, "PING on a stream");
+                checkSize(length == Long.BYTES);
+                listener.ping(isAnswer, in.readLong());
+            }
+            case Http2FrameTypes.SETTINGS -> {
+                check(streamId == 0, "SETTINGS on a stream");
+                checkSize(
+                        isAnswer ? length == 0 : length % Http2CodecUtil.SETTING_ENTRY_LENGTH == 0);
+                if (!isAnswer) {
+                    hasSettings = true;
+                    settings(in);
+                }
+            }
+            case Http2FrameTypes.PRIORITY -> {
+                check(streamId != 0, "PRIORITY without a stream");
+                checkSize(length == Http2CodecUtil.PRIORITY_ENTRY_LENGTH);
+            }
+            case Http2FrameTypes.GO_AWAY -> {
+                // The client closes the connection itself when its streams are done.
+                check(streamId == 0, "GOAWAY on a stream");
+                checkSize(length >= GO_AWAY_BYTES_MIN);
+            }
+            default ->
+                    check(
+                            type != Http2FrameTypes.CONTINUATION
+                                    && type != Http2FrameTypes.PUSH_PROMISE,
+                            "unexpected frame");
+        }
+    }
+
+    private void settings(ByteBuf entries) throws Http2Exception {
+        boolean shrinksTable = false;
+        int initialWindow = -1;
+        while (entries.isReadable()) {
+            char setting = entries.readChar();
+            long value = entries.readUnsignedInt();
+            switch (setting) {
+                case Http2CodecUtil.SETTINGS_HEADER_TABLE_SIZE ->
+                        shrinksTable |= value < Http2CodecUtil.DEFAULT_HEADER_TABLE_SIZE;
+                case Http2CodecUtil.SETTINGS_INITIAL_WINDOW_SIZE -> {
+                    checkWindow(value <= Integer.MAX_VALUE);
+                    // Only the last value counts, because each change goes through all streams.
+                    initialWindow = (int) value;
+                }
+                case Http2CodecUtil.SETTINGS_ENABLE_PUSH -> check(value <= 1, "wrong setting");
+                case Http2CodecUtil.SETTINGS_MAX_FRAME_SIZE ->
+                        check(Http2CodecUtil.isMaxFrameSizeValid((int) value), "wrong setting");
+                default -> {}
+            }
+        }
+        listener.settings(shrinksTable, initialWindow);
+    }
+
+    static void checkWindow(boolean holds) throws Http2Exception {
+        if (!holds) {
+            throw connectionError(FLOW_CONTROL_ERROR, "window is exceeded");
+        }
+    }
+
+    static void check(boolean holds, String otherwise) throws Http2Exception {
+        if (!holds) {
+            throw connectionError(PROTOCOL_ERROR, otherwise);
+        }
+    }
+
+    private static void checkSize(boolean holds) throws Http2Exception {
+        if (!holds) {
+            throw connectionError(FRAME_SIZE_ERROR, "frame has a wrong length");
+        }
+    }
+
+    /** Releases what is left of incomplete frames. */
+    void release() {
+        if (partial != null) {
+            partial.release();
+            partial = null;
+        }
+        if (block != null) {
+            block.release();
+            block = null;
+        }
+    }
+}

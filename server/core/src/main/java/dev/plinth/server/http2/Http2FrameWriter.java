@@ -1,0 +1,187 @@
+package dev.plinth.server.http2;
+
+import static io.netty.handler.codec.http2.Http2CodecUtil.DEFAULT_MAX_FRAME_SIZE;
+import static io.netty.handler.codec.http2.Http2CodecUtil.FRAME_HEADER_LENGTH;
+
+import io.netty.buffer.ByteBuf;
+import io.netty.channel.ChannelHandlerContext;
+import io.netty.handler.codec.http2.Http2CodecUtil;
+import io.netty.handler.codec.http2.Http2Error;
+import io.netty.handler.codec.http2.Http2Flags;
+import io.netty.handler.codec.http2.Http2FrameTypes;
+import java.nio.charset.StandardCharsets;
+import java.util.ArrayList;
+import java.util.List;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Collects the frames for a client, and passes them to the socket together. Short frames share a
+ * buffer; long data is not copied. For the connection's event loop.
+ */
+final class Http2FrameWriter {
+    private static final int BUFFER_BYTES_MIN = 512;
+
+    // The first bytes of HPACK's instructions, and the index of the newest entry of its table.
+    private static final int INDEXED = 0x80;
+    private static final int LITERAL_TO_KEEP = 0x40;
+    private static final int EMPTY_THE_TABLE = 0x20;
+    private static final int NEWEST_INDEX = 62;
+
+    private final ChannelHandlerContext ctx;
+
+    /** The blocks whose frequent header is in the client's table, the oldest first. */
+    private final List<HeaderBlock> kept = new ArrayList<>();
+
+    private boolean usesTable = true;
+
+    /** Whether the next header block must confirm that the table is no longer used. */
+    private boolean owesTableSize;
+
+    private @Nullable ByteBuf out;
+    private int bufferBytes = BUFFER_BYTES_MIN;
+    private boolean needsFlush;
+
+    Http2FrameWriter(ChannelHandlerContext ctx) {
+        this.ctx = ctx;
+    }
+
+    /** Call this if the client makes its header table smaller than usual. */
+    void giveUpTable() {
+        owesTableSize |= usesTable;
+        usesTable = false;
+    }
+
+    void headers(int streamId, HeaderBlock block, boolean endsStream) {
+        int flags = endsStream ? Http2Flags.END_STREAM : 0;
+        int frequentAt = block.frequentAt;
+        if (frequentAt < 0 || !usesTable) {
+            literalHeaders(streamId, flags, block.bytes);
+            return;
+        }
+        flags |= Http2Flags.END_HEADERS;
+        int position = kept.indexOf(block);
+        if (position >= 0) {
+            begin(frequentAt + 1, Http2FrameTypes.HEADERS, flags, streamId)
+                    .writeBytes(block.bytes, 0, frequentAt)
+                    .writeByte(INDEXED | (NEWEST_INDEX + kept.size() - 1 - position));
+        } else {
+            kept.add(block);
+            ByteBuf frame = begin(block.bytes.length, Http2FrameTypes.HEADERS, flags, streamId);
+            int start = frame.writerIndex();
+            frame.writeBytes(block.bytes).setByte(start + frequentAt, LITERAL_TO_KEEP);
+        }
+    }
+
+    private void literalHeaders(int streamId, int flags, byte[] block) {
+        byte[] bytes = block;
+        if (owesTableSize) {
+            owesTableSize = false;
+            bytes = new byte[block.length + 1];
+            bytes[0] = EMPTY_THE_TABLE;
+            System.arraycopy(block, 0, bytes, 1, block.length);
+        }
+        int at = 0;
+        do {
+            int length = Math.min(bytes.length - at, DEFAULT_MAX_FRAME_SIZE);
+            int end = at + length == bytes.length ? Http2Flags.END_HEADERS : 0;
+            ByteBuf frame =
+                    at == 0
+                            ? begin(length, Http2FrameTypes.HEADERS, flags | end, streamId)
+                            : begin(length, Http2FrameTypes.CONTINUATION, end, streamId);
+            frame.writeBytes(bytes, at, length);
+            at += length;
+        } while (at < bytes.length);
+    }
+
+    void data(int streamId, byte[] bytes, int offset, int length) {
+        begin(length, Http2FrameTypes.DATA, 0, streamId).writeBytes(bytes, offset, length);
+    }
+
+    /** Takes the next {@code length} bytes of a buffer. */
+    void data(int streamId, ByteBuf bytes, int length) {
+        var _ = header(room(FRAME_HEADER_LENGTH), length, Http2FrameTypes.DATA, 0, streamId);
+        passOn();
+        var _ = ctx.write(bytes.readRetainedSlice(length), ctx.voidPromise());
+    }
+
+    void endOfData(int streamId) {
+        var _ = begin(0, Http2FrameTypes.DATA, Http2Flags.END_STREAM, streamId);
+    }
+
+    void reset(int streamId, Http2Error reason) {
+        begin(Integer.BYTES, Http2FrameTypes.RST_STREAM, 0, streamId).writeInt((int) reason.code());
+    }
+
+    void windowUpdate(int streamId, int increment) {
+        begin(Integer.BYTES, Http2FrameTypes.WINDOW_UPDATE, 0, streamId).writeInt(increment);
+    }
+
+    void ping(boolean isAnswer, long content) {
+        begin(Long.BYTES, Http2FrameTypes.PING, isAnswer ? Http2Flags.ACK : 0, 0)
+                .writeLong(content);
+    }
+
+    void settings(int streamsMax, int streamWindow, int headerBytesMax) {
+        begin(3 * Http2CodecUtil.SETTING_ENTRY_LENGTH, Http2FrameTypes.SETTINGS, 0, 0)
+                .writeShort(Http2CodecUtil.SETTINGS_MAX_CONCURRENT_STREAMS)
+                .writeInt(streamsMax)
+                .writeShort(Http2CodecUtil.SETTINGS_INITIAL_WINDOW_SIZE)
+                .writeInt(streamWindow)
+                .writeShort(Http2CodecUtil.SETTINGS_MAX_HEADER_LIST_SIZE)
+                .writeInt(headerBytesMax);
+    }
+
+    void settingsAnswer() {
+        var _ = begin(0, Http2FrameTypes.SETTINGS, Http2Flags.ACK, 0);
+    }
+
+    void goAway(int lastStreamId, Http2Error reason, String text) {
+        byte[] bytes = text.getBytes(StandardCharsets.US_ASCII);
+        begin(2 * Integer.BYTES + bytes.length, Http2FrameTypes.GO_AWAY, 0, 0)
+                .writeInt(lastStreamId)
+                .writeInt((int) reason.code())
+                .writeBytes(bytes);
+    }
+
+    /** Writes the header of a frame. Returns a buffer with room for the payload. */
+    private ByteBuf begin(int length, byte type, int flags, int streamId) {
+        return header(room(FRAME_HEADER_LENGTH + length), length, type, flags, streamId);
+    }
+
+    private static ByteBuf header(ByteBuf to, int length, byte type, int flags, int streamId) {
+        return to.writeInt(length << Byte.SIZE | type).writeByte(flags).writeInt(streamId);
+    }
+
+    private ByteBuf room(int bytes) {
+        ByteBuf present = out;
+        if (present != null && present.writableBytes() >= bytes) {
+            return present;
+        }
+        if (present != null) {
+            passOn();
+            bufferBytes = Math.min(4 * bufferBytes, DEFAULT_MAX_FRAME_SIZE);
+        }
+        ByteBuf next = ctx.alloc().ioBuffer(Math.max(bytes, bufferBytes));
+        out = next;
+        return next;
+    }
+
+    private void passOn() {
+        ByteBuf full = out;
+        if (full != null) {
+            out = null;
+            needsFlush = true;
+            var _ = ctx.write(full, ctx.voidPromise());
+        }
+    }
+
+    /** Sends all frames, as far as the socket accepts them. */
+    void flush() {
+        passOn();
+        bufferBytes = BUFFER_BYTES_MIN;
+        if (needsFlush) {
+            needsFlush = false;
+            ctx.flush();
+        }
+    }
+}

@@ -1,0 +1,29 @@
+package dev.plinth.server.call;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import dev.plinth.server.testing.FakeMember;
+import java.util.ArrayList;
+import java.util.List;
+import org.junit.jupiter.api.Test;
+
+final class LeaderWatchTest {
+    /** Otherwise, the other streams would wait for a leader for ever. */
+    @Test
+    void streamThatCannotBeEndedDoesNotAffectTheOthers() {
+        FakeMember member = new FakeMember();
+        member.leader = 0;
+        LeaderWatch watch = new LeaderWatch(member);
+        List<String> ended = new ArrayList<>();
+        var _ =
+                watch.join(() -> {
+                    ended.add("broken");
+                    throw new IllegalStateException("call already closed");
+                });
+        var _ = watch.join(() -> ended.add("sound"));
+        for (int check = 0; check < 3; check++) {
+            watch.look();
+        }
+        assertThat(ended).containsExactlyInAnyOrder("broken", "sound");
+    }
+}
