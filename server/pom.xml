@@ -15,10 +15,13 @@
 
   <modules>
     <module>api</module>
+    <module>common</module>
     <module>report</module>
     <module>client</module>
     <module>core</module>
     <module>tools</module>
+    <module>proxy</module>
+    <module>lab</module>
     <module>testing</module>
   </modules>
 

@@ -20,6 +20,11 @@
     </dependency>
     <dependency>
       <groupId>dev.plinth</groupId>
+      <artifactId>plinth-server-common</artifactId>
+      <version>${project.version}</version>
+    </dependency>
+    <dependency>
+      <groupId>dev.plinth</groupId>
       <artifactId>plinth-mvcc</artifactId>
       <version>${project.version}</version>
     </dependency>
@@ -198,7 +203,7 @@
             <configuration>
               <includeScope>runtime</includeScope>
               <includeGroupIds>dev.plinth,io.netty</includeGroupIds>
-              <excludeArtifactIds>plinth-server-api</excludeArtifactIds>
+              <excludeArtifactIds>plinth-server-api,plinth-server-common</excludeArtifactIds>
               <outputDirectory>${dist}/lib/modules</outputDirectory>
               <overWriteSnapshots>true</overWriteSnapshots>
             </configuration>

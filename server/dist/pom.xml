@@ -21,7 +21,12 @@
   <dependencies>
     <dependency>
       <groupId>dev.plinth</groupId>
-      <artifactId>plinth-server-tools</artifactId>
+      <artifactId>plinth-proxy</artifactId>
+      <version>${project.version}</version>
+    </dependency>
+    <dependency>
+      <groupId>dev.plinth</groupId>
+      <artifactId>plinth-lab</artifactId>
       <version>${project.version}</version>
     </dependency>
     <dependency>

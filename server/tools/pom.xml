@@ -10,7 +10,7 @@
   </parent>
 
   <artifactId>plinth-server-tools</artifactId>
-  <name>Plinth tools: all commands except the server</name>
+  <name>Plinth tools: ctl, util, bolt, the dumps and cluster</name>
 
   <dependencies>
     <dependency>
@@ -57,11 +57,6 @@
       <type>test-jar</type>
       <scope>test</scope>
     </dependency>
-    <dependency>
-      <groupId>com.tngtech.archunit</groupId>
-      <artifactId>archunit-junit5</artifactId>
-      <scope>test</scope>
-    </dependency>
   </dependencies>
 
   <properties>
@@ -71,6 +66,18 @@
 
   <build>
     <plugins>
+      <plugin>
+        <groupId>org.apache.maven.plugins</groupId>
+        <artifactId>maven-jar-plugin</artifactId>
+        <executions>
+          <!-- The tests of the proxies and the laboratory run commands with this module's test classes. -->
+          <execution>
+            <goals>
+              <goal>test-jar</goal>
+            </goals>
+          </execution>
+        </executions>
+      </plugin>
       <!-- Copies the libraries that only the tools need to target/dist/lib/tools. server/core copies all others. -->
       <plugin>
         <groupId>org.apache.maven.plugins</groupId>

@@ -25,6 +25,8 @@ public enum StreamKind {
     }
 
     /**
+     * Creates the decoder for one connection.
+     *
      * @param remoteId the sending member
      * @param localId this member
      */

@@ -1,0 +1,63 @@
+package dev.plinth.lab.bench;
+
+import dev.plinth.tools.cli.ParsedFlags;
+import dev.plinth.tools.cli.ToolFailure;
+import dev.plinth.tools.client.CallFailure;
+import dev.plinth.tools.text.Console;
+import dev.plinth.walio.io.Clock;
+import java.io.IOException;
+import java.nio.file.Path;
+import java.util.Map;
+
+/**
+ * Everything that benchmarks take from the outside.
+ *
+ * @param console standard input, output and error
+ * @param clock for all times
+ * @param environment variables of the process
+ * @param directory base of relative paths
+ * @param processors number of processors
+ */
+record BenchContext(
+        Console console,
+        Clock clock,
+        Map<String, String> environment,
+        Path directory,
+        int processors) {
+    /** A benchmark. */
+    @FunctionalInterface
+    interface Work {
+        void run(BenchSession session)
+                throws ToolFailure, CallFailure, IOException, InterruptedException;
+    }
+
+    /** Connects to the servers, runs the benchmark and writes the reports. */
+    void measure(ParsedFlags flags, Work work) throws ToolFailure {
+        guard(() -> {
+            try (BenchSession session = BenchSession.open(this, flags)) {
+                work.run(session);
+                session.report().writeFiles();
+            }
+        });
+    }
+
+    /** A step that can fail like a measurement. */
+    @FunctionalInterface
+    interface Step {
+        void run() throws ToolFailure, CallFailure, IOException, InterruptedException;
+    }
+
+    /** Runs a step. If it fails, the command prints the reason and exits with code 1. */
+    static void guard(Step step) throws ToolFailure {
+        try {
+            step.run();
+        } catch (CallFailure e) {
+            throw ToolFailure.error(e.text());
+        } catch (IOException e) {
+            throw ToolFailure.error(String.valueOf(e.getMessage()));
+        } catch (InterruptedException e) {
+            Thread.currentThread().interrupt();
+            throw ToolFailure.error("interrupted");
+        }
+    }
+}

@@ -1,0 +1,59 @@
+package dev.plinth.lab.bench;
+
+import dev.plinth.tools.cli.ParsedFlags;
+import dev.plinth.walio.io.Clock;
+import java.io.IOException;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.concurrent.TimeUnit;
+
+/**
+ * Prints each section as soon as it is measured, and keeps them all for the report files. Not
+ * thread-safe.
+ */
+final class BenchReport {
+    private final BenchContext context;
+    private final ParsedFlags flags;
+    private final ReportText text;
+    private final List<Section> sections = new ArrayList<>();
+
+    BenchReport(BenchContext context, ParsedFlags flags) {
+        this.context = context;
+        this.flags = flags;
+        Clock clock = context.clock();
+        long epochOffset =
+                TimeUnit.MILLISECONDS.toNanos(clock.wallMillis()) - clock.monotonicNanos();
+        this.text = new ReportText(flags.isOn("precise"), flags.isOn("sample"), epochOffset);
+    }
+
+    /** Prints text that is not part of a section. */
+    void print(String line) {
+        context.console().print(line);
+    }
+
+    /**
+     * Prints a section.
+     *
+     * @param heading printed before the section
+     */
+    void add(String heading, Section section) {
+        sections.add(section);
+        print(heading + text.of(section));
+        context.console().flush();
+    }
+
+    /** Writes the files that the flags ask for. */
+    void writeFiles() throws IOException {
+        ReportFiles files = new ReportFiles(flags.command().path(), sections);
+        if (!flags.text("csv").isEmpty()) {
+            files.writeCsv(context.directory().resolve(flags.text("csv")));
+        }
+        if (!flags.text("html").isEmpty()) {
+            files.writeHtml(context.directory().resolve(flags.text("html")));
+        }
+        if (flags.isOn("report-perfdash")) {
+            String folder = context.environment().getOrDefault("ARTIFACTS", "_artifacts");
+            files.writePerfdash(context.directory().resolve(folder), context.clock().wallMillis());
+        }
+    }
+}

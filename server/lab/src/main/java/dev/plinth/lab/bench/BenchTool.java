@@ -1,0 +1,65 @@
+package dev.plinth.lab.bench;
+
+import dev.plinth.lab.compare.PeerCommands;
+import dev.plinth.tools.cli.Command;
+import dev.plinth.tools.cli.CommandLine;
+import dev.plinth.tools.cli.CompletionCommand;
+import dev.plinth.tools.cli.HelpCommand;
+import dev.plinth.tools.cli.ManualCommand;
+import dev.plinth.tools.text.Console;
+import dev.plinth.tools.text.ProcessWords;
+import dev.plinth.walio.io.LinuxDisk;
+import dev.plinth.walio.io.SystemClock;
+import java.nio.file.Path;
+import java.util.List;
+
+/** {@code plinth bench}, also under the name {@code benchmark}. */
+public final class BenchTool {
+    private BenchTool() {}
+
+    /** Runs the command and ends the process. */
+    public static void main(String[] words) {
+        BenchContext context =
+                new BenchContext(
+                        Console.ofProcess(),
+                        new SystemClock(),
+                        System.getenv(),
+                        Path.of(""),
+                        Runtime.getRuntime().availableProcessors());
+        // An orderly shutdown would wait for the threads of connections.
+        Runtime.getRuntime().halt(run(context, ProcessWords.of(words)));
+    }
+
+    /** Runs a command line and returns the exit code. */
+    static int run(BenchContext context, List<String> words) {
+        boolean repeatsErrors = false; // Print an error only before the usage, not again after it.
+        return new CommandLine(commands(context), context.console(), repeatsErrors).execute(words);
+    }
+
+    private static Command commands(BenchContext context) {
+        Console console = context.console();
+        WatchCommands watches = new WatchCommands(context);
+        TxnCommands txn = new TxnCommands(context);
+        Command root =
+                new Command(
+                                "benchmark",
+                                "A low-level benchmark tool for servers that speak etcd's protocol.")
+                        .inheritedFlags(BenchFlags.ALL);
+        root.add(
+                new PutCommand(context).command(),
+                new RangeCommand(context).command(),
+                txn.put(),
+                txn.mixed(),
+                new LeaseCommand(context).command(),
+                new StmCommand(context).command(),
+                watches.watch(),
+                watches.latency(),
+                watches.get(),
+                new StoreCommand(context, new LinuxDisk()).command());
+        return root.add(PeerCommands.of(console))
+                .add(
+                        new CompletionCommand(root, console).command(),
+                        new ManualCommand(root, console).command(),
+                        new HelpCommand(root, console).command());
+    }
+}

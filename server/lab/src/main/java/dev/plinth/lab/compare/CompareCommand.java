@@ -1,0 +1,306 @@
+package dev.plinth.lab.compare;
+
+import dev.plinth.lab.load.Workload;
+import dev.plinth.tools.cli.Command;
+import dev.plinth.tools.cli.CommandFailure;
+import dev.plinth.tools.cli.Flag;
+import dev.plinth.tools.cli.ParsedFlags;
+import dev.plinth.tools.cli.ToolFailure;
+import dev.plinth.tools.text.Console;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.Arrays;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Locale;
+import java.util.Map;
+import java.util.stream.Collectors;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Starts the peers, which are the servers to compare, on the same disk. Warms them up, and measures
+ * them in turn, round by round.
+ */
+final class CompareCommand extends PeerMeasurement {
+    private final Contest contest;
+    private final List<Workload> workloads;
+    private final List<Integer> clients;
+    private final int connections;
+    private final int rounds;
+    private final int seconds;
+    private final int warmUp;
+    private final int valueSize;
+    private final int keySpace;
+    private final int members;
+    private final boolean isFresh;
+    private final boolean isCold;
+    private final int coldCalls;
+    private final @Nullable Path html;
+    private final @Nullable Path record;
+    private final @Nullable Path against;
+
+    private CompareCommand(Console console, ParsedFlags flags) throws CommandFailure {
+        super(console);
+        contest = new Contest(flags);
+        workloads = flags.choices("workload", Workload.values(), Workload::name);
+        clients = flags.counts("clients", 1, Integer.MAX_VALUE);
+        connections = flags.count("conns", 1);
+        rounds = flags.count("rounds", 1);
+        seconds = flags.count("seconds", 1);
+        warmUp = flags.count("warm-up", 0);
+        valueSize = flags.count("val-size", 0);
+        keySpace = flags.count("key-space-size", 1);
+        members = flags.count("members", 1);
+        isFresh = flags.isOn("fresh");
+        isCold = flags.isOn("cold");
+        coldCalls = flags.count("cold-calls", 1);
+        html = flags.path("html");
+        record = flags.path("record");
+        against = flags.path("against");
+        if (against != null && !Files.isReadable(against)) {
+            throw new CommandFailure("--against: cannot read " + against);
+        }
+    }
+
+    static Command command(Console console) {
+        Command command =
+                new Command("compare", "Compares the speed of servers")
+                        .describe(
+                                """
+                                Compares servers. Starts each one on loopback, with its data on the same disk, and warms
+                                it up. Measures them in interleaved rounds, so that changes of the machine's speed affect
+                                all of them. The other servers are idle meanwhile; with --fresh they do not run. Prints
+                                medians, (lowest-highest), and ratios to the first peer.
+
+                                Example, one client and 64 clients against the real etcd:
+                                  plinth bench compare --peer etcd=/usr/bin/etcd --peer 'plinth=./plinth server' --clients 1,64
+                                For clusters of three and an HTML report, add: --members 3 --html report.html\
+                                """)
+                        .flags(
+                                Contest.PEER.required(),
+                                Contest.DIR,
+                                Flag.texts("workload", "PUT", "What clients do: " + workloads()),
+                                Flag.counts("clients", "1,64", "Numbers of concurrent clients"),
+                                Flag.count(
+                                        "conns",
+                                        16,
+                                        "Maximum number of connections; never more than clients"),
+                                Flag.count("rounds", 5, "Measured rounds"),
+                                Flag.count("seconds", 5, "Approximate length of a round"),
+                                Flag.count(
+                                        "warm-up",
+                                        100_000,
+                                        "Calls before the first round of each kind, by at least 64 clients"),
+                                Flag.count("val-size", 256, "Bytes of a value"),
+                                Flag.count("key-space-size", 10_000, "Number of keys"),
+                                Flag.count(
+                                        "members",
+                                        1,
+                                        "Members of each server's cluster; clients call the leader"),
+                                Flag.bool(
+                                        "fresh",
+                                        "For each round, start only the measured server, without data"),
+                                Flag.bool(
+                                        "cold",
+                                        "Measure servers that have just started: the first request of each kind, and"
+                                                + " then the first calls of each workload. Each round has a new server"
+                                                + " and no warm-up"),
+                                Flag.count(
+                                        "cold-calls", 20_000, "First calls that --cold measures"),
+                                Flag.text("html", "", "Also write the tables to this HTML file"),
+                                Flag.text(
+                                        "record",
+                                        "",
+                                        "Also write the ratio of the last peer to the first one to this file"),
+                                Flag.text(
+                                        "against",
+                                        "",
+                                        "File with the ratios of an earlier comparison, written by --record. Lists"
+                                                + " what is worse now by more than a quarter, and then exits with 1"));
+        return runs(command, console, CompareCommand::new);
+    }
+
+    private static String workloads() {
+        return Arrays.stream(Workload.values())
+                .map(Workload::name)
+                .collect(Collectors.joining(", "));
+    }
+
+    @Override
+    void run() throws IOException, InterruptedException, ToolFailure {
+        List<ComparisonTable<FirstRequests>> firstRequests = new ArrayList<>();
+        List<ComparisonTable<Round>> tables = new ArrayList<>();
+        if (isCold) {
+            firstRequests.add(measureFirstRequests());
+            measureAll(tables, this::measureCold);
+        } else if (isFresh) {
+            measureAll(tables, this::measureFresh);
+        } else {
+            try (Contest.Running running = contest.start(members)) {
+                measureAll(tables, runner -> measureSideBySide(running.peers(), runner));
+            }
+        }
+        if (html != null) {
+            Files.writeString(html, ComparisonPage.of(firstRequests, tables));
+        }
+        Ratios ratios = new Ratios();
+        firstRequests.forEach(ratios::add);
+        tables.forEach(ratios::add);
+        if (record != null) {
+            ratios.write(record);
+        }
+        if (against != null) {
+            List<String> worse = ratios.worseThan(against);
+            print(worse.isEmpty() ? "nothing is worse than before" : String.join("\n", worse));
+            if (!worse.isEmpty()) {
+                throw ToolFailure.silent(ToolFailure.ERROR);
+            }
+        }
+    }
+
+    /** Measures all rounds of one load. Returns them by the names of the peers. */
+    @FunctionalInterface
+    private interface Measurement {
+        Map<String, List<Round>> of(RoundRunner runner) throws IOException, InterruptedException;
+    }
+
+    private void measureAll(List<ComparisonTable<Round>> tables, Measurement measurement)
+            throws IOException, InterruptedException {
+        for (Workload workload : workloads) {
+            for (int count : clients) {
+                Workload.Requests requests = Workload.Requests.of(keySpace, valueSize);
+                RoundRunner runner =
+                        new RoundRunner(workload, requests, count, connections, seconds, warmUp);
+                ComparisonTable<Round> table =
+                        new ComparisonTable<>(
+                                title(workload, count), Round.FIGURES, measurement.of(runner));
+                tables.add(table);
+                print(table);
+            }
+        }
+    }
+
+    private String title(Workload workload, int count) {
+        return String.format(
+                Locale.ROOT,
+                "%s, %d clients on %d connections, values of %d bytes, %s, %d rounds",
+                workload,
+                count,
+                Math.min(count, connections),
+                valueSize,
+                members == 1 ? "1 member" : members + " members, to the leader",
+                rounds);
+    }
+
+    private Map<String, List<Round>> measureSideBySide(
+            List<PeerCluster> running, RoundRunner runner)
+            throws IOException, InterruptedException {
+        Map<String, List<Round>> results = noRounds();
+        Map<PeerCluster, Long> calls = new LinkedHashMap<>();
+        for (PeerCluster peer : running) {
+            progress(runner, peer.name() + " warms up");
+            calls.put(peer, runner.warmUp(peer));
+        }
+        for (int round = 1; round <= rounds; round++) {
+            for (Map.Entry<PeerCluster, Long> each : calls.entrySet()) {
+                measure(runner, round, each.getKey(), each.getValue(), results);
+            }
+        }
+        return results;
+    }
+
+    private Map<String, List<Round>> measureFresh(RoundRunner runner)
+            throws IOException, InterruptedException {
+        Map<String, List<Round>> results = noRounds();
+        for (int round = 1; round <= rounds; round++) {
+            for (String name : contest.names()) {
+                progress(runner, name + " starts and warms up");
+                try (Contest.Running alone = contest.start(List.of(name), members)) {
+                    PeerCluster peer = alone.peers().getFirst();
+                    measure(runner, round, peer, runner.warmUp(peer), results);
+                }
+            }
+        }
+        return results;
+    }
+
+    private ComparisonTable<FirstRequests> measureFirstRequests()
+            throws IOException, InterruptedException {
+        Map<String, List<FirstRequests>> results = noRounds();
+        // Round 0 is not counted: this process makes its own first requests then.
+        for (int round = 0; round <= rounds; round++) {
+            for (String name : contest.names()) {
+                progress("first requests, round " + round + " of " + rounds + ", " + name);
+                long start = System.nanoTime();
+                try (Contest.Running alone = contest.start(List.of(name), members)) {
+                    double startMillis = (System.nanoTime() - start) / 1e6;
+                    String endpoint = alone.peers().getFirst().leader();
+                    FirstRequests measured = FirstRequests.of(endpoint, startMillis);
+                    if (round > 0) {
+                        results.computeIfAbsent(name, _ -> new ArrayList<>()).add(measured);
+                    }
+                }
+            }
+        }
+        ComparisonTable<FirstRequests> table =
+                new ComparisonTable<>(
+                        "first requests of a new server, " + rounds + " rounds",
+                        FirstRequests.FIGURES,
+                        results);
+        print(table);
+        return table;
+    }
+
+    private Map<String, List<Round>> measureCold(RoundRunner runner)
+            throws IOException, InterruptedException {
+        Map<String, List<Round>> results = noRounds();
+        for (int round = 1; round <= rounds; round++) {
+            for (String name : contest.names()) {
+                try (Contest.Running alone = contest.start(List.of(name), members)) {
+                    PeerCluster peer = alone.peers().getFirst();
+                    // Reads need data. Writing it warms the server up, so restart it.
+                    if (runner.workload().reads()) {
+                        runner.fill(peer);
+                        for (PeerProcess member : peer.members()) {
+                            var _ = member.restart();
+                        }
+                    }
+                    measure(runner, round, peer, coldCalls, results);
+                }
+            }
+        }
+        return results;
+    }
+
+    private <T> Map<String, List<T>> noRounds() {
+        Map<String, List<T>> results = new LinkedHashMap<>();
+        contest.names().forEach(name -> results.put(name, new ArrayList<>()));
+        return results;
+    }
+
+    private void measure(
+            RoundRunner runner,
+            int round,
+            PeerCluster peer,
+            long calls,
+            Map<String, List<Round>> results)
+            throws IOException, InterruptedException {
+        progress(
+                runner,
+                String.format(Locale.ROOT, "round %d of %d, %s", round, rounds, peer.name()));
+        Round measured = runner.round(peer, calls, this::progress);
+        results.computeIfAbsent(peer.name(), _ -> new ArrayList<>()).add(measured);
+    }
+
+    private void progress(RoundRunner runner, String text) {
+        progress(
+                String.format(
+                        Locale.ROOT,
+                        "%s, %d clients: %s",
+                        runner.workload(),
+                        runner.clients(),
+                        text));
+    }
+}

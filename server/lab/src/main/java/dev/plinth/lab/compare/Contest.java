@@ -1,0 +1,93 @@
+package dev.plinth.lab.compare;
+
+import dev.plinth.tools.cli.CommandFailure;
+import dev.plinth.tools.cli.Flag;
+import dev.plinth.tools.cli.ParsedFlags;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import org.jspecify.annotations.Nullable;
+
+/** The flags that name the servers to compare, common to all commands of this package. */
+final class Contest {
+    static final Flag PEER =
+            Flag.repeated(
+                    "peer",
+                    "A server and the command that starts it, as NAME=COMMAND. Repeatable; ratios refer to the first");
+    static final Flag DIR =
+            Flag.text(
+                    "dir",
+                    "",
+                    "Folder for the data, on the disk to measure; default is a new one in the current folder");
+
+    private final Map<String, String> peers = new LinkedHashMap<>();
+    private final @Nullable Path folder;
+
+    Contest(ParsedFlags flags) throws CommandFailure {
+        for (String peer : flags.uses(PEER.name())) {
+            int equals = peer.indexOf('=');
+            if (equals <= 0) {
+                throw new CommandFailure("--peer takes NAME=COMMAND, not \"" + peer + "\"");
+            }
+            peers.put(peer.substring(0, equals), peer.substring(equals + 1));
+        }
+        folder = flags.path(DIR.name());
+    }
+
+    /** The running servers. Closing stops them and deletes their data. */
+    record Running(Path data, List<PeerCluster> peers) implements AutoCloseable {
+        PeerCluster peer(String name) {
+            return peers.stream().filter(peer -> peer.name().equals(name)).findAny().orElseThrow();
+        }
+
+        @Override
+        public void close() throws IOException {
+            for (PeerCluster peer : peers) {
+                peer.close();
+            }
+            try (var paths = Files.walk(data)) {
+                // In this order, the contents of a folder come before the folder.
+                for (Path path : paths.sorted((a, b) -> b.compareTo(a)).toList()) {
+                    Files.delete(path);
+                }
+            }
+        }
+    }
+
+    /** Adds a flag to the commands that do not have it. */
+    void addUnlessGiven(String flag, long value) {
+        peers.replaceAll((_, command) ->
+                command.contains(flag) ? command : command + " " + flag + "=" + value);
+    }
+
+    /** Names of the servers. Ratios refer to the first one. */
+    List<String> names() {
+        return List.copyOf(peers.keySet());
+    }
+
+    /** Starts all servers without data. */
+    Running start(int members) throws IOException, InterruptedException {
+        return start(names(), members);
+    }
+
+    /** Starts some of the servers without data. */
+    Running start(List<String> names, int members) throws IOException, InterruptedException {
+        Path parent = folder == null ? Path.of("").toAbsolutePath() : folder;
+        Path data = Files.createTempDirectory(Files.createDirectories(parent), "plinth-bench-");
+        Running running = new Running(data, new ArrayList<>());
+        try {
+            for (String name : names) {
+                String command = peers.getOrDefault(name, "");
+                running.peers().add(PeerCluster.start(name, command, data, members));
+            }
+            return running;
+        } catch (IOException | InterruptedException | RuntimeException e) {
+            running.close();
+            throw e;
+        }
+    }
+}

@@ -1,0 +1,77 @@
+package dev.plinth.lab.compare;
+
+import dev.plinth.lab.compare.ComparisonTable.Figure;
+import dev.plinth.lab.load.PacedPuts;
+import java.io.IOException;
+import java.util.List;
+
+/**
+ * The paced puts of one round, without and with some other work of the server.
+ *
+ * @param undisturbed the puts shortly before
+ * @param during the puts that were due during the work
+ * @param seconds how long the work took
+ * @param size how much work it was; see {@link Cause}
+ */
+record Disturbance(
+        PacedPuts.Phase undisturbed, PacedPuts.Phase during, double seconds, double size) {
+
+    /** The work. */
+    enum Cause {
+        SNAPSHOT("while a client reads snapshots", "size of the database file, MiB"),
+        COMPACTION("during a compaction", "freed in the database file, MiB"),
+        DEFRAGMENTATION("during a defragmentation", "database file shrank by, MiB"),
+        CATCH_UP("while a follower catches up", "snapshots sent");
+
+        private final String when;
+        private final String sizeName;
+
+        Cause(String when, String sizeName) {
+            this.when = when;
+            this.sizeName = sizeName;
+        }
+
+        /** For the title of a table. */
+        String when() {
+            return when;
+        }
+
+        List<Figure<Disturbance>> figures() {
+            return List.of(
+                    new Figure<>("put p99: undisturbed, ms", each -> each.undisturbed.millisAt(99)),
+                    new Figure<>("put p99: disturbed, ms", each -> each.during.millisAt(99)),
+                    new Figure<>("p99: disturbed to undisturbed", Disturbance::quotient),
+                    new Figure<>("put p50: undisturbed, ms", each -> each.undisturbed.millisAt(50)),
+                    new Figure<>("put p50: disturbed, ms", each -> each.during.millisAt(50)),
+                    new Figure<>("put max: disturbed, ms", each -> each.during.millisAt(100)),
+                    new Figure<>("puts while disturbed", each -> each.during.count()),
+                    new Figure<>("puts that failed", each -> each.during.failures()),
+                    new Figure<>("disturbed for, s", Disturbance::seconds),
+                    new Figure<>(sizeName, Disturbance::size));
+        }
+    }
+
+    /** What disturbs the puts. */
+    @FunctionalInterface
+    interface Work {
+        void run() throws IOException, InterruptedException;
+    }
+
+    /** Does the work while the puts go on. The size is unknown until {@link #withSize}. */
+    static Disturbance by(Work work, PacedPuts puts, PacedPuts.Phase undisturbed)
+            throws IOException, InterruptedException {
+        puts.startPhase();
+        long start = System.nanoTime();
+        work.run();
+        double seconds = (System.nanoTime() - start) / 1e9;
+        return new Disturbance(undisturbed, puts.nextPhase(), seconds, Double.NaN);
+    }
+
+    Disturbance withSize(double known) {
+        return new Disturbance(undisturbed, during, seconds, known);
+    }
+
+    private double quotient() {
+        return during.millisAt(99) / undisturbed.millisAt(99);
+    }
+}

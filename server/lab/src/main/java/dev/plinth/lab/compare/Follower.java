@@ -1,0 +1,130 @@
+package dev.plinth.lab.compare;
+
+import com.google.protobuf.ByteString;
+import dev.plinth.api.etcdserverpb.KVGrpc;
+import dev.plinth.api.etcdserverpb.RangeRequest;
+import dev.plinth.lab.load.ClosedLoop;
+import dev.plinth.lab.load.Workload;
+import dev.plinth.tools.cli.CommandFailure;
+import dev.plinth.tools.cli.ParsedFlags;
+import io.grpc.ManagedChannel;
+import io.grpc.Status;
+import io.grpc.StatusRuntimeException;
+import io.grpc.netty.NettyChannelBuilder;
+import java.io.IOException;
+import java.io.InputStream;
+import java.net.URI;
+import java.net.URL;
+import java.nio.charset.StandardCharsets;
+import java.util.concurrent.TimeUnit;
+
+/**
+ * A follower that is taken away for a while and then catches up.
+ *
+ * @param process the follower
+ * @param leader the member that it follows
+ * @param isPaused true if it is suspended while it is away, false if it is stopped
+ */
+record Follower(PeerProcess process, PeerProcess leader, boolean isPaused) {
+    /** The size of a cluster that goes on without one member. */
+    static final int MEMBERS = 3;
+
+    private static final long CATCH_UP_LIMIT_SECONDS = 300;
+
+    /** One of the current followers. */
+    static Follower of(PeerCluster cluster, boolean isPaused) throws IOException {
+        PeerProcess leader = cluster.leadingMember();
+        PeerProcess follower =
+                cluster.members().stream()
+                        .filter(member -> member != leader)
+                        .findFirst()
+                        .orElseThrow();
+        return new Follower(follower, leader, isPaused);
+    }
+
+    /**
+     * The writes that a follower misses: one put for each key.
+     *
+     * @throws CommandFailure if there would be none
+     */
+    static Workload.Requests missedWrites(ParsedFlags flags, String sizeFlag)
+            throws CommandFailure {
+        int valueSize = flags.count(sizeFlag, 1);
+        long count = ((long) flags.count("behind", 1) << 20) / valueSize;
+        if (count == 0) {
+            throw new CommandFailure("--behind must have room for one value of --" + sizeFlag);
+        }
+        return Workload.Requests.of(Math.toIntExact(count), valueSize);
+    }
+
+    void takeAway() throws IOException, InterruptedException {
+        if (isPaused) {
+            process.pause();
+        } else {
+            process.close();
+        }
+    }
+
+    /** Puts to the leader as fast as 16 clients on 8 connections can. */
+    void writeToLeader(Workload.Requests requests, long count)
+            throws IOException, InterruptedException {
+        try (ClosedLoop loop = new ClosedLoop(leader.endpoint(), 8)) {
+            loop.run(Workload.PUT, requests, 16, count).requireNoFailure();
+        }
+    }
+
+    /** Returns when the follower has caught up. */
+    void bringBack() throws IOException, InterruptedException {
+        if (isPaused) {
+            process.resume();
+        } else {
+            process.restart();
+        }
+        awaitLinearizableRead();
+    }
+
+    /**
+     * Waits until the member has caught up. It answers such a read only after it has applied
+     * everything that was committed at the time of the request.
+     */
+    private void awaitLinearizableRead() {
+        long limit = System.nanoTime() + TimeUnit.SECONDS.toNanos(CATCH_UP_LIMIT_SECONDS);
+        ManagedChannel channel =
+                NettyChannelBuilder.forTarget(process.endpoint()).usePlaintext().build();
+        try {
+            while (true) {
+                try {
+                    KVGrpc.newBlockingStub(channel)
+                            .withWaitForReady()
+                            .withDeadlineAfter(CATCH_UP_LIMIT_SECONDS, TimeUnit.SECONDS)
+                            .range(
+                                    RangeRequest.newBuilder()
+                                            .setKey(ByteString.copyFromUtf8("?"))
+                                            .build());
+                    return;
+                } catch (StatusRuntimeException e) {
+                    // A member gives up on such a read after some seconds.
+                    if (e.getStatus().getCode() != Status.Code.UNAVAILABLE
+                            || System.nanoTime() > limit) {
+                        throw e;
+                    }
+                }
+            }
+        } finally {
+            channel.shutdownNow();
+        }
+    }
+
+    /** How many snapshots the leader has sent to any follower so far. */
+    long snapshotsSent() throws IOException {
+        URL metrics = URI.create("http://" + leader.endpoint() + "/metrics").toURL();
+        try (InputStream body = metrics.openStream()) {
+            return new String(body.readAllBytes(), StandardCharsets.UTF_8)
+                    .lines()
+                    .filter(line -> line.startsWith("etcd_network_snapshot_send_success{"))
+                    .mapToLong(line ->
+                            (long) Double.parseDouble(line.substring(line.lastIndexOf(' ') + 1)))
+                    .sum();
+        }
+    }
+}

@@ -1,0 +1,279 @@
+package dev.plinth.lab.compare;
+
+import com.google.protobuf.ByteString;
+import dev.plinth.api.etcdserverpb.KVGrpc;
+import dev.plinth.api.etcdserverpb.RangeRequest;
+import dev.plinth.lab.compare.Footprint.Resident;
+import dev.plinth.lab.load.ClosedLoop;
+import dev.plinth.lab.load.WatchFanOut;
+import dev.plinth.lab.load.Workload;
+import dev.plinth.tools.cli.Command;
+import dev.plinth.tools.cli.CommandFailure;
+import dev.plinth.tools.cli.Flag;
+import dev.plinth.tools.cli.ParsedFlags;
+import dev.plinth.tools.text.Console;
+import io.grpc.ManagedChannel;
+import io.grpc.netty.NettyChannelBuilder;
+import java.io.IOException;
+import java.util.ArrayList;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Locale;
+import java.util.Map;
+
+/**
+ * Measures memory, restarts, long lists and watch fan-out with a large key space. All peers, which
+ * are the servers to compare, finish a step one after the other before the next step starts.
+ */
+final class FootprintCommand extends PeerMeasurement {
+    private static final double MEGA = 1e6;
+    private static final double MEBI = 1 << 20;
+
+    private final Contest contest;
+    private final int keys;
+    private final int valueSize;
+    private final int clients;
+    private final int connections;
+    private final int restarts;
+    private final int listed;
+    private final int watchers;
+    private final int watchedPuts;
+
+    private FootprintCommand(Console console, ParsedFlags flags) throws CommandFailure {
+        super(console);
+        contest = new Contest(flags);
+        keys = flags.count("keys", 1);
+        valueSize = flags.count("val-size", 0);
+        clients = flags.count("clients", 1);
+        connections = flags.count("conns", 1);
+        restarts = flags.count("restarts", 1);
+        listed = flags.count("list", 0);
+        watchers = flags.count("watchers", 0);
+        watchedPuts = flags.count("watch-puts", 0);
+    }
+
+    static Command command(Console console) {
+        Command command =
+                new Command(
+                                "footprint",
+                                "Measures memory, restarts, long lists and watches with many keys")
+                        .describe(
+                                """
+                                Loads a large key space into each server. Prints, with ratios to the first peer, the
+                                memory after the load, after overwriting each key and after a restart; the time of a
+                                restart; the extra memory for a long list; and how many events per second reach many
+                                watchers of one key. Anonymous memory is RssAnon + RssShmem: resident memory without
+                                mapped files.
+
+                                Example:
+                                  plinth bench footprint --peer etcd=/usr/bin/etcd --peer 'plinth=./plinth server'\
+                                """)
+                        .flags(
+                                Contest.PEER.required(),
+                                Contest.DIR,
+                                Flag.count("keys", 1_000_000, "Number of keys"),
+                                Flag.count("val-size", 256, "Bytes of a value"),
+                                Flag.count(
+                                        "clients",
+                                        256,
+                                        "Number of concurrent clients that load the keys"),
+                                Flag.count("conns", 32, "Connections of those clients"),
+                                Flag.count("restarts", 3, "Number of timed restarts"),
+                                Flag.count("list", 100_000, "Number of keys in the long list"),
+                                Flag.count(
+                                        "watchers",
+                                        10_000,
+                                        "Watchers of one key, on 100 streams over 10 connections"),
+                                Flag.count(
+                                        "watch-puts", 100, "Puts per round that the watchers see"));
+        return runs(command, console, FootprintCommand::new);
+    }
+
+    /**
+     * A peer and its figures by round. Figures that are measured only once are in the first round.
+     */
+    private record Measured(PeerProcess peer, List<Footprint> rounds) {
+        Footprint first() {
+            return rounds.getFirst();
+        }
+
+        Footprint round(int number) {
+            while (rounds.size() <= number) {
+                rounds.add(new Footprint());
+            }
+            return rounds.get(number);
+        }
+    }
+
+    /** A step of the measurement. */
+    private interface Step {
+        void measure(Measured measured) throws IOException, InterruptedException;
+    }
+
+    @Override
+    void run() throws IOException, InterruptedException {
+        try (Contest.Running running = contest.start(1)) {
+            List<Measured> all = new ArrayList<>();
+            for (PeerCluster peer : running.peers()) {
+                all.add(
+                        new Measured(
+                                peer.members().getFirst(),
+                                new ArrayList<>(List.of(new Footprint()))));
+            }
+            step("load", all, this::load);
+            step("overwrite", all, this::overwrite);
+            for (int i = 0; i < restarts; i++) {
+                int round = i;
+                step("restart", all, each -> restart(each, each.round(round)));
+            }
+            step("list", all, this::list);
+            for (int i = 0; watchers > 0 && i < restarts; i++) {
+                int round = i;
+                step("watch", all, each -> watch(each, each.round(round)));
+            }
+            step("end", all, this::end);
+            Map<String, List<Footprint>> results = new LinkedHashMap<>();
+            all.forEach(each -> results.put(each.peer().name(), each.rounds()));
+            print(
+                    new ComparisonTable<>(
+                            String.format(
+                                    Locale.ROOT,
+                                    "%,d keys, values of %d bytes; lists of %,d keys; %,d watchers",
+                                    keys,
+                                    valueSize,
+                                    listed,
+                                    watchers),
+                            Footprint.FIGURES,
+                            results));
+        }
+    }
+
+    private void step(String name, List<Measured> all, Step step)
+            throws IOException, InterruptedException {
+        for (Measured each : all) {
+            progress(name + ": " + each.peer().name());
+            step.measure(each);
+        }
+    }
+
+    private void load(Measured measured) throws IOException, InterruptedException {
+        Footprint into = measured.first();
+        double cpuBefore = measured.peer().cpuSeconds();
+        into.loadPerSecond = putAll(measured.peer());
+        into.loadCpuPer100k = (measured.peer().cpuSeconds() - cpuBefore) * 100_000 / keys;
+        into.loaded = Resident.of(measured.peer());
+    }
+
+    private void overwrite(Measured measured) throws IOException, InterruptedException {
+        putAll(measured.peer());
+        measured.first().overwritten = Resident.of(measured.peer());
+    }
+
+    private double putAll(PeerProcess peer) throws IOException, InterruptedException {
+        try (ClosedLoop loop = new ClosedLoop(peer.endpoint(), connections)) {
+            return loop.run(Workload.PUT, requests(), clients, keys).perSecond();
+        }
+    }
+
+    private Workload.Requests requests() {
+        return Workload.Requests.of(keys, valueSize);
+    }
+
+    private void restart(Measured measured, Footprint into)
+            throws IOException, InterruptedException {
+        PeerProcess peer = measured.peer();
+        long start = System.nanoTime();
+        long ready = peer.restart();
+        into.restartSeconds = ready / 1e9;
+        // The first read counts from the start of the new process, not from the end of the old one.
+        long stopping = System.nanoTime() - start - ready;
+        try (Reader reader = new Reader(peer)) {
+            reader.stub().range(requests().get(0, false));
+            into.firstReadSeconds = (System.nanoTime() - start - stopping) / 1e9;
+        }
+        into.restarted = Resident.of(peer);
+    }
+
+    private void list(Measured measured) throws IOException {
+        PeerProcess peer = measured.peer();
+        Footprint into = measured.first();
+        try (Reader reader = new Reader(peer)) {
+            RangeRequest all =
+                    RangeRequest.newBuilder()
+                            .setKey(ByteString.copyFromUtf8("bench/"))
+                            .setRangeEnd(ByteString.copyFromUtf8("bench0"))
+                            .build();
+            RangeRequest some = all.toBuilder().setLimit(listed).build();
+            into.listExtraMebibytes = extraOf(peer, reader, some, into);
+            into.listAgainMebibytes = extraOf(peer, reader, some, into);
+            RangeRequest count = all.toBuilder().setCountOnly(true).build();
+            reader.stub().range(count); // warms up
+            long start = System.nanoTime();
+            reader.stub().range(count);
+            into.countMillis = (System.nanoTime() - start) / 1e6;
+        }
+    }
+
+    /**
+     * Makes a request, and notes how long it takes. Returns by how many MiB the server's memory
+     * grew meanwhile.
+     */
+    private static double extraOf(
+            PeerProcess peer, Reader reader, RangeRequest request, Footprint into)
+            throws IOException {
+        long before = peer.anonymousBytes();
+        try (ResidentPeak peak = new ResidentPeak(peer)) {
+            long start = System.nanoTime();
+            reader.stub().range(request);
+            into.listMillis = (System.nanoTime() - start) / 1e6;
+            return (Math.max(peak.bytes(), peer.anonymousBytes()) - before) / MEBI;
+        }
+    }
+
+    private void watch(Measured measured, Footprint into) throws IOException, InterruptedException {
+        PeerProcess peer = measured.peer();
+        Workload.Requests requests = requests();
+        int streams = Math.min(100, watchers);
+        try (WatchFanOut fanOut =
+                new WatchFanOut(
+                        peer.endpoint(),
+                        requests.key(0),
+                        watchers,
+                        streams,
+                        Math.min(10, streams))) {
+            fanOut.run(Math.max(1, watchedPuts / 4), requests.value(), watchers); // warms up
+            double cpuBefore = peer.cpuSeconds();
+            long nanos = fanOut.run(watchedPuts, requests.value(), watchers);
+            double events = (double) watchedPuts * watchers;
+            into.eventsPerSecond = events * 1e9 / nanos;
+            into.cpuPerMillion = (peer.cpuSeconds() - cpuBefore) * MEGA / events;
+            into.watching = Resident.of(peer);
+        }
+    }
+
+    private void end(Measured measured) throws IOException, InterruptedException {
+        measured.first().ended = Resident.of(measured.peer());
+        measured.first().oldGeneration = OldGeneration.usedBytes(measured.peer().pid()) / MEGA;
+    }
+
+    /** A connection that accepts answers of any size. */
+    private record Reader(ManagedChannel channel, KVGrpc.KVBlockingStub stub)
+            implements AutoCloseable {
+        Reader(PeerProcess peer) {
+            this(
+                    NettyChannelBuilder.forTarget(peer.endpoint())
+                            .usePlaintext()
+                            .maxInboundMessageSize(Integer.MAX_VALUE)
+                            .build());
+        }
+
+        private Reader(ManagedChannel channel) {
+            this(channel, KVGrpc.newBlockingStub(channel));
+        }
+
+        @Override
+        public void close() {
+            channel.shutdownNow();
+        }
+    }
+}

@@ -1,0 +1,74 @@
+package dev.plinth.lab.compare;
+
+import dev.plinth.lab.compare.ComparisonTable.Figure;
+import dev.plinth.lab.compare.Footprint.Resident;
+import dev.plinth.tools.cli.Command;
+import dev.plinth.tools.cli.CommandFailure;
+import dev.plinth.tools.cli.Flag;
+import dev.plinth.tools.cli.ParsedFlags;
+import dev.plinth.tools.text.Console;
+import java.io.IOException;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Locale;
+import java.util.Map;
+
+/** Measures the memory of a member that has just started and has no data and no clients. */
+final class IdleCommand extends PeerMeasurement {
+    private static final List<Figure<Resident>> FIGURES =
+            List.of(
+                    new Figure<>("resident, MB", Resident::total),
+                    new Figure<>("anonymous, MB", Resident::anonymous));
+
+    private final Contest contest;
+    private final int rounds;
+    private final int seconds;
+
+    private IdleCommand(Console console, ParsedFlags flags) throws CommandFailure {
+        super(console);
+        contest = new Contest(flags);
+        rounds = flags.count("rounds", 1);
+        seconds = flags.count("seconds", 0);
+    }
+
+    static Command command(Console console) {
+        Command command =
+                new Command("idle", "Measures the memory of a member that has just started")
+                        .describe(
+                                """
+                                Starts the servers without data in each round, waits, and reads their memory. Prints
+                                medians, (lowest-highest), and ratios to the first peer. Anonymous memory is
+                                RssAnon + RssShmem: resident memory without mapped files.
+
+                                Example:
+                                  plinth bench idle --peer etcd=/usr/bin/etcd --peer 'plinth=./plinth server'\
+                                """)
+                        .flags(
+                                Contest.PEER.required(),
+                                Contest.DIR,
+                                Flag.count("rounds", 5, "Measured rounds"),
+                                Flag.count("seconds", 5, "How long to wait once all are ready"));
+        return runs(command, console, IdleCommand::new);
+    }
+
+    @Override
+    void run() throws IOException, InterruptedException {
+        Map<String, List<Resident>> results = new LinkedHashMap<>();
+        for (int round = 1; round <= rounds; round++) {
+            progress("round " + round + " of " + rounds);
+            try (Contest.Running running = contest.start(1)) {
+                runFor(Duration.ofSeconds(seconds));
+                for (PeerCluster peer : running.peers()) {
+                    results.computeIfAbsent(peer.name(), _ -> new ArrayList<>())
+                            .add(Resident.of(peer.members().getFirst()));
+                }
+            }
+        }
+        String title =
+                String.format(
+                        Locale.ROOT, "a new member, idle for %d s, %d rounds", seconds, rounds);
+        print(new ComparisonTable<>(title, FIGURES, results));
+    }
+}

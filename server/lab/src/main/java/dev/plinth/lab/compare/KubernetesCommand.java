@@ -1,0 +1,226 @@
+package dev.plinth.lab.compare;
+
+import dev.plinth.client.Bytes;
+import dev.plinth.client.PlinthClient;
+import dev.plinth.lab.kubernetes.ClusterLoad;
+import dev.plinth.lab.kubernetes.RequestTimes;
+import dev.plinth.tools.cli.Command;
+import dev.plinth.tools.cli.CommandFailure;
+import dev.plinth.tools.cli.Flag;
+import dev.plinth.tools.cli.ParsedFlags;
+import dev.plinth.tools.text.Console;
+import dev.plinth.walio.io.SystemClock;
+import java.io.IOException;
+import java.util.ArrayList;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Locale;
+import java.util.Map;
+import java.util.function.Supplier;
+import java.util.random.RandomGenerator;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Measures servers under the load of a Kubernetes cluster: either peers, which are servers to
+ * compare that this command starts, or one cluster that is running already.
+ */
+final class KubernetesCommand extends PeerMeasurement {
+    private static final double OBJECTIVE_MILLIS = 1000;
+    private static final double OBJECTIVE_PERCENT = 99;
+
+    /** Keeps the load's keys apart from those of a real API server. */
+    private static final Bytes NAMESPACE = Bytes.of("plinth-bench");
+
+    /** The servers to start. It has none if {@link #running} is the target. */
+    private final Contest contest;
+
+    private final @Nullable RunningCluster running;
+    private final int nodes;
+    private final int members;
+    private final int rounds;
+    private final int seconds;
+
+    private KubernetesCommand(Console console, ParsedFlags flags) throws CommandFailure {
+        super(console);
+        requireOneTarget(flags);
+        contest = new Contest(flags);
+        running = isGiven(RunningCluster.ENDPOINTS, flags) ? new RunningCluster(flags) : null;
+        nodes = flags.count("nodes", 1);
+        members = flags.count("members", 1);
+        rounds = flags.count("rounds", 1);
+        seconds = flags.count("seconds", 1);
+    }
+
+    private static boolean isGiven(Flag flag, ParsedFlags flags) {
+        return flags.isGiven(flag.name());
+    }
+
+    private static void requireOneTarget(ParsedFlags flags) throws CommandFailure {
+        boolean startsPeers = isGiven(Contest.PEER, flags);
+        if (startsPeers == isGiven(RunningCluster.ENDPOINTS, flags)) {
+            throw new CommandFailure(
+                    "either --peer or --endpoints is needed: servers to start, or a running cluster");
+        }
+        if (!startsPeers && isGiven(Contest.DIR, flags)) {
+            throw new CommandFailure("--dir needs --peer");
+        }
+        for (Flag flag : RunningCluster.TLS) {
+            if (startsPeers && isGiven(flag, flags)) {
+                throw new CommandFailure("--" + flag.name() + " needs --endpoints");
+            }
+        }
+    }
+
+    static Command command(Console console) {
+        Command command =
+                new Command("kubernetes", "Measures servers under the load of a Kubernetes cluster")
+                        .describe(
+                                """
+                                Measures servers under the load that a busy Kubernetes cluster puts on etcd.
+
+                                Each node has 10 pods, renews its lease every 10 s and reports its status every 5 min.
+                                Every second, for each 50 nodes, one pod is created, bound and started, an old one is
+                                deleted, and four events are written. Three API servers watch everything, and every 20 s
+                                one of them lists all pods.
+
+                                Requests start when they are due, and their time counts from then. Prints medians,
+                                (lowest-highest), ratios to the first peer, and whether 99 % of the writes took less
+                                than 1 s, which is Kubernetes' objective for calls that change one object.
+
+                                With --endpoints, keys are written below plinth-bench/ and deleted at the end.
+
+                                Examples:
+                                  plinth bench kubernetes --nodes 5000 --peer etcd=/usr/bin/etcd --peer 'plinth=./plinth server'
+                                  plinth bench kubernetes --nodes 1000 --endpoints 10.0.0.1:2379,10.0.0.2:2379\
+                                """)
+                        .flags(Contest.PEER, Contest.DIR, RunningCluster.ENDPOINTS)
+                        .flags(RunningCluster.TLS.toArray(Flag[]::new))
+                        .flags(
+                                Flag.count("nodes", 1000, "Nodes of the Kubernetes cluster"),
+                                Flag.count("members", 1, "Members that are started of each peer"),
+                                Flag.count("rounds", 3, "Measured rounds, after one to warm up"),
+                                Flag.count("seconds", 20, "Length of a round"));
+        return runs(command, console, KubernetesCommand::new);
+    }
+
+    /**
+     * A cluster, its load, and the results so far.
+     *
+     * @param peer the members' processes; null for a cluster that this command has not started
+     */
+    private record Measured(
+            String name,
+            @Nullable PeerCluster peer,
+            ClusterLoad load,
+            List<KubernetesRound> rounds) {}
+
+    @Override
+    void run() throws IOException, InterruptedException, CommandFailure {
+        if (running == null) {
+            measurePeers();
+        } else {
+            measureRunning(running);
+        }
+    }
+
+    private void measurePeers() throws IOException, InterruptedException {
+        List<Measured> all = new ArrayList<>();
+        try (Contest.Running started = contest.start(members)) {
+            try {
+                for (PeerCluster peer : started.peers()) {
+                    String[] endpoints =
+                            peer.members().stream()
+                                    .map(PeerProcess::endpoint)
+                                    .toArray(String[]::new);
+                    ClusterLoad load = load(() -> PlinthClient.of(endpoints));
+                    all.add(new Measured(peer.name(), peer, load, new ArrayList<>()));
+                }
+                measure(all);
+            } finally {
+                all.forEach(each -> each.load().close());
+            }
+        }
+        report(all);
+    }
+
+    private void measureRunning(RunningCluster cluster)
+            throws IOException, InterruptedException, CommandFailure {
+        try (ClusterLoad load = load(() -> cluster.connect().namespace(NAMESPACE))) {
+            List<Measured> one = List.of(new Measured("cluster", null, load, new ArrayList<>()));
+            // An earlier run may have been killed.
+            load.clear();
+            try {
+                measure(one);
+            } finally {
+                load.clear();
+            }
+            report(one);
+        } catch (IllegalArgumentException e) {
+            throw new CommandFailure(String.valueOf(e.getMessage()));
+        }
+    }
+
+    private ClusterLoad load(Supplier<PlinthClient> connect) {
+        return new ClusterLoad(new SystemClock(), RandomGenerator.getDefault(), nodes, connect);
+    }
+
+    private void measure(List<Measured> all) throws IOException, InterruptedException {
+        for (Measured each : all) {
+            progress(each.name() + ": creates " + nodes + " nodes and their pods");
+            each.load().fill();
+        }
+        for (int round = 0; round <= rounds; round++) {
+            for (Measured each : all) {
+                if (round == 0) {
+                    progress(each.name() + ": warms up");
+                    measureOnce(each);
+                } else {
+                    progress("round " + round + " of " + rounds + ", " + each.name());
+                    each.rounds().add(measureOnce(each));
+                }
+            }
+        }
+    }
+
+    private KubernetesRound measureOnce(Measured each) throws IOException {
+        PeerCluster peer = each.peer();
+        if (peer == null) {
+            // Do not compact: others may need the history of this cluster.
+            return new KubernetesRound(each.load().run(seconds), seconds, Double.NaN, Double.NaN);
+        }
+        double cpuBefore = peer.cpuSeconds();
+        RequestTimes times = each.load().run(seconds);
+        double cpuSeconds = peer.cpuSeconds() - cpuBefore;
+        each.load().compact();
+        return new KubernetesRound(times, seconds, cpuSeconds, peer.anonymousBytes());
+    }
+
+    private void report(List<Measured> all) {
+        Map<String, List<KubernetesRound>> results = new LinkedHashMap<>();
+        all.forEach(each -> results.put(each.name(), each.rounds()));
+        String title =
+                String.format(Locale.ROOT, "%,d nodes, %d rounds of %d s", nodes, rounds, seconds);
+        print(
+                new ComparisonTable<>(
+                        members == 1 ? title : title + ", " + members + " members",
+                        KubernetesRound.FIGURES,
+                        results));
+        results.forEach((name, measured) -> print(name + ": " + verdict(measured)));
+    }
+
+    /** Compares the worst round with Kubernetes' objective. */
+    private static String verdict(List<KubernetesRound> measured) {
+        double worst = 0;
+        long failures = 0;
+        for (KubernetesRound round : measured) {
+            worst = Math.max(worst, round.times().writeMillisAt(OBJECTIVE_PERCENT));
+            failures += round.times().failures();
+        }
+        return String.format(
+                Locale.ROOT,
+                "write p99 at most %.1f ms, %d failed requests; objective of 1 s %s",
+                worst,
+                failures,
+                worst < OBJECTIVE_MILLIS && failures == 0 ? "met" : "missed");
+    }
+}

@@ -1,0 +1,26 @@
+package dev.plinth.lab.compare;
+
+import dev.plinth.tools.cli.Command;
+import dev.plinth.tools.text.Console;
+import java.util.stream.Stream;
+
+/** The commands of {@code plinth bench} that start the servers themselves. */
+public final class PeerCommands {
+    private PeerCommands() {}
+
+    /** The commands. They have none of the flags of the other benchmarks. */
+    public static Command[] of(Console console) {
+        return Stream.of(
+                        CompareCommand.command(console),
+                        FootprintCommand.command(console),
+                        IdleCommand.command(console),
+                        ScaleCommand.command(console),
+                        WatchesCommand.command(console),
+                        DisturbanceCommand.command(console),
+                        CatchUpCommand.command(console),
+                        StarvationCommand.command(console),
+                        KubernetesCommand.command(console))
+                .map(command -> command.ownFlagsOnly().strict())
+                .toArray(Command[]::new);
+    }
+}

@@ -1,0 +1,94 @@
+package dev.plinth.lab.compare;
+
+import dev.plinth.tools.cli.ArgumentCount;
+import dev.plinth.tools.cli.Command;
+import dev.plinth.tools.cli.CommandFailure;
+import dev.plinth.tools.cli.IoAction;
+import dev.plinth.tools.cli.ParsedFlags;
+import dev.plinth.tools.cli.ToolFailure;
+import dev.plinth.tools.text.Console;
+import java.io.IOException;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Locale;
+import java.util.Map;
+import java.util.concurrent.CountDownLatch;
+import java.util.concurrent.TimeUnit;
+
+/**
+ * A measurement of servers, which it calls peers. It prints tables to the standard output and
+ * progress to the standard error.
+ */
+abstract class PeerMeasurement {
+    private final Console console;
+
+    PeerMeasurement(Console console) {
+        this.console = console;
+    }
+
+    /** Creates a measurement from the flags of its command. */
+    @FunctionalInterface
+    interface Kind {
+        PeerMeasurement of(Console console, ParsedFlags flags) throws CommandFailure;
+    }
+
+    /** Lets a command run a measurement. The exit code is 1 after an I/O error. */
+    static Command runs(Command command, Console console, Kind kind) {
+        return command.plinthVersion()
+                .arguments(ArgumentCount.exactly(0))
+                .does(
+                        IoAction.reporting(
+                                "plinth bench",
+                                ToolFailure.ERROR,
+                                console,
+                                flags -> kind.of(console, flags).run()));
+    }
+
+    /** Measures and prints the results. */
+    abstract void run() throws IOException, InterruptedException, ToolFailure, CommandFailure;
+
+    /** Does something with one peer. */
+    @FunctionalInterface
+    interface PeerAction<T> {
+        T of(PeerCluster peer) throws IOException, InterruptedException;
+    }
+
+    /** Measures the peers in turn, round by round. Returns the rounds by the peers' names. */
+    final <T> Map<String, List<T>> inRounds(
+            String what, int rounds, List<PeerCluster> peers, PeerAction<T> measure)
+            throws IOException, InterruptedException {
+        Map<String, List<T>> results = new LinkedHashMap<>();
+        for (int round = 1; round <= rounds; round++) {
+            for (PeerCluster peer : peers) {
+                progress(what + ": round " + round + " of " + rounds + ", " + peer.name());
+                results.computeIfAbsent(peer.name(), _ -> new ArrayList<>()).add(measure.of(peer));
+            }
+        }
+        return results;
+    }
+
+    /** Waits while the servers and their load continue. */
+    static void runFor(Duration time) throws InterruptedException {
+        var _ = new CountDownLatch(1).await(time.toNanos(), TimeUnit.NANOSECONDS);
+    }
+
+    /** How a choice is written on the command line. */
+    static String word(Enum<?> choice) {
+        return choice.name().toLowerCase(Locale.ROOT).replace('_', '-');
+    }
+
+    final void print(ComparisonTable<?> table) {
+        print(table.text());
+    }
+
+    final void print(String text) {
+        console.println(text);
+        console.flush();
+    }
+
+    final void progress(String text) {
+        console.error(text);
+    }
+}

@@ -1,0 +1,114 @@
+package dev.plinth.lab.compare;
+
+import dev.plinth.lab.compare.ComparisonTable.Figure;
+import java.io.IOException;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Locale;
+import java.util.Map;
+
+/**
+ * The ratios between two servers' results. Stored in a file, they show later what has become
+ * slower. Ratios depend less on the machine than the results themselves.
+ *
+ * <p>Each line of the file contains the load, the figure and the ratio, separated by tabs. Empty
+ * lines and lines that start with {@code #} are ignored.
+ */
+final class Ratios {
+    /** Ratios that are worse by this factor are reported. Medians of five rounds vary by 20 %. */
+    private static final double TOLERANCE = 1.25;
+
+    private static final int COLUMNS = 3;
+
+    private record Key(String load, String figure) {}
+
+    private record Ratio(double value, boolean isRate) {}
+
+    private final Map<Key, Ratio> all = new LinkedHashMap<>();
+
+    /** Adds all lines of a table. */
+    <T> void add(ComparisonTable<T> table) {
+        for (Figure<T> figure : table.figures()) {
+            double ratio = table.ratio(figure);
+            if (!Double.isNaN(ratio)) {
+                all.put(
+                        new Key(withoutRounds(table.title()), figure.name()),
+                        new Ratio(ratio, figure.isRate()));
+            }
+        }
+    }
+
+    private static String withoutRounds(String title) {
+        return title.replaceFirst(", \\d+ rounds$", "");
+    }
+
+    void write(Path file) throws IOException {
+        StringBuilder text = new StringBuilder();
+        all.forEach((key, ratio) ->
+                text.append(
+                        String.format(
+                                Locale.ROOT,
+                                "%s\t%s\t%.3f%n",
+                                key.load(),
+                                key.figure(),
+                                ratio.value())));
+        Files.writeString(file, text);
+    }
+
+    /**
+     * Compares with the ratios in a file. Returns one line for each figure that is worse now.
+     *
+     * @throws IOException if the file cannot be read, or contains none of the measured loads
+     */
+    List<String> worseThan(Path file) throws IOException {
+        List<String> worse = new ArrayList<>();
+        boolean isKnown = false;
+        int number = 0;
+        for (String line : Files.readString(file, StandardCharsets.UTF_8).lines().toList()) {
+            number++;
+            if (line.isBlank() || line.startsWith("#")) {
+                continue;
+            }
+            String[] columns = line.strip().split("\t", -1);
+            double before = columns.length == COLUMNS ? parsed(columns[2]) : Double.NaN;
+            if (Double.isNaN(before)) {
+                throw new IOException(
+                        "%s:%s: expected a load, a figure and a ratio, separated by tabs: %s"
+                                .formatted(file, number, line));
+            }
+            Ratio now = all.get(new Key(columns[0], columns[1]));
+            if (now == null) {
+                continue;
+            }
+            isKnown = true;
+            double loss = now.isRate() ? before / now.value() : now.value() / before;
+            if (loss > TOLERANCE) {
+                worse.add(
+                        String.format(
+                                Locale.ROOT,
+                                "worse than before: %s: %s: x%.2f, was x%.2f",
+                                columns[0],
+                                columns[1],
+                                now.value(),
+                                before));
+            }
+        }
+        if (!isKnown) {
+            throw new IOException(
+                    file + " has no ratios for these loads; --record writes the current ones");
+        }
+        return worse;
+    }
+
+    private static double parsed(String ratio) {
+        try {
+            return Double.parseDouble(ratio);
+        } catch (NumberFormatException _) {
+            return Double.NaN;
+        }
+    }
+}

@@ -1,0 +1,44 @@
+package dev.plinth.lab.compare;
+
+import java.io.IOException;
+import java.util.concurrent.Executors;
+import java.util.concurrent.ScheduledExecutorService;
+import java.util.concurrent.TimeUnit;
+
+/**
+ * Measures the peak of a process's resident memory without mapped files. The kernel only records a
+ * peak that includes mapped files, so this class samples every ten milliseconds.
+ */
+final class ResidentPeak implements AutoCloseable {
+    private static final long INTERVAL_MILLIS = 10;
+
+    private final PeerProcess peer;
+    private final ScheduledExecutorService timer =
+            Executors.newSingleThreadScheduledExecutor(
+                    Thread.ofPlatform().daemon().name("resident-peak").factory());
+    private volatile long highest;
+
+    /** Starts sampling. The process does not have to run yet. */
+    ResidentPeak(PeerProcess peer) {
+        this.peer = peer;
+        var _ = timer.scheduleAtFixedRate(this::sample, 0, INTERVAL_MILLIS, TimeUnit.MILLISECONDS);
+    }
+
+    private void sample() {
+        try {
+            highest = Math.max(highest, peer.anonymousBytes());
+        } catch (IOException _) {
+            // The process does not run now. Keep the peak.
+        }
+    }
+
+    /** The peak so far, in bytes. */
+    long bytes() {
+        return highest;
+    }
+
+    @Override
+    public void close() {
+        timer.shutdownNow();
+    }
+}

@@ -1,0 +1,89 @@
+package dev.plinth.lab.compare;
+
+import dev.plinth.lab.load.ClosedLoop;
+import dev.plinth.lab.load.Workload;
+import java.io.IOException;
+import java.util.function.Consumer;
+
+/**
+ * Measures peers, the servers to compare, under a given load.
+ *
+ * @param workload what clients do
+ * @param requests supplies keys and values
+ * @param clients number of concurrent clients
+ * @param connections maximum number that they share
+ * @param seconds approximate length of a round
+ * @param warmUp calls before the first round
+ */
+record RoundRunner(
+        Workload workload,
+        Workload.Requests requests,
+        int clients,
+        int connections,
+        int seconds,
+        int warmUp) {
+    private static final double MEGA = 1e6;
+    private static final int CALLS_OF_CPU_FIGURE = 100_000;
+    private static final int WARM_UP_CLIENTS = 64;
+
+    private ClosedLoop loop(PeerCluster peer) throws IOException {
+        return new ClosedLoop(peer.leader(), Math.min(clients, connections));
+    }
+
+    /** Puts every key once, if the workload reads. */
+    void fill(PeerCluster peer) throws IOException, InterruptedException {
+        if (workload.reads()) {
+            try (ClosedLoop loop = loop(peer)) {
+                loop.run(
+                        Workload.PUT,
+                        requests,
+                        Math.max(clients, connections),
+                        requests.keySpace());
+            }
+        }
+    }
+
+    /**
+     * Fills the key space if the workload reads, warms the server up, and returns the number of
+     * calls per round. The warm-up uses many clients because they need less time than one, and the
+     * comparison is about servers that have run for a while.
+     */
+    long warmUp(PeerCluster peer) throws IOException, InterruptedException {
+        fill(peer);
+        try (ClosedLoop loop = loop(peer)) {
+            long calls = Math.max(1, warmUp);
+            if (clients < WARM_UP_CLIENTS) {
+                loop.run(workload, requests, WARM_UP_CLIENTS, calls);
+                calls = Math.max(1, calls / 10); // few clients need longer for each
+            }
+            ClosedLoop.Outcome outcome = loop.run(workload, requests, clients, calls);
+            return Math.max(clients, (long) (outcome.perSecond() * seconds));
+        }
+    }
+
+    /** Measures one round. If calls fail, {@code warnings} gets the first error. */
+    Round round(PeerCluster peer, long calls, Consumer<String> warnings)
+            throws IOException, InterruptedException {
+        try (ClosedLoop loop = loop(peer)) {
+            loop.run(workload, requests, clients, clients); // opens the connections
+            double cpuBefore = peer.cpuSeconds();
+            long writtenBefore = peer.deviceBytesWritten();
+            ClosedLoop.Outcome outcome = loop.run(workload, requests, clients, calls);
+            double cpu = peer.cpuSeconds() - cpuBefore;
+            long written = peer.deviceBytesWritten() - writtenBefore;
+            if (outcome.failures() > 0) {
+                warnings.accept(peer.name() + ": " + outcome.failuresText());
+            }
+            return new Round(
+                    outcome.perSecond(),
+                    outcome.latencies().getValueAtPercentile(50) / MEGA,
+                    outcome.latencies().getValueAtPercentile(99) / MEGA,
+                    outcome.latencies().getValueAtPercentile(99.9) / MEGA,
+                    cpu * CALLS_OF_CPU_FIGURE / calls,
+                    (double) written / calls,
+                    peer.peakResidentBytes() / MEGA,
+                    peer.anonymousBytes() / MEGA,
+                    outcome.failures());
+        }
+    }
+}

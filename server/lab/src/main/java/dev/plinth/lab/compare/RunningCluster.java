@@ -1,0 +1,51 @@
+package dev.plinth.lab.compare;
+
+import dev.plinth.client.PlinthClient;
+import dev.plinth.client.TlsConfig;
+import dev.plinth.tools.cli.Flag;
+import dev.plinth.tools.cli.ParsedFlags;
+import java.nio.file.Path;
+import java.util.List;
+import org.jspecify.annotations.Nullable;
+
+/** The flags that name a cluster which is running already. */
+final class RunningCluster {
+    static final Flag ENDPOINTS =
+            Flag.texts(
+                    "endpoints",
+                    "",
+                    "Members of a running cluster to measure instead, with commas between");
+    private static final Flag AUTHORITIES =
+            Flag.text("cacert", "", "CA certificates to trust (PEM)");
+    private static final Flag CERTIFICATE = Flag.text("cert", "", "Client certificate (PEM)");
+    private static final Flag KEY =
+            Flag.text("key", "", "Private key of the client certificate (PEM)");
+
+    /** The flags for the connection. */
+    static final List<Flag> TLS = List.of(AUTHORITIES, CERTIFICATE, KEY);
+
+    private final List<String> endpoints;
+    private final @Nullable Path authorities;
+    private final @Nullable Path certificate;
+    private final @Nullable Path key;
+
+    RunningCluster(ParsedFlags flags) {
+        endpoints = flags.texts(ENDPOINTS.name());
+        authorities = flags.path(AUTHORITIES.name());
+        certificate = flags.path(CERTIFICATE.name());
+        key = flags.path(KEY.name());
+    }
+
+    /**
+     * Creates a client of the cluster.
+     *
+     * @throws IllegalArgumentException if the flags contradict each other
+     */
+    PlinthClient connect() {
+        PlinthClient.Builder builder = PlinthClient.builder(endpoints.toArray(String[]::new));
+        if (authorities != null || certificate != null || key != null) {
+            builder.tls(new TlsConfig(authorities, certificate, key, null, false));
+        }
+        return builder.build();
+    }
+}

@@ -1,0 +1,110 @@
+package dev.plinth.lab.compare;
+
+import dev.plinth.lab.load.ClosedLoop;
+import dev.plinth.lab.load.Workload;
+import dev.plinth.tools.cli.Command;
+import dev.plinth.tools.cli.CommandFailure;
+import dev.plinth.tools.cli.Flag;
+import dev.plinth.tools.cli.ParsedFlags;
+import dev.plinth.tools.text.Console;
+import java.io.IOException;
+import java.util.ArrayList;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Locale;
+import java.util.Map;
+
+/** Measures how late watch events arrive while other clients list all keys over and over. */
+final class StarvationCommand extends PeerMeasurement {
+    private final Contest contest;
+    private final int keys;
+    private final int valueSize;
+    private final int lists;
+    private final int httpLists;
+    private final int rate;
+    private final int rounds;
+    private final int seconds;
+
+    private StarvationCommand(Console console, ParsedFlags flags) throws CommandFailure {
+        super(console);
+        contest = new Contest(flags);
+        keys = flags.count("keys", 1);
+        valueSize = flags.count("val-size", 0);
+        lists = flags.count("lists", 0);
+        httpLists = flags.count("http-lists", 0);
+        rate = flags.count("rate", 1);
+        rounds = flags.count("rounds", 1);
+        seconds = flags.count("seconds", 1);
+    }
+
+    static Command command(Console console) {
+        Command command =
+                new Command(
+                                "starvation",
+                                "Measures how late watch events arrive while others list all keys")
+                        .describe(
+                                """
+                                Measures how late watch events arrive while other clients list all keys over and over,
+                                through gRPC on the watcher's connection, and through HTTP with JSON on the same port.
+                                Measures the servers in turn, round by round. Prints medians, (lowest-highest), and
+                                ratios to the first peer.
+
+                                Example:
+                                  plinth bench starvation --peer etcd=/usr/bin/etcd --peer 'plinth=./plinth server'\
+                                """)
+                        .flags(
+                                Contest.PEER.required(),
+                                Contest.DIR,
+                                Flag.count("keys", 10_000, "Number of keys in a list"),
+                                Flag.count("val-size", 1024, "Bytes of a value"),
+                                Flag.count(
+                                        "lists", 4, "Concurrent lists on the watcher's connection"),
+                                Flag.count("http-lists", 2, "Concurrent lists through HTTP"),
+                                Flag.count("rate", 100, "Puts of the watched key per second"),
+                                Flag.count("rounds", 3, "Measured rounds; one more warms up"),
+                                Flag.count("seconds", 8, "How long a round takes"));
+        return runs(command, console, StarvationCommand::new);
+    }
+
+    @Override
+    void run() throws IOException, InterruptedException {
+        Map<String, List<Starvation>> results = new LinkedHashMap<>();
+        try (Contest.Running running = contest.start(1)) {
+            // Store the keys that the lists will return.
+            for (PeerCluster peer : running.peers()) {
+                try (ClosedLoop loop = new ClosedLoop(peer.leader(), 16)) {
+                    loop.run(Workload.PUT, Workload.Requests.of(keys, valueSize), 64, keys);
+                }
+            }
+            for (int round = 0; round <= rounds; round++) {
+                for (PeerCluster peer : running.peers()) {
+                    Starvation measured = measure(peer);
+                    if (round > 0) {
+                        results.computeIfAbsent(
+                                        peer.members().getFirst().name(), _ -> new ArrayList<>())
+                                .add(measured);
+                    }
+                }
+            }
+        }
+        print(
+                new ComparisonTable<>(
+                        String.format(
+                                Locale.ROOT,
+                                "%,d keys of %d bytes; %d lists by gRPC and %d by HTTP at once; %d puts/s",
+                                keys,
+                                valueSize,
+                                lists,
+                                httpLists,
+                                rate),
+                        Starvation.FIGURES,
+                        results));
+    }
+
+    private Starvation measure(PeerCluster peer) throws IOException, InterruptedException {
+        String endpoint = peer.leader();
+        try (WatchUnderLists load = new WatchUnderLists(endpoint, endpoint)) {
+            return load.run(lists, httpLists, rate, seconds);
+        }
+    }
+}

@@ -1,0 +1,322 @@
+package dev.plinth.lab.compare;
+
+import com.google.protobuf.ByteString;
+import dev.plinth.api.etcdserverpb.KVGrpc;
+import dev.plinth.api.etcdserverpb.PutRequest;
+import dev.plinth.api.etcdserverpb.PutResponse;
+import dev.plinth.api.etcdserverpb.RangeRequest;
+import dev.plinth.api.etcdserverpb.WatchCreateRequest;
+import dev.plinth.api.etcdserverpb.WatchGrpc;
+import dev.plinth.api.etcdserverpb.WatchRequest;
+import dev.plinth.api.etcdserverpb.WatchResponse;
+import dev.plinth.api.mvccpb.Event;
+import dev.plinth.lab.load.Workload;
+import io.grpc.CallOptions;
+import io.grpc.ManagedChannel;
+import io.grpc.MethodDescriptor;
+import io.grpc.MethodDescriptor.Marshaller;
+import io.grpc.netty.NettyChannelBuilder;
+import io.grpc.stub.ClientCalls;
+import io.grpc.stub.StreamObserver;
+import java.io.IOException;
+import java.io.InputStream;
+import java.io.OutputStream;
+import java.io.UncheckedIOException;
+import java.net.HttpURLConnection;
+import java.net.URI;
+import java.nio.ByteBuffer;
+import java.nio.charset.StandardCharsets;
+import java.util.Base64;
+import java.util.Locale;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CountDownLatch;
+import java.util.concurrent.ExecutionException;
+import java.util.concurrent.Executors;
+import java.util.concurrent.ScheduledExecutorService;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.TimeoutException;
+import java.util.concurrent.atomic.AtomicLong;
+import org.HdrHistogram.Histogram;
+
+/**
+ * Measures one watcher while other clients list all keys over and over: some through gRPC on the
+ * watcher's connection, some through HTTP with JSON on the same port.
+ *
+ * <p>Puts are sent at a fixed rate, no matter whether earlier ones have been answered. Each value
+ * is the time of sending, and the latency is the time from then until the watcher receives the
+ * event. Lists are read but not decoded, which keeps the client cheap.
+ */
+final class WatchUnderLists implements AutoCloseable {
+    private static final int LIMIT_SECONDS = 60;
+    private static final ByteString WATCHED = ByteString.copyFromUtf8("starvation/watched");
+
+    /** All keys of a {@link Workload} begin with this. The caller has stored them. */
+    private static final String FROM = "bench/";
+
+    /** The first key behind all those that begin with {@link #FROM}. */
+    private static final String TO = "bench0";
+
+    /** Reads an answer without decoding it. */
+    private static final Marshaller<byte[]> SKIP =
+            new Marshaller<>() {
+                @Override
+                public InputStream stream(byte[] value) {
+                    throw new UnsupportedOperationException("answers are not sent");
+                }
+
+                @Override
+                public byte[] parse(InputStream answer) {
+                    try {
+                        answer.transferTo(OutputStream.nullOutputStream());
+                        return new byte[0];
+                    } catch (IOException e) {
+                        throw new UncheckedIOException(e);
+                    }
+                }
+            };
+
+    private static final MethodDescriptor<RangeRequest, byte[]> LIST =
+            KVGrpc.getRangeMethod().toBuilder(KVGrpc.getRangeMethod().getRequestMarshaller(), SKIP)
+                    .build();
+
+    private final ManagedChannel watching;
+    private final ManagedChannel writing;
+    private final ScheduledExecutorService pace = Executors.newSingleThreadScheduledExecutor();
+    private final URI httpList;
+    private final Histogram latencies = new Histogram(3);
+    private final AtomicLong sent = new AtomicLong();
+    private final AtomicLong lists = new AtomicLong();
+    private final AtomicLong httpLists = new AtomicLong();
+    private final CompletableFuture<Void> created = new CompletableFuture<>();
+
+    /** Complete with the first list of each kind. */
+    private final CompletableFuture<Void> listed = new CompletableFuture<>();
+
+    private final CompletableFuture<Void> listedByHttp = new CompletableFuture<>();
+
+    /** Only ever completes with an exception, that of the first call that failed. */
+    private final CompletableFuture<Void> failure = new CompletableFuture<>();
+
+    /** Opens when the watcher has seen all puts, or when a call has failed. */
+    private final CountDownLatch finished = new CountDownLatch(1);
+
+    private volatile boolean isListing = true;
+
+    /** Number of puts, which is unknown until the last one is sent. */
+    private volatile long expected = Long.MAX_VALUE;
+
+    private volatile long seen;
+
+    /**
+     * Creates the clients.
+     *
+     * @param endpoint for gRPC
+     * @param httpEndpoint for JSON; the same if they share a port
+     */
+    WatchUnderLists(String endpoint, String httpEndpoint) {
+        watching = channel(endpoint);
+        writing = channel(endpoint);
+        httpList = URI.create("http://" + httpEndpoint + "/v3/kv/range");
+    }
+
+    private static ManagedChannel channel(String endpoint) {
+        return NettyChannelBuilder.forTarget(endpoint)
+                .usePlaintext()
+                .maxInboundMessageSize(Integer.MAX_VALUE)
+                .build();
+    }
+
+    private static String base64(String text) {
+        return Base64.getEncoder().encodeToString(ByteString.copyFromUtf8(text).toByteArray());
+    }
+
+    /**
+     * Runs the measurement.
+     *
+     * @param grpcLoops number of concurrent lists on the watcher's connection
+     * @param httpLoops number of concurrent lists through HTTP
+     * @throws IOException if a call fails, or if events are still missing a minute after the last
+     *     put
+     */
+    Starvation run(int grpcLoops, int httpLoops, int putsPerSecond, int seconds)
+            throws IOException, InterruptedException {
+        watch();
+        await(created);
+        for (int i = 0; i < grpcLoops; i++) {
+            list();
+        }
+        for (int i = 0; i < httpLoops; i++) {
+            Thread.ofVirtual().start(this::listByHttp);
+        }
+        var puts =
+                pace.scheduleAtFixedRate(
+                        this::put, 0, 1_000_000_000L / putsPerSecond, TimeUnit.NANOSECONDS);
+        // While puts are sent, only a failure can finish the round.
+        if (finished.await(seconds, TimeUnit.SECONDS)) {
+            await(failure);
+        }
+        puts.cancel(false);
+        pace.shutdown();
+        if (!pace.awaitTermination(LIMIT_SECONDS, TimeUnit.SECONDS)) {
+            throw new IOException("a put could not be sent");
+        }
+        expected = sent.get();
+        if (seen < expected && !finished.await(LIMIT_SECONDS, TimeUnit.SECONDS)) {
+            throw new IOException(
+                    String.format(Locale.ROOT, "the watcher saw %d of %d", seen, expected));
+        }
+        if (failure.isDone()) {
+            await(failure);
+        }
+        // On a slow machine, a single list may take longer than the round.
+        if (grpcLoops > 0) {
+            await(listed);
+        }
+        if (httpLoops > 0) {
+            await(listedByHttp);
+        }
+        isListing = false;
+        return new Starvation(
+                millis(50),
+                millis(99),
+                latencies.getMaxValue() / 1e6,
+                (double) lists.get() / seconds,
+                (double) httpLists.get() / seconds);
+    }
+
+    private double millis(double percentile) {
+        return latencies.getValueAtPercentile(percentile) / 1e6;
+    }
+
+    private static void await(CompletableFuture<Void> future)
+            throws IOException, InterruptedException {
+        try {
+            future.get(LIMIT_SECONDS, TimeUnit.SECONDS);
+        } catch (ExecutionException | TimeoutException e) {
+            throw new IOException("a call failed: " + e.getCause(), e);
+        }
+    }
+
+    private void failed(Throwable cause) {
+        // After the round, calls fail because close() ends them.
+        if (isListing && failure.completeExceptionally(cause)) {
+            created.completeExceptionally(cause);
+            listed.completeExceptionally(cause);
+            listedByHttp.completeExceptionally(cause);
+            finished.countDown();
+        }
+    }
+
+    private void watch() {
+        StreamObserver<WatchRequest> requests =
+                WatchGrpc.newStub(watching)
+                        .watch(
+                                new Answers<WatchResponse>() {
+                                    @Override
+                                    public void onNext(WatchResponse response) {
+                                        if (response.getCreated()) {
+                                            created.complete(null);
+                                        }
+                                        response.getEventsList()
+                                                .forEach(WatchUnderLists.this::recordEvent);
+                                    }
+                                });
+        requests.onNext(
+                WatchRequest.newBuilder()
+                        .setCreateRequest(WatchCreateRequest.newBuilder().setKey(WATCHED))
+                        .build());
+    }
+
+    private void recordEvent(Event event) {
+        long sentNanos = event.getKv().getValue().asReadOnlyByteBuffer().getLong();
+        latencies.recordValue(System.nanoTime() - sentNanos);
+        seen = latencies.getTotalCount();
+        if (seen >= expected) {
+            finished.countDown();
+        }
+    }
+
+    private void put() {
+        byte[] now = ByteBuffer.allocate(Long.BYTES).putLong(System.nanoTime()).array();
+        sent.incrementAndGet();
+        KVGrpc.newStub(writing)
+                .put(
+                        PutRequest.newBuilder()
+                                .setKey(WATCHED)
+                                .setValue(ByteString.copyFrom(now))
+                                .build(),
+                        new Answers<PutResponse>() {
+                            @Override
+                            public void onNext(PutResponse answer) {}
+                        });
+    }
+
+    private void list() {
+        RangeRequest all =
+                RangeRequest.newBuilder()
+                        .setKey(ByteString.copyFromUtf8(FROM))
+                        .setRangeEnd(ByteString.copyFromUtf8(TO))
+                        .build();
+        ClientCalls.asyncUnaryCall(
+                watching.newCall(LIST, CallOptions.DEFAULT),
+                all,
+                new Answers<byte[]>() {
+                    @Override
+                    public void onNext(byte[] answer) {
+                        lists.incrementAndGet();
+                        listed.complete(null);
+                    }
+
+                    @Override
+                    public void onCompleted() {
+                        if (isListing) {
+                            list();
+                        }
+                    }
+                });
+    }
+
+    private void listByHttp() {
+        byte[] all =
+                "{\"key\":\"%s\",\"range_end\":\"%s\"}"
+                        .formatted(base64(FROM), base64(TO))
+                        .getBytes(StandardCharsets.US_ASCII);
+        try {
+            while (isListing) {
+                HttpURLConnection list = (HttpURLConnection) httpList.toURL().openConnection();
+                list.setReadTimeout(LIMIT_SECONDS * 1000);
+                list.setDoOutput(true);
+                list.getOutputStream().write(all);
+                // This throws an exception if the server returned an error.
+                try (InputStream answer = list.getInputStream()) {
+                    answer.transferTo(OutputStream.nullOutputStream());
+                }
+                if (isListing) {
+                    httpLists.incrementAndGet();
+                    listedByHttp.complete(null);
+                }
+            }
+        } catch (IOException e) {
+            failed(e);
+        }
+    }
+
+    /** Receives answers. An error ends the round. */
+    private abstract class Answers<T> implements StreamObserver<T> {
+        @Override
+        public void onError(Throwable cause) {
+            failed(cause);
+        }
+
+        @Override
+        public void onCompleted() {}
+    }
+
+    @Override
+    public void close() {
+        isListing = false;
+        pace.shutdownNow();
+        watching.shutdownNow();
+        writing.shutdownNow();
+    }
+}

@@ -1,0 +1,375 @@
+package dev.plinth.lab.kubernetes;
+
+import dev.plinth.client.Bytes;
+import dev.plinth.client.Delete;
+import dev.plinth.client.EtcdException;
+import dev.plinth.client.KeyValue;
+import dev.plinth.client.Kv;
+import dev.plinth.client.PlinthClient;
+import dev.plinth.client.WatchCursor;
+import dev.plinth.client.WatchItem;
+import dev.plinth.client.WatchSignal;
+import dev.plinth.lab.kubernetes.RequestTimes.Kind;
+import dev.plinth.walio.io.Clock;
+import java.nio.ByteBuffer;
+import java.time.Duration;
+import java.time.Instant;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.concurrent.ExecutorService;
+import java.util.concurrent.Executors;
+import java.util.concurrent.Semaphore;
+import java.util.concurrent.atomic.AtomicLong;
+import java.util.concurrent.atomic.AtomicLongArray;
+import java.util.function.Supplier;
+import java.util.random.RandomGenerator;
+
+/**
+ * The load that the API servers of a busy Kubernetes cluster put on etcd:
+ *
+ * <pre>
+ * each node         10 pods; renews its lease every 10 s, reports its status every 5 min
+ * each second, per  one pod is created, bound, started and ready;
+ *   50 nodes        an old one is marked as deleted, ends and is removed;
+ *                   four events are written;
+ *                   a controller asks for a consistent list, which needs the current revision
+ * the cluster       three API servers watch everything;
+ *                   every 20 s, one of them lists all pods
+ * </pre>
+ *
+ * <p>One thread uses this object; the requests run in virtual threads.
+ */
+public final class ClusterLoad implements AutoCloseable {
+    private static final int API_SERVERS = 3;
+    private static final int PODS_PER_NODE = 10;
+    private static final int NODES_PER_CHANGE = 50;
+    private static final int LEASE_SECONDS = 10;
+    private static final int STATUS_SECONDS = 300;
+    private static final double LISTS_PER_SECOND = 0.05;
+    private static final int PAGE = 10_000;
+    private static final int EVENTS = 4;
+    private static final int LOADERS = 64;
+    private static final int FILL_ATTEMPTS = 5;
+
+    private static final long NO_LEASE = 0;
+
+    private static final int LEASE_BYTES = 400;
+    private static final int NODE_BYTES = 8_000;
+    private static final int POD_BYTES = 3_000;
+    private static final int EVENT_BYTES = 800;
+
+    private static final Bytes LEASES = Bytes.of("/registry/leases/kube-node-lease/");
+    private static final Bytes NODES = Bytes.of("/registry/minions/");
+    private static final Bytes PODS = Bytes.of("/registry/pods/");
+    private static final Bytes EVENT_KEYS = Bytes.of("/registry/events/");
+    private static final List<Bytes> KINDS = List.of(LEASES, NODES, PODS, EVENT_KEYS);
+
+    private final Clock clock;
+    private final int nodes;
+    private final byte[] filling = new byte[NODE_BYTES];
+    private final List<ApiServer> servers = new ArrayList<>();
+    private final ExecutorService watchers = Executors.newVirtualThreadPerTaskExecutor();
+    private final AtomicLong turn = new AtomicLong();
+    private final AtomicLong serial = new AtomicLong();
+
+    /** The last revision of each node's lease. */
+    private final AtomicLongArray leases;
+
+    /** The last revision of each node's status. */
+    private final AtomicLongArray states;
+
+    /**
+     * The number of the pod in each place. There are always the same number of places; when a pod
+     * is replaced, the new one gets its place.
+     */
+    private final AtomicLongArray pods;
+
+    /** The last revision of the pod in each place. */
+    private final AtomicLongArray podRevisions;
+
+    private volatile RequestTimes times;
+
+    private record ApiServer(
+            PlinthClient client,
+            ObjectStorage storage,
+            EventLeases events,
+            HistoryCompactor compactor) {}
+
+    /**
+     * Connects the API servers.
+     *
+     * @param connect creates a client of the cluster under test; this object closes it
+     */
+    public ClusterLoad(
+            Clock clock, RandomGenerator random, int nodes, Supplier<PlinthClient> connect) {
+        this.clock = clock;
+        this.nodes = nodes;
+        this.times = new RequestTimes(clock);
+        this.leases = new AtomicLongArray(nodes);
+        this.states = new AtomicLongArray(nodes);
+        this.pods = new AtomicLongArray(nodes * PODS_PER_NODE);
+        this.podRevisions = new AtomicLongArray(nodes * PODS_PER_NODE);
+        random.nextBytes(filling);
+        for (int i = 0; i < API_SERVERS; i++) {
+            PlinthClient client = connect.get();
+            servers.add(
+                    new ApiServer(
+                            client,
+                            new ObjectStorage(client),
+                            new EventLeases(
+                                    client,
+                                    () -> Instant.ofEpochMilli(clock.wallMillis()),
+                                    Duration.ofHours(1)),
+                            new HistoryCompactor(client)));
+        }
+    }
+
+    private ApiServer next() {
+        return servers.get((int) (turn.getAndIncrement() % API_SERVERS));
+    }
+
+    /** Begins with the time, from which watchers compute the delay. */
+    private Bytes object(int bytes) {
+        ByteBuffer object = ByteBuffer.wrap(new byte[bytes]);
+        object.putLong(clock.monotonicNanos());
+        object.put(filling, 0, bytes - Long.BYTES);
+        return Bytes.copyOf(object.array());
+    }
+
+    private static String nameOf(long pod) {
+        return "namespace-" + pod % 100 + "/pod-" + pod;
+    }
+
+    private static Bytes pod(long number) {
+        return PODS.concat(nameOf(number));
+    }
+
+    /**
+     * Creates all nodes and pods and starts the watches. Comes before the first {@link #run}.
+     *
+     * @throws EtcdException if one could not be created
+     */
+    public void fill() throws InterruptedException {
+        Semaphore free = new Semaphore(LOADERS);
+        List<EtcdException> failed = new ArrayList<>();
+        try (ExecutorService loaders = Executors.newVirtualThreadPerTaskExecutor()) {
+            for (int i = 0; i < pods.length(); i++) {
+                int place = i;
+                free.acquire();
+                loaders.execute(() -> {
+                    try {
+                        fillPatiently(place);
+                    } catch (EtcdException e) {
+                        synchronized (failed) {
+                            failed.add(e);
+                        }
+                    } finally {
+                        free.release();
+                    }
+                });
+            }
+        }
+        if (!failed.isEmpty()) {
+            throw failed.getFirst();
+        }
+        for (ApiServer server : servers) {
+            for (Bytes kind : KINDS) {
+                watchers.execute(() -> follow(server.storage(), kind));
+            }
+        }
+    }
+
+    /** A server that has just started may take too long for the first requests. */
+    private void fillPatiently(int place) {
+        for (int attempt = 1; attempt < FILL_ATTEMPTS; attempt++) {
+            try {
+                fill(place);
+                return;
+            } catch (EtcdException.OutcomeUnknown | EtcdException.Unavailable _) {
+                // What was created is found by the next attempt.
+            }
+        }
+        fill(place);
+    }
+
+    private void fill(int place) {
+        ObjectStorage storage = next().storage();
+        if (place < nodes) {
+            leases.set(place, create(storage, LEASES.concat("node-" + place), LEASE_BYTES));
+            states.set(place, create(storage, NODES.concat("node-" + place), NODE_BYTES));
+        }
+        if (pods.get(place) == 0) {
+            pods.set(place, serial.incrementAndGet());
+        }
+        podRevisions.set(place, create(storage, pod(pods.get(place)), POD_BYTES));
+    }
+
+    private long create(ObjectStorage storage, Bytes key, int bytes) {
+        ObjectStorage.Outcome outcome = storage.create(key, object(bytes), NO_LEASE);
+        return outcome.found().map(KeyValue::modRevision).orElse(outcome.revision());
+    }
+
+    /** Watches all changes from now on. If the watch fails, a new one starts at that time. */
+    private void follow(ObjectStorage storage, Bytes kind) {
+        while (true) {
+            try (WatchCursor watch = storage.watch(kind, storage.list(kind, 1).revision())) {
+                while (true) {
+                    if (watch.next() instanceof WatchSignal.Batch batch) {
+                        note(batch.items());
+                    }
+                }
+            } catch (EtcdException.Cancelled _) {
+                return;
+            } catch (EtcdException _) {
+                times.fail();
+            }
+        }
+    }
+
+    private void note(List<WatchItem> changes) {
+        long now = clock.monotonicNanos();
+        for (WatchItem change : changes) {
+            if (change instanceof WatchItem.Put put) {
+                times.note(Kind.EVENT, now - put.now().value().asByteBuffer().getLong());
+            }
+        }
+    }
+
+    /** Starts requests for some seconds; returns when all of them have ended. */
+    public RequestTimes run(int seconds) {
+        RequestTimes measured = new RequestTimes(clock);
+        times = measured;
+        AtomicLong renewed = new AtomicLong();
+        AtomicLong reported = new AtomicLong();
+        AtomicLong replaced = new AtomicLong();
+        try (Timetable timetable = new Timetable(clock, seconds)) {
+            timetable.every(
+                    (double) nodes / LEASE_SECONDS,
+                    due -> {
+                        int node = (int) (renewed.getAndIncrement() % nodes);
+                        report(Kind.NODE_LEASE, due, LEASES, leases, node, LEASE_BYTES);
+                    });
+            timetable.every(
+                    (double) nodes / STATUS_SECONDS,
+                    due -> {
+                        int node = (int) (reported.getAndIncrement() % nodes);
+                        report(Kind.NODE_STATUS, due, NODES, states, node, NODE_BYTES);
+                    });
+            double changes = (double) nodes / NODES_PER_CHANGE;
+            timetable.every(
+                    changes,
+                    due -> replace(due, (int) (replaced.getAndIncrement() % pods.length())));
+            timetable.every(
+                    changes,
+                    due -> times.time(Kind.REVISION, due, () -> next().storage().list(PODS, 1)));
+            timetable.every(LISTS_PER_SECOND, this::listAll);
+        }
+        return measured;
+    }
+
+    private void report(
+            Kind kind, long due, Bytes prefix, AtomicLongArray revisions, int node, int bytes) {
+        Bytes key = prefix.concat("node-" + node);
+        times.time(
+                kind,
+                due,
+                () -> revisions.set(node, update(key, revisions.get(node), object(bytes))));
+    }
+
+    /** Updates an object, again if it has changed since. Returns its new revision. */
+    private long update(Bytes key, long modRevision, Bytes value) {
+        ObjectStorage storage = next().storage();
+        ObjectStorage.Outcome outcome = storage.update(key, modRevision, value);
+        while (!outcome.isDone()) {
+            long found = outcome.found().map(KeyValue::modRevision).orElse(0L);
+            outcome = storage.update(key, found, value);
+        }
+        return outcome.revision();
+    }
+
+    private void replace(long due, int place) {
+        long old = pods.get(place);
+        long oldRevision = podRevisions.get(place);
+        long young = serial.incrementAndGet();
+        AtomicLong revision = new AtomicLong();
+        ApiServer server = next();
+        boolean isThere =
+                times.time(
+                        Kind.CREATION,
+                        due,
+                        () -> revision.set(create(server.storage(), pod(young), POD_BYTES)));
+        if (!isThere) {
+            return;
+        }
+        // Bound to a node, started, ready.
+        podRevisions.set(place, change(young, revision.get(), 3));
+        pods.set(place, young);
+        for (int i = 0; i < EVENTS; i++) {
+            Bytes event = EVENT_KEYS.concat(nameOf(young) + "." + i);
+            times.time(
+                    Kind.CREATION,
+                    clock.monotonicNanos(),
+                    () ->
+                            server.storage()
+                                    .create(event, object(EVENT_BYTES), server.events().next()));
+        }
+        // Marked as deleted, ended.
+        long last = change(old, oldRevision, 2);
+        times.time(Kind.DELETION, clock.monotonicNanos(), () -> delete(pod(old), last));
+    }
+
+    private void delete(Bytes key, long modRevision) {
+        ObjectStorage storage = next().storage();
+        ObjectStorage.Outcome outcome = storage.delete(key, modRevision);
+        while (!outcome.isDone() && outcome.found().isPresent()) {
+            outcome = storage.delete(key, outcome.found().get().modRevision());
+        }
+    }
+
+    /** Updates a pod several times; returns its last revision. */
+    private long change(long pod, long modRevision, int count) {
+        AtomicLong revision = new AtomicLong(modRevision);
+        for (int i = 0; i < count; i++) {
+            times.time(
+                    Kind.UPDATE,
+                    clock.monotonicNanos(),
+                    () -> revision.set(update(pod(pod), revision.get(), object(POD_BYTES))));
+        }
+        return revision.get();
+    }
+
+    private void listAll(long due) {
+        ApiServer server = next();
+        times.time(
+                Kind.LIST,
+                due,
+                () -> {
+                    // The pages are dropped: several lists of all pods would fill the memory.
+                    ObjectStorage.Page page = server.storage().list(PODS, PAGE);
+                    while (page.next().isPresent()) {
+                        page =
+                                server.storage()
+                                        .list(PODS, page.next().get(), page.revision(), PAGE);
+                    }
+                });
+    }
+
+    /** Compacts the history up to the previous call, as API servers do every five minutes. */
+    public void compact() {
+        servers.getFirst().compactor().compact();
+    }
+
+    /** Deletes everything that the load has written. */
+    public void clear() {
+        Kv keys = servers.getFirst().client().kv();
+        for (Bytes kind : KINDS) {
+            keys.delete(Delete.prefix(kind));
+        }
+    }
+
+    @Override
+    public void close() {
+        servers.forEach(server -> server.client().close());
+        watchers.close();
+    }
+}

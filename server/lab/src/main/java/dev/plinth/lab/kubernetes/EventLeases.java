@@ -1,0 +1,47 @@
+package dev.plinth.lab.kubernetes;
+
+import dev.plinth.client.PlinthClient;
+import java.time.Duration;
+import java.time.Instant;
+import java.time.InstantSource;
+
+/**
+ * Leases for objects that expire, such as events. Up to 1,000 objects written within a minute share
+ * a lease, which lives a minute longer than asked for. Thread-safe.
+ */
+public final class EventLeases {
+    private static final int OBJECTS_MAX = 1000;
+    private static final Duration SHARED_FOR = Duration.ofMinutes(1);
+
+    /** Short leases are shared for this part of their time to live. */
+    private static final int SHARED_FOR_PART = 20;
+
+    private final PlinthClient client;
+    private final InstantSource clock;
+    private final Duration timeToLive;
+    private final Duration sharedFor;
+    private long lease;
+    private int objects = OBJECTS_MAX;
+    private Instant sharedUntil = Instant.MIN;
+
+    /** The caller closes the client. */
+    public EventLeases(PlinthClient client, InstantSource clock, Duration timeToLive) {
+        this.client = client;
+        this.clock = clock;
+        this.timeToLive = timeToLive;
+        Duration part = timeToLive.dividedBy(SHARED_FOR_PART);
+        this.sharedFor = part.compareTo(SHARED_FOR) < 0 ? part : SHARED_FOR;
+    }
+
+    /** Returns the lease for one more object. */
+    public synchronized long next() {
+        Instant now = clock.instant();
+        if (objects == OBJECTS_MAX || now.isAfter(sharedUntil)) {
+            lease = client.leases().grant(timeToLive.plus(sharedFor)).id();
+            sharedUntil = now.plus(sharedFor);
+            objects = 0;
+        }
+        objects++;
+        return lease;
+    }
+}

@@ -1,0 +1,146 @@
+package dev.plinth.lab.kubernetes;
+
+import dev.plinth.client.Bytes;
+import dev.plinth.client.CallOptions;
+import dev.plinth.client.Cmp;
+import dev.plinth.client.Delete;
+import dev.plinth.client.KeyRange;
+import dev.plinth.client.KeyValue;
+import dev.plinth.client.Op;
+import dev.plinth.client.PlinthClient;
+import dev.plinth.client.Put;
+import dev.plinth.client.Range;
+import dev.plinth.client.RangeResult;
+import dev.plinth.client.Txn;
+import dev.plinth.client.TxnResult;
+import dev.plinth.client.WatchCursor;
+import dev.plinth.client.WatchSpec;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Objects;
+import java.util.Optional;
+
+/**
+ * Stores objects with the requests of an API server. A write succeeds only if the object is still
+ * at the revision that the caller has seen; otherwise the answer contains the current object.
+ *
+ * <p>All methods block and are thread-safe. They throw {@link dev.plinth.client.EtcdException}.
+ */
+public final class ObjectStorage {
+    private final PlinthClient client;
+    private final PlinthClient watching;
+
+    /** The caller closes the client. */
+    public ObjectStorage(PlinthClient client) {
+        this.client = client;
+        // Otherwise a member without a leader keeps its watchers waiting.
+        this.watching = client.with(CallOptions.DEFAULT.withRequiredLeader());
+    }
+
+    /**
+     * The result of a write.
+     *
+     * @param isDone whether it succeeded
+     * @param revision of the store after it
+     * @param found the current object if the write failed and there is one
+     */
+    public record Outcome(boolean isDone, long revision, Optional<KeyValue> found) {}
+
+    /**
+     * A page of a list.
+     *
+     * @param revision of all pages of this list
+     * @param next first key of the next page; empty on the last one
+     */
+    public record Page(List<KeyValue> items, long revision, Optional<Bytes> next) {}
+
+    /** Creates an object; fails if it exists. */
+    public Outcome create(Bytes key, Bytes value, long lease) {
+        return write(key, 0, Put.of(key, value).lease(lease));
+    }
+
+    /** Updates an object as it was read. */
+    public Outcome update(KeyValue before, Bytes value) {
+        return write(before.key(), before.modRevision(), Put.of(before.key(), value));
+    }
+
+    /** Updates an object that was last changed at {@code modRevision}. */
+    public Outcome update(Bytes key, long modRevision, Bytes value) {
+        return write(key, modRevision, Put.of(key, value));
+    }
+
+    /** Deletes an object that was last changed at {@code modRevision}. */
+    public Outcome delete(Bytes key, long modRevision) {
+        return write(key, modRevision, Delete.key(key));
+    }
+
+    private Outcome write(Bytes key, long expected, Op write) {
+        TxnResult result =
+                client.kv()
+                        .txn(
+                                Txn.when(Cmp.modRevision(key).is(expected))
+                                        .then(write)
+                                        .orElse(Range.key(key)));
+        return new Outcome(
+                result.succeeded(),
+                result.header().revision(),
+                result.succeeded() ? Optional.empty() : result.range(0).first());
+    }
+
+    /** Reads the current object. */
+    public Optional<KeyValue> get(Bytes key) {
+        return client.kv().range(Range.key(key).limit(1)).first();
+    }
+
+    /** Reads the first page of the current list. */
+    public Page list(Bytes prefix, int limit) {
+        return list(prefix, prefix, 0, limit);
+    }
+
+    /**
+     * Reads a page of a list.
+     *
+     * @param from its first key
+     * @param revision of the list; 0 for the current one
+     */
+    public Page list(Bytes prefix, Bytes from, long revision, int limit) {
+        Bytes end = Objects.requireNonNull(prefix.prefixEnd(), "a prefix of text");
+        RangeResult result =
+                client.kv().range(Range.of(KeyRange.between(from, end)).at(revision).limit(limit));
+        return new Page(
+                result.items(),
+                revision == 0 ? result.header().revision() : revision,
+                result.more()
+                        ? Optional.of(result.items().getLast().key().concat("\0"))
+                        : Optional.empty());
+    }
+
+    /** Reads all pages of the current list. */
+    public Page listAll(Bytes prefix, int limit) {
+        Page page = list(prefix, limit);
+        List<KeyValue> items = new ArrayList<>(page.items());
+        while (page.next().isPresent()) {
+            page = list(prefix, page.next().get(), page.revision(), limit);
+            items.addAll(page.items());
+        }
+        return new Page(items, page.revision(), Optional.empty());
+    }
+
+    /** Counts objects, as API servers do for their metrics. */
+    public long count(Bytes prefix) {
+        return client.kv().range(Range.prefix(prefix).countOnly()).count();
+    }
+
+    /**
+     * Watches all changes after a revision, with the previous objects and progress notifications.
+     */
+    public WatchCursor watch(Bytes prefix, long after) {
+        return watching.watches()
+                .open(WatchSpec.prefix(prefix).from(after + 1).withPrevious().withProgress());
+    }
+
+    /** Requests a progress notification for all watches. */
+    public void requestProgress() {
+        watching.watches().requestProgress();
+    }
+}

@@ -1,0 +1,168 @@
+package dev.plinth.lab.load;
+
+import com.google.protobuf.MessageLite;
+import dev.plinth.api.etcdserverpb.KVGrpc;
+import dev.plinth.api.etcdserverpb.LeaseGrantRequest;
+import dev.plinth.api.etcdserverpb.LeaseGrpc;
+import io.grpc.MethodDescriptor;
+import java.io.IOException;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.concurrent.ThreadLocalRandom;
+import java.util.concurrent.TimeUnit;
+import java.util.function.IntConsumer;
+import java.util.function.LongFunction;
+import org.HdrHistogram.Histogram;
+
+/**
+ * Logical clients that share some connections. Each one sends its next request when the previous
+ * one has been answered.
+ *
+ * <p>All clients and connections run on a single event-loop thread, which also updates the
+ * histogram, so there are no locks and no hand-offs.
+ */
+public final class ClosedLoop implements AutoCloseable {
+    /** So long that no lease expires during a later measurement. */
+    private static final long LEASE_SECONDS = TimeUnit.DAYS.toSeconds(1);
+
+    // A transaction of the load stays within etcd's default limits.
+    private static final int LOAD_PUTS = 128;
+    private static final int LOAD_BYTES = 1 << 20;
+    private static final int LOAD_CLIENTS = 16;
+
+    private final LoopThread loop;
+    private final List<LoadConnection> connections = new ArrayList<>();
+
+    /** The lease of the first client; those of the others follow. Other loops have other ones. */
+    private final long firstLease = ThreadLocalRandom.current().nextLong(1, Long.MAX_VALUE / 2);
+
+    private int leases;
+
+    public ClosedLoop(String endpoint, int connections) {
+        this(new LoopThread(), endpoint, connections);
+    }
+
+    /** Runs on the given thread, and ends it when it is closed. */
+    ClosedLoop(LoopThread loop, String endpoint, int connections) {
+        this.loop = loop;
+        for (int i = 0; i < connections; i++) {
+            this.connections.add(loop.open(endpoint));
+        }
+    }
+
+    /** The result of a run; {@code firstError} is empty if no call failed. */
+    public record Outcome(
+            Histogram latencies, long elapsedNanos, long failures, String firstError) {
+        public double perSecond() {
+            return latencies.getTotalCount() * 1e9 / elapsedNanos;
+        }
+
+        public String failuresText() {
+            return failures + " calls failed, the first with " + firstError;
+        }
+
+        /** For runs on whose effect a measurement depends. */
+        public Outcome requireNoFailure() throws IOException {
+            if (failures > 0) {
+                throw new IOException(failuresText());
+            }
+            return this;
+        }
+    }
+
+    /**
+     * Makes {@code total} calls with {@code clients} clients.
+     *
+     * @throws IOException with the first error if every call failed
+     */
+    public Outcome run(Workload workload, Workload.Requests requests, int clients, long total)
+            throws IOException, InterruptedException {
+        LongFunction<MessageLite> numbered = number -> workload.request(requests, number);
+        return workload == Workload.LEASE_KEEP_ALIVE
+                ? renew(numbered, clients, total)
+                : run(workload.method(), numbered, clients, total);
+    }
+
+    /** Likewise, for any method that takes a single request. Requests are numbered from 0. */
+    public Outcome run(
+            MethodDescriptor<?, ?> method,
+            LongFunction<MessageLite> requests,
+            int clients,
+            long total)
+            throws IOException, InterruptedException {
+        return call(new ClosedLoopRun(clients, total, Long.MAX_VALUE), method, requests);
+    }
+
+    /** Makes calls until the time is over; each client makes at least one. */
+    public Outcome runFor(
+            MethodDescriptor<?, ?> method,
+            LongFunction<MessageLite> requests,
+            int clients,
+            Duration time)
+            throws IOException, InterruptedException {
+        return call(new ClosedLoopRun(clients, Long.MAX_VALUE, time.toNanos()), method, requests);
+    }
+
+    /**
+     * Makes at least {@code count} puts in large transactions, which is several times faster than
+     * one by one.
+     *
+     * @throws IOException if one fails
+     */
+    public void load(Workload.Requests requests, long count)
+            throws IOException, InterruptedException {
+        int fitting = LOAD_BYTES / Math.max(1, requests.value().size());
+        // A transaction must not put a key twice.
+        int puts = Math.clamp(fitting, 1, Math.min(LOAD_PUTS, requests.keySpace()));
+        long total = Math.ceilDiv(count, puts);
+        run(KVGrpc.getTxnMethod(), number -> requests.txn(number, puts), LOAD_CLIENTS, total)
+                .requireNoFailure();
+    }
+
+    private Outcome call(
+            ClosedLoopRun run, MethodDescriptor<?, ?> method, LongFunction<MessageLite> requests)
+            throws IOException, InterruptedException {
+        return complete(run, client -> run.startCaller(connectionOf(client), method, requests));
+    }
+
+    private Outcome renew(LongFunction<MessageLite> renewals, int clients, long total)
+            throws IOException, InterruptedException {
+        if (leases < clients) {
+            long first = firstLease + leases;
+            int missing = clients - leases;
+            run(LeaseGrpc.getLeaseGrantMethod(), number -> grant(first + number), missing, missing);
+            leases = clients;
+        }
+        ClosedLoopRun run = new ClosedLoopRun(clients, total, Long.MAX_VALUE);
+        return complete(
+                run,
+                client ->
+                        run.startRenewer(
+                                connectionOf(client), renewals.apply(firstLease + client)));
+    }
+
+    private static LeaseGrantRequest grant(long lease) {
+        return LeaseGrantRequest.newBuilder().setID(lease).setTTL(LEASE_SECONDS).build();
+    }
+
+    private LoadConnection connectionOf(int client) {
+        return connections.get(client % connections.size());
+    }
+
+    private Outcome complete(ClosedLoopRun run, IntConsumer startClient)
+            throws IOException, InterruptedException {
+        loop.group()
+                .execute(() -> {
+                    for (int client = 0; client < run.clients(); client++) {
+                        startClient.accept(client);
+                    }
+                });
+        return run.await();
+    }
+
+    @Override
+    public void close() {
+        loop.close();
+    }
+}

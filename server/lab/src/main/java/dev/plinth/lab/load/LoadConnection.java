@@ -1,0 +1,252 @@
+package dev.plinth.lab.load;
+
+import com.google.protobuf.MessageLite;
+import io.grpc.MethodDescriptor;
+import io.grpc.Status;
+import io.netty.buffer.ByteBuf;
+import io.netty.channel.Channel;
+import io.netty.channel.EventLoop;
+import io.netty.channel.epoll.EpollSocketChannel;
+import io.netty.handler.codec.http2.Http2CodecUtil;
+import io.netty.handler.codec.http2.Http2Exception;
+import io.netty.handler.codec.http2.Http2Headers;
+import io.netty.util.collection.IntObjectHashMap;
+import io.netty.util.collection.IntObjectMap;
+import java.io.IOException;
+import java.net.InetSocketAddress;
+import java.util.ArrayDeque;
+import java.util.List;
+import java.util.Queue;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * A gRPC connection without TLS that costs its own process little. A general gRPC client needs as
+ * much CPU time for a call as a fast server, so on the same machine it would hide the server's
+ * speed. The server sees a usual client.
+ *
+ * <p>Everything that listeners send while a batch of answers is read goes out in one write. The
+ * connection is never opened again: once it is lost, all calls fail. Except for {@link #open}, only
+ * the event loop may use it.
+ */
+final class LoadConnection {
+    private static final int STREAM_WINDOW_BYTES = 1 << 20;
+    private static final int CONNECTION_WINDOW_BYTES = 10 * STREAM_WINDOW_BYTES;
+
+    private final Channel channel = new EpollSocketChannel();
+    private final LoadFrameWriter frames = new LoadFrameWriter(channel);
+    private final HeaderCodec headers;
+    private final IntObjectMap<LoadStream> streams = new IntObjectHashMap<>();
+
+    /** Streams with something to send. They may wait for a window or for other streams to end. */
+    private final Queue<LoadStream> writers = new ArrayDeque<>();
+
+    // The server's limits. No stream starts before its first settings have arrived.
+    private boolean hasSettings;
+    private long streamsMax = Long.MAX_VALUE;
+    private long initialWindow = Http2CodecUtil.DEFAULT_WINDOW_SIZE;
+    private long window = Http2CodecUtil.DEFAULT_WINDOW_SIZE;
+
+    private int nextId = 1;
+
+    /** Bytes from the server for which it has not got a window update yet. */
+    private int received;
+
+    private boolean isFlushDue;
+
+    /** Why no more streams can start. */
+    private @Nullable Status refusal;
+
+    private LoadConnection(String endpoint) {
+        headers = new HeaderCodec(endpoint);
+    }
+
+    /** Starts to connect to a host and port. Calls need not wait for the result. */
+    static LoadConnection open(EventLoop loop, String endpoint) {
+        int colon = endpoint.lastIndexOf(':');
+        InetSocketAddress address =
+                new InetSocketAddress(
+                        endpoint.substring(0, colon),
+                        Integer.parseInt(endpoint.substring(colon + 1)));
+        LoadConnection connection = new LoadConnection(endpoint);
+        Channel channel = connection.channel;
+        channel.pipeline().addLast(new LoadFrameReader(connection));
+        var _ = loop.register(channel).syncUninterruptibly();
+        var _ =
+                channel.connect(address)
+                        .addListener(connected -> {
+                            if (!connected.isSuccess()) {
+                                connection.fail(String.valueOf(connected.cause()));
+                            }
+                        });
+        return connection;
+    }
+
+    /** Makes a call with a single request. The listener hears of it after this method returns. */
+    void call(MethodDescriptor<?, ?> method, MessageLite request, LoadStream.Listener listener) {
+        LoadStream stream = new LoadStream(this, method, listener);
+        stream.send(request);
+        stream.finish();
+    }
+
+    void wantsToWrite(LoadStream stream) {
+        writers.add(stream);
+        if (!isFlushDue) {
+            isFlushDue = true;
+            channel.eventLoop().execute(this::flush);
+        }
+    }
+
+    /** Sends what the server's limits allow. */
+    void flush() {
+        isFlushDue = false;
+        for (int left = writers.size(); left > 0; left--) {
+            LoadStream stream = writers.remove();
+            if (stream.id == 0 && !stream.isOver) {
+                start(stream);
+            }
+            if (stream.id != 0 && !stream.isOver) {
+                long allowed = Math.min(window, initialWindow + stream.credit);
+                window -= stream.write(frames, allowed);
+            }
+            if (stream.hasUnsent() && !stream.isOver) {
+                writers.add(stream);
+            }
+        }
+        frames.flush();
+    }
+
+    private void start(LoadStream stream) {
+        if (refusal != null) {
+            end(stream, refusal);
+        } else if (nextId < 0) {
+            end(stream, Status.UNAVAILABLE.withDescription("all stream numbers are used up"));
+        } else if (hasSettings && streams.size() < streamsMax) {
+            try {
+                frames.headers(nextId, headers.request(nextId, stream.method));
+            } catch (Http2Exception e) {
+                end(stream, Status.INTERNAL.withDescription(e.toString()));
+                return;
+            }
+            stream.id = nextId;
+            nextId += 2;
+            streams.put(stream.id, stream);
+        }
+    }
+
+    private void end(LoadStream stream, Status status) {
+        streams.remove(stream.id);
+        stream.isOver = true;
+        stream.listener.ended(status);
+    }
+
+    /** The server has closed its side. An open client's side would count against its limit. */
+    private void endByServer(LoadStream stream, Status status) {
+        if (!stream.isHalfClosed()) {
+            frames.cancel(stream.id);
+        }
+        end(stream, status);
+    }
+
+    // The LoadFrameReader calls the following methods.
+
+    void connected() {
+        frames.preface(STREAM_WINDOW_BYTES, CONNECTION_WINDOW_BYTES);
+        frames.flush();
+    }
+
+    /** Announces frames, and a call of {@link #flush} after them. */
+    void reading() {
+        isFlushDue = true;
+    }
+
+    /** Takes a DATA frame, whose {@code length} includes padding. */
+    void data(int id, ByteBuf bytes, int length, boolean isLast) throws IOException {
+        received = replenish(0, received + length, CONNECTION_WINDOW_BYTES);
+        LoadStream stream = streams.get(id);
+        if (stream == null) {
+            return;
+        }
+        stream.listener.data(bytes);
+        if (isLast) {
+            endByServer(stream, Status.INTERNAL.withDescription("the answer has no trailers"));
+        } else {
+            stream.received = replenish(id, stream.received + length, STREAM_WINDOW_BYTES);
+        }
+    }
+
+    /** Updates a window when a quarter is used, as gRPC for Go does. Returns what remains used. */
+    private int replenish(int id, int used, int size) {
+        if (used < size / 4) {
+            return used;
+        }
+        frames.windowUpdate(id, used);
+        return 0;
+    }
+
+    void headers(int id, ByteBuf block, boolean isLast) throws Http2Exception {
+        Http2Headers decoded = headers.response(id, block);
+        LoadStream stream = streams.get(id);
+        if (isLast && stream != null) {
+            endByServer(stream, HeaderCodec.status(decoded));
+        }
+    }
+
+    void settings(ByteBuf payload) throws Http2Exception {
+        while (payload.isReadable()) {
+            char setting = payload.readChar();
+            long value = payload.readUnsignedInt();
+            switch (setting) {
+                case Http2CodecUtil.SETTINGS_HEADER_TABLE_SIZE -> headers.limitTable(value);
+                case Http2CodecUtil.SETTINGS_MAX_CONCURRENT_STREAMS -> streamsMax = value;
+                case Http2CodecUtil.SETTINGS_INITIAL_WINDOW_SIZE -> initialWindow = value;
+                default -> {
+                    // The others do not limit what this client sends.
+                }
+            }
+        }
+        hasSettings = true;
+        frames.acknowledgeSettings();
+    }
+
+    void ping(long payload) {
+        frames.acknowledgePing(payload);
+    }
+
+    void windowUpdate(int id, int bytes) {
+        LoadStream stream = streams.get(id);
+        if (id == 0) {
+            window += bytes;
+        } else if (stream != null) {
+            stream.credit += bytes;
+        }
+    }
+
+    void reset(int id, String reason) {
+        LoadStream stream = streams.get(id);
+        if (stream != null) {
+            end(stream, Status.UNAVAILABLE.withDescription("RST_STREAM: " + reason));
+        }
+    }
+
+    /** The server still answers the streams up to {@code lastId}. */
+    void goAway(int lastId, String reason) {
+        refuseAbove(lastId, "GOAWAY: " + reason);
+    }
+
+    /** Closes the connection and fails all calls. */
+    void fail(String reason) {
+        refuseAbove(0, reason);
+        flush();
+        var _ = channel.close();
+    }
+
+    private void refuseAbove(int lastId, String reason) {
+        Status first = refusal == null ? Status.UNAVAILABLE.withDescription(reason) : refusal;
+        refusal = first;
+        for (LoadStream stream : List.copyOf(streams.values())) {
+            if (stream.id > lastId) {
+                end(stream, first);
+            }
+        }
+    }
+}

@@ -1,0 +1,45 @@
+package dev.plinth.lab.load;
+
+import io.netty.buffer.ByteBuf;
+import io.netty.buffer.Unpooled;
+import java.io.IOException;
+
+/** Finds the gRPC messages in the bytes of a stream. It copies one only if it spans frames. */
+final class LoadMessageReader {
+    /** Receives a message without its prefix. The bytes are valid until it returns. */
+    @FunctionalInterface
+    interface Receiver {
+        void message(ByteBuf message) throws IOException;
+    }
+
+    private final Receiver receiver;
+
+    /** The first part of an incomplete message. */
+    private final ByteBuf partial = Unpooled.buffer();
+
+    LoadMessageReader(Receiver receiver) {
+        this.receiver = receiver;
+    }
+
+    /** Takes the next bytes of the stream. */
+    void add(ByteBuf bytes) throws IOException {
+        if (partial.isReadable()) {
+            partial.writeBytes(bytes);
+            messages(partial);
+            partial.discardReadBytes();
+        } else {
+            messages(bytes);
+            partial.clear().writeBytes(bytes);
+        }
+    }
+
+    private void messages(ByteBuf in) throws IOException {
+        while (in.readableBytes() >= LoadStream.PREFIX_BYTES) {
+            long length = in.getUnsignedInt(in.readerIndex() + 1);
+            if (length > in.readableBytes() - LoadStream.PREFIX_BYTES) {
+                return;
+            }
+            receiver.message(in.skipBytes(LoadStream.PREFIX_BYTES).readSlice((int) length));
+        }
+    }
+}

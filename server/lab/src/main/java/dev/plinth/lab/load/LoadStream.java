@@ -1,0 +1,107 @@
+package dev.plinth.lab.load;
+
+import com.google.protobuf.CodedOutputStream;
+import com.google.protobuf.MessageLite;
+import io.grpc.MethodDescriptor;
+import io.grpc.Status;
+import io.netty.buffer.ByteBuf;
+import io.netty.handler.codec.http2.Http2CodecUtil;
+import java.io.IOException;
+import java.io.UncheckedIOException;
+import java.nio.ByteBuffer;
+import java.util.ArrayDeque;
+import java.util.Queue;
+
+/** A gRPC call on a {@link LoadConnection}. Only the connection's event loop may use it. */
+final class LoadStream {
+    /** The header of each message: a byte that says whether it is compressed, and the length. */
+    static final int PREFIX_BYTES = 5;
+
+    /** Receives the server's side of a call, on the event loop. */
+    interface Listener {
+        /** The next bytes of the answers with their prefixes; valid until this method returns. */
+        void data(ByteBuf bytes) throws IOException;
+
+        /** The call is over. Nothing follows. */
+        void ended(Status status);
+    }
+
+    private final LoadConnection connection;
+    private final Queue<ByteBuffer> unsent = new ArrayDeque<>(1);
+    private boolean isFinished;
+
+    final MethodDescriptor<?, ?> method;
+    final Listener listener;
+
+    /** 0 until the headers are written. */
+    int id;
+
+    /** What the server has allowed beyond the initial window, minus what was sent. */
+    long credit;
+
+    /** Bytes from the server for which it has not got a window update yet. */
+    int received;
+
+    boolean isOver;
+
+    /** The server hears of the call with its first message. */
+    LoadStream(LoadConnection connection, MethodDescriptor<?, ?> method, Listener listener) {
+        this.connection = connection;
+        this.method = method;
+        this.listener = listener;
+    }
+
+    /** Sends a message, after which more may follow. */
+    void send(MessageLite message) {
+        int size = message.getSerializedSize();
+        ByteBuffer bytes = ByteBuffer.allocate(PREFIX_BYTES + size).putInt(1, size);
+        try {
+            message.writeTo(CodedOutputStream.newInstance(bytes.array(), PREFIX_BYTES, size));
+        } catch (IOException e) {
+            throw new UncheckedIOException(e);
+        }
+        enqueue(bytes);
+    }
+
+    /** Tells the server that no more messages follow. */
+    void finish() {
+        isFinished = true;
+        if (unsent.isEmpty()) {
+            enqueue(ByteBuffer.allocate(0));
+        }
+    }
+
+    private void enqueue(ByteBuffer bytes) {
+        if (unsent.isEmpty()) {
+            connection.wantsToWrite(this);
+        }
+        unsent.add(bytes);
+    }
+
+    boolean hasUnsent() {
+        return !unsent.isEmpty();
+    }
+
+    /** Whether the server has been sent the end of this side of the stream. */
+    boolean isHalfClosed() {
+        return isFinished && unsent.isEmpty();
+    }
+
+    /** Writes at most {@code allowed} bytes of the messages, and returns how many. */
+    long write(LoadFrameWriter frames, long allowed) {
+        long written = 0;
+        for (ByteBuffer next = unsent.peek(); next != null; next = unsent.peek()) {
+            int fitting = Math.min(next.remaining(), Http2CodecUtil.DEFAULT_MAX_FRAME_SIZE);
+            int length = Math.clamp(allowed - written, 0, fitting);
+            if (length == next.remaining()) {
+                unsent.remove();
+            } else if (length == 0) {
+                break;
+            }
+            frames.data(id, next, length, isHalfClosed());
+            written += length;
+        }
+        credit -= written;
+        return written;
+    }
+}

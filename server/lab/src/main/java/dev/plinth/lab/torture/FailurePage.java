@@ -1,0 +1,128 @@
+package dev.plinth.lab.torture;
+
+import dev.plinth.lab.torture.Disturbances.Disturbance;
+import dev.plinth.report.HtmlPage;
+import java.util.Comparator;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Locale;
+import java.util.Set;
+
+/** The HTML report of a round in which a promise was broken. */
+final class FailurePage {
+    private static final int DRAWN_MAX = 10;
+    private static final int CALLS_DRAWN_MAX = 3_000;
+    private static final long BEFORE_NANOS = 3_000_000_000L;
+    private static final long AFTER_NANOS = 500_000_000L;
+
+    private final Round.Result result;
+    private final String command;
+    private final List<String> members;
+
+    /**
+     * Creates the page of a round.
+     *
+     * @param command that repeats the same faults
+     * @param members their names, in the order of the rows
+     */
+    FailurePage(Round.Result result, String command, List<String> members) {
+        this.result = result;
+        this.command = command;
+        this.members = members;
+    }
+
+    String html() {
+        RoundPlan plan = result.plan();
+        StringBuilder body = new StringBuilder();
+        body.append("<p>Traffic: ")
+                .append(plan.shape().word())
+                .append("; ")
+                .append(HtmlPage.escape(plan.limits().toString()))
+                .append(".</p>\n<p>The same faults again: <code>")
+                .append(HtmlPage.escape(command))
+                .append("</code></p>\n<div class=\"tiles\">\n");
+        tile(body, "violations", result.violations().count());
+        tile(body, "calls", result.operations().size());
+        tile(body, "revisions", result.revisions());
+        tile(body, "faults", result.disturbances().size());
+        body.append("</div>\n<h2>Faults</h2>\n");
+        long end =
+                result.operations().stream().mapToLong(Operation::end).max().orElse(BEFORE_NANOS);
+        body.append(new Timeline(0, end).members(members, result.disturbances()).svg());
+        faults(body);
+        body.append("<h2>Violations</h2>\n");
+        List<Violation> first = result.violations().first();
+        for (int i = 0; i < first.size(); i++) {
+            violation(body, first.get(i), i < DRAWN_MAX);
+        }
+        return HtmlPage.of(
+                String.format(
+                        Locale.ROOT,
+                        "plinth torture: round %d, %d members",
+                        plan.number(),
+                        plan.members()),
+                body.toString());
+    }
+
+    private static void tile(StringBuilder body, String label, long value) {
+        body.append(
+                String.format(
+                        Locale.ROOT, "<div class=\"tile\"><b>%,d</b>%s</div>%n", value, label));
+    }
+
+    private void faults(StringBuilder body) {
+        body.append("<table>\n<tr><th>from</th><th>to</th><th>what</th></tr>\n");
+        for (Disturbance each : result.disturbances()) {
+            body.append(
+                    String.format(
+                            Locale.ROOT,
+                            "<tr><td class=\"n\">%.3f s</td><td class=\"n\">%.3f s</td><td>%s</td></tr>%n",
+                            each.begin() / 1e9,
+                            each.end() / 1e9,
+                            HtmlPage.escape(each.what())));
+        }
+        body.append("</table>\n");
+    }
+
+    private void violation(StringBuilder body, Violation violation, boolean isDrawn) {
+        body.append(
+                String.format(
+                        Locale.ROOT,
+                        "<h3>%.3f s: %s</h3>%n<p>%s</p>%n",
+                        violation.time() / 1e9,
+                        HtmlPage.escape(violation.promise()),
+                        HtmlPage.escape(violation.text()).replace("\n", "<br>")));
+        if (!violation.operations().isEmpty()) {
+            body.append("<ul>\n");
+            violation
+                    .operations()
+                    .forEach(each ->
+                            body.append("<li>")
+                                    .append(HtmlPage.escape(each.toString()))
+                                    .append("</li>\n"));
+            body.append("</ul>\n");
+        }
+        if (isDrawn) {
+            body.append(drawing(violation));
+        }
+    }
+
+    /** A timeline of the seconds around the violation. */
+    private String drawing(Violation violation) {
+        Set<Operation> marked = new HashSet<>(violation.operations());
+        long end = violation.time() + AFTER_NANOS;
+        long begin = Math.max(0, violation.time() - BEFORE_NANOS);
+        List<Operation> near =
+                result.operations().stream()
+                        .filter(each -> each.end() >= begin && each.begin() <= end)
+                        .sorted(
+                                Comparator.comparingLong(
+                                        each -> Math.abs(each.end() - violation.time())))
+                        .limit(CALLS_DRAWN_MAX)
+                        .toList();
+        return new Timeline(begin, end)
+                .members(members, result.disturbances())
+                .calls(near, marked)
+                .svg();
+    }
+}

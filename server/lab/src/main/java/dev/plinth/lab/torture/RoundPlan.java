@@ -1,0 +1,132 @@
+package dev.plinth.lab.torture;
+
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Set;
+import java.util.SplittableRandom;
+import java.util.random.RandomGenerator;
+
+/**
+ * The plan of a round. It depends only on the seed, the number of the round and the choices of the
+ * user. A shorter round has the first faults of a longer one.
+ *
+ * @param number 1 for the first
+ * @param foreigners indexes of the members that run another program
+ * @param smallDisk index of the member whose disk can be filled, or {@link #NONE}
+ */
+record RoundPlan(
+        int number,
+        int members,
+        Shape shape,
+        Limits limits,
+        Set<Integer> foreigners,
+        List<Fault> faults,
+        int smallDisk,
+        long trafficSeed) {
+    /** No member. */
+    static final int NONE = -1;
+
+    private static final long SEED_STEP = 0x9E3779B97F4A7C15L;
+    private static final double LEADER_SHARE = 0.4;
+    private static final double QUICK_SHARE = 0.3;
+    private static final double ONE_WAY_SHARE = 0.3;
+    private static final double SHORTEST_SECONDS = 0.1;
+    private static final double LONGEST_SECONDS = 30;
+    private static final double KILL_SECONDS_MAX = 10;
+    private static final double WITHOUT_MAJORITY_SECONDS_MAX = 4;
+
+    /** What a plan may contain. */
+    record Choices(List<Integer> members, List<Shape> shapes, Set<Fault.Kind> faults) {}
+
+    /**
+     * Draws a round.
+     *
+     * @param length how long clients make calls
+     */
+    static RoundPlan draw(
+            long seed, int number, Choices choices, Duration length, boolean hasForeigners) {
+        SplittableRandom random = new SplittableRandom(seed + number * SEED_STEP);
+        int index = number - 1;
+        List<Shape> shapes = choices.shapes();
+        List<Integer> sizes = choices.members();
+        Shape shape = shapes.get(index % shapes.size());
+        // Takes the sizes in turn, and gets to every pair of traffic and size.
+        int members = sizes.get((index % shapes.size() + index / shapes.size()) % sizes.size());
+        Limits limits = Limits.draw(random.split());
+        Set<Integer> foreigners = foreigners(members, hasForeigners, random.split());
+        long trafficSeed = random.nextLong();
+        List<Fault.Kind> kinds =
+                choices.faults().stream()
+                        .filter(kind -> kind.membersMin() <= members)
+                        .sorted()
+                        .toList();
+        int smallDisk = random.nextInt(members);
+        return new RoundPlan(
+                number,
+                members,
+                shape,
+                limits,
+                foreigners,
+                faults(kinds, members, smallDisk, length, random.split()),
+                kinds.contains(Fault.Kind.FULL_DISK) ? smallDisk : NONE,
+                trafficSeed);
+    }
+
+    /** A minority of the members, but at least one if there are several. */
+    private static Set<Integer> foreigners(int members, boolean isWanted, RandomGenerator random) {
+        if (!isWanted || members == 1) {
+            return Set.of();
+        }
+        int first = random.nextInt(members);
+        return members > 3 && random.nextBoolean()
+                ? Set.of(first, (first + 1) % members)
+                : Set.of(first);
+    }
+
+    private static List<Fault> faults(
+            List<Fault.Kind> kinds,
+            int members,
+            int smallDisk,
+            Duration length,
+            RandomGenerator random) {
+        List<Fault> faults = new ArrayList<>();
+        List<Double> ends = new ArrayList<>();
+        double at = 1 + 2 * random.nextDouble();
+        while (!kinds.isEmpty() && at < length.toMillis() / 1e3) {
+            Fault.Kind kind = kinds.get(random.nextInt(kinds.size()));
+            boolean isLeader = random.nextDouble() < LEADER_SHARE;
+            int victim = random.nextInt(members);
+            if (kind == Fault.Kind.FULL_DISK) {
+                isLeader = false;
+                victim = smallDisk;
+            }
+            double share = random.nextDouble();
+            double longest = kind == Fault.Kind.KILL ? KILL_SECONDS_MAX : LONGEST_SECONDS;
+            double seconds = SHORTEST_SECONDS * Math.pow(longest / SHORTEST_SECONDS, share);
+            double now = at;
+            long others = ends.stream().filter(end -> end > now).count();
+            if (others + 1 > (members - 1) / 2) {
+                // The cluster loses its majority. Keep that short: it finds few bugs while it
+                // cannot write.
+                seconds = Math.min(seconds, WITHOUT_MAJORITY_SECONDS_MAX);
+            }
+            ends.add(at + seconds);
+            faults.add(
+                    new Fault(
+                            kind,
+                            millis(at),
+                            isLeader ? Fault.LEADER : victim,
+                            millis(seconds),
+                            random.nextDouble() < ONE_WAY_SHARE && kind == Fault.Kind.PARTITION));
+            // Most faults end before the next one starts; some overlap.
+            double gap = 4 * random.nextDouble();
+            at += random.nextDouble() < QUICK_SHARE ? gap / 4 : seconds + gap;
+        }
+        return faults;
+    }
+
+    private static Duration millis(double seconds) {
+        return Duration.ofMillis(Math.round(seconds * 1e3));
+    }
+}

@@ -1,0 +1,223 @@
+package dev.plinth.lab.torture;
+
+import dev.plinth.client.ClusterMember;
+import dev.plinth.client.EtcdException;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Locale;
+import java.util.Optional;
+import java.util.function.BiConsumer;
+import java.util.random.RandomGenerator;
+import java.util.stream.Collectors;
+import org.jspecify.annotations.Nullable;
+
+/** A new cluster of processes that reach each other through proxies. */
+final class TestCluster implements AutoCloseable {
+    private static final int PORTS_PER_MEMBER = 3;
+    private static final Duration START_LIMIT = Duration.ofMinutes(3);
+    private static final Duration CHANGE_LIMIT = Duration.ofMinutes(1);
+    private static final long RETRY_MILLIS = 200;
+
+    private final Network network = new Network();
+    private final List<Member> members = new ArrayList<>();
+    private final List<PeerProxy> proxies = new ArrayList<>();
+    private final @Nullable SmallDisk disk;
+    private final List<String> flags;
+    private int generation = 1;
+
+    /**
+     * Starts the members and returns when all of them serve.
+     *
+     * @param folder empty or missing
+     * @param programs one for each member
+     * @param smallDisk index of the member whose disk can be filled, or {@link RoundPlan#NONE}
+     * @param onDeath receives the member that exited on its own, and the end of its log
+     */
+    TestCluster(
+            Path folder,
+            List<Program> programs,
+            Limits limits,
+            int smallDisk,
+            Guardian guardian,
+            RandomGenerator random,
+            BiConsumer<Member, String> onDeath)
+            throws IOException, InterruptedException {
+        this.flags = flags(programs, limits);
+        Files.createDirectories(folder);
+        disk =
+                smallDisk == RoundPlan.NONE
+                        ? null
+                        : new SmallDisk(folder.resolve("small-disk"), guardian);
+        int port = Ports.free(programs.size() * PORTS_PER_MEMBER, random);
+        for (int i = 0; i < programs.size(); i++) {
+            int index = i;
+            members.add(
+                    new Member(
+                            "m" + (i + 1),
+                            folder,
+                            port + i * PORTS_PER_MEMBER,
+                            programs.get(i),
+                            guardian,
+                            i == smallDisk ? disk : null,
+                            log -> onDeath.accept(members.get(index), log)));
+        }
+        try {
+            for (Member member : members) {
+                proxies.add(
+                        new PeerProxy(
+                                network, member.name(), member.peerPort(), member.listenPort()));
+            }
+            String all = members.stream().map(Member::inCluster).collect(Collectors.joining(","));
+            for (Member member : members) {
+                member.start(all, "new", member.program().supported(flags));
+            }
+            for (Member member : members) {
+                if (!member.awaitServing(START_LIMIT)) {
+                    throw new IOException(
+                            String.format(
+                                    Locale.ROOT,
+                                    "%s does not serve after %d s; its log ends with\n%s",
+                                    member,
+                                    START_LIMIT.toSeconds(),
+                                    member.endOfLog()));
+                }
+            }
+            for (Member member : members) {
+                registerName(member);
+            }
+        } catch (IOException | InterruptedException | RuntimeException e) {
+            close();
+            throw e;
+        }
+    }
+
+    /** If versions differ, newer members must emulate the oldest one from the start. */
+    private static List<String> flags(List<Program> programs, Limits limits) {
+        List<String> flags = new ArrayList<>(limits.flags());
+        List<String> versions =
+                programs.stream()
+                        .map(Program::version)
+                        .filter(version -> !version.isEmpty())
+                        .distinct()
+                        .sorted()
+                        .toList();
+        if (versions.size() > 1) {
+            flags.add("--compat-version=" + versions.getFirst());
+        }
+        return flags;
+    }
+
+    private void registerName(Member member) {
+        long id = member.client().maintenance().status().header().memberId();
+        network.named(Long.toHexString(id), member.name());
+    }
+
+    List<Member> members() {
+        return members;
+    }
+
+    Network network() {
+        return network;
+    }
+
+    /** The leader; empty if no member says that it leads. */
+    Optional<Member> leader() {
+        return members.stream().filter(Member::isLeader).findFirst();
+    }
+
+    /**
+     * Removes a killed member from the cluster, and starts a new one with an empty folder in its
+     * place. Retries until that succeeds, since other faults may be in the way.
+     */
+    void replace(Member member) throws IOException, InterruptedException {
+        List<ClusterMember> now = changedMembers(member, false);
+        List<String> urls = now.stream().flatMap(each -> each.peerUrls().stream()).toList();
+        // A member that was just replaced has no name in the list yet, so compare the URLs.
+        String others =
+                members.stream()
+                        .filter(each -> each != member && urls.contains(each.peerUrl()))
+                        .map(each -> each.inCluster() + ",")
+                        .collect(Collectors.joining());
+        now = changedMembers(member, true);
+        for (ClusterMember each : now) {
+            if (each.peerUrls().contains(member.peerUrl())) {
+                network.named(Long.toHexString(each.id()), member.name());
+            }
+        }
+        if (!member.program().isPlinth()) {
+            awaitChange(member);
+        }
+        member.forget(++generation);
+        member.start(others + member.inCluster(), "existing", member.program().supported(flags));
+    }
+
+    /**
+     * Waits until all running members know of the last change. A new member of etcd asks any of
+     * them for the list of members. If that one lags behind, the new member takes over the id of
+     * the one that it replaces, and exits because that was removed.
+     */
+    private void awaitChange(Member changed) throws InterruptedException {
+        long end = System.nanoTime() + CHANGE_LIMIT.toNanos();
+        for (Member asked : members) {
+            boolean isKnown = asked == changed;
+            while (!isKnown && asked.runs() && System.nanoTime() < end) {
+                try {
+                    // The answer waits until this member has applied the change.
+                    var _ = asked.client().cluster().members();
+                    isKnown = true;
+                } catch (EtcdException _) {
+                    Thread.sleep(RETRY_MILLIS);
+                }
+            }
+        }
+    }
+
+    /**
+     * Adds or removes a member, and retries until the list of members shows it. Returns the list.
+     */
+    private List<ClusterMember> changedMembers(Member member, boolean isWanted)
+            throws InterruptedException {
+        while (true) {
+            for (Member asked : members) {
+                if (asked == member) {
+                    continue;
+                }
+                try {
+                    List<ClusterMember> now = asked.client().cluster().members();
+                    Optional<ClusterMember> found =
+                            now.stream()
+                                    .filter(each -> each.peerUrls().contains(member.peerUrl()))
+                                    .findFirst();
+                    if (found.isPresent() == isWanted) {
+                        return now;
+                    }
+                    if (isWanted) {
+                        var _ = asked.client().cluster().add(List.of(member.peerUrl()));
+                    } else {
+                        var _ = asked.client().cluster().remove(found.orElseThrow().id());
+                    }
+                } catch (EtcdException _) {
+                    // Retry, perhaps through another member.
+                }
+            }
+            Thread.sleep(RETRY_MILLIS);
+        }
+    }
+
+    /** Kills all processes. */
+    @Override
+    public void close() {
+        network.healAll();
+        for (Member member : members) {
+            member.close();
+        }
+        proxies.forEach(PeerProxy::close);
+        if (disk != null) {
+            disk.close();
+        }
+    }
+}

@@ -1,0 +1,229 @@
+package dev.plinth.lab.torture;
+
+import dev.plinth.tools.cli.Command;
+import dev.plinth.tools.cli.CommandLine;
+import dev.plinth.tools.cli.Flag;
+import dev.plinth.tools.cli.ParsedFlags;
+import dev.plinth.tools.cli.ToolFailure;
+import dev.plinth.tools.text.Console;
+import dev.plinth.tools.text.ProcessWords;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.security.SecureRandom;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.Arrays;
+import java.util.EnumSet;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+
+/** {@code plinth torture}. The launcher passes its own path in PLINTH_LAUNCHER. */
+public final class TortureTool {
+    /** Exit code if a member broke one of etcd's promises, such as that no write is lost. */
+    private static final int BROKEN = 2;
+
+    private final Console console;
+    private final Map<String, String> environment;
+
+    private TortureTool(Console console, Map<String, String> environment) {
+        this.console = console;
+        this.environment = environment;
+    }
+
+    /** Runs the command and ends the process. */
+    public static void main(String[] words) {
+        TortureTool tool = new TortureTool(Console.ofProcess(), System.getenv());
+        Runtime.getRuntime().halt(tool.run(ProcessWords.of(words)));
+    }
+
+    private int run(List<String> words) {
+        return new CommandLine(command(), console, false).execute(words);
+    }
+
+    private Command command() {
+        return new Command(
+                        "torture",
+                        "Run clusters on this machine, inject faults, and check what clients saw")
+                .flags(
+                        Flag.duration("duration", "5m", "Time for everything, over all rounds"),
+                        Flag.unsigned(
+                                "seed",
+                                0,
+                                "Choose the same faults as an earlier run; 0 is a new seed"),
+                        Flag.number("round", 1, "Begin with this round of the seed"),
+                        Flag.texts("members", "3,1,5", "Sizes of the clusters"),
+                        Flag.texts("traffic", words(Shape.values()), "Kinds of traffic"),
+                        Flag.texts("faults", words(Fault.Kind.values()), "Kinds of faults"),
+                        Flag.text(
+                                "program",
+                                "",
+                                "Command that starts a member, before etcd's flags; default is this plinth's server"),
+                        Flag.texts(
+                                "peer",
+                                "",
+                                "NAME=COMMAND of another program that some members of each cluster run, such as etcd=/usr/bin/etcd"),
+                        Flag.text("dir", "plinth-torture", "Folder for data, logs and reports"),
+                        Flag.bool("keep-going", "Go on with the next round after a violation"))
+                .does(this::torture);
+    }
+
+    private static String words(Shape[] shapes) {
+        return String.join(",", Arrays.stream(shapes).map(Shape::word).toList());
+    }
+
+    private static String words(Fault.Kind[] kinds) {
+        return String.join(",", Arrays.stream(kinds).map(Fault.Kind::word).toList());
+    }
+
+    private void torture(ParsedFlags flags) throws ToolFailure {
+        Campaign.Settings settings = settings(flags);
+        console.println("seed " + settings.seed());
+        boolean isGood;
+        try (Guardian guardian = new Guardian()) {
+            settings = withoutUnsupported(settings, guardian);
+            isGood = new Campaign(settings, new Interruption(guardian, console)).run(guardian);
+        } catch (IOException e) {
+            throw ToolFailure.error(String.valueOf(e.getMessage()));
+        } catch (InterruptedException e) {
+            Thread.currentThread().interrupt();
+            throw ToolFailure.error("interrupted");
+        }
+        if (!isGood) {
+            throw ToolFailure.silent(BROKEN);
+        }
+    }
+
+    private Campaign.Settings settings(ParsedFlags flags) throws ToolFailure {
+        long seed = flags.number("seed");
+        Path folder = Path.of(flags.text("dir")).toAbsolutePath().normalize();
+        try {
+            Files.createDirectories(folder);
+        } catch (IOException e) {
+            throw ToolFailure.error("cannot make " + folder + ": " + e.getMessage());
+        }
+        return new Campaign.Settings(
+                seed != 0 ? seed : new SecureRandom().nextInt(1, Integer.MAX_VALUE),
+                Math.toIntExact(flags.number("round")),
+                Duration.ofNanos(flags.nanos("duration")),
+                new RoundPlan.Choices(members(flags), shapes(flags), kinds(flags)),
+                program(flags),
+                peers(flags),
+                folder,
+                flags.isOn("keep-going"),
+                planFlags(flags));
+    }
+
+    /** Skips full disks if this machine cannot provide a small one. */
+    private Campaign.Settings withoutUnsupported(Campaign.Settings settings, Guardian guardian) {
+        if (!settings.choices().faults().contains(Fault.Kind.FULL_DISK)) {
+            return settings;
+        }
+        Path folder = settings.folder().resolve("small-disk");
+        try {
+            new SmallDisk(folder, guardian).close();
+            Member.delete(folder);
+            return settings;
+        } catch (IOException e) {
+            console.println(
+                    "skipping full-disk because this machine cannot provide a small disk: "
+                            + e.getMessage());
+            return settings.without(Fault.Kind.FULL_DISK);
+        }
+    }
+
+    /** Repeats the flags that, besides the seed, determine the plan. */
+    private static String planFlags(ParsedFlags flags) {
+        StringBuilder text = new StringBuilder();
+        for (String name : List.of("members", "traffic", "faults", "program", "peer")) {
+            if (flags.isGiven(name)) {
+                String value = String.join(",", flags.texts(name));
+                text.append(" --").append(name).append(' ');
+                text.append(value.contains(" ") ? "'" + value + "'" : value);
+            }
+        }
+        return text.toString();
+    }
+
+    private static List<Integer> members(ParsedFlags flags) throws ToolFailure {
+        List<Integer> members = new ArrayList<>();
+        for (String word : flags.texts("members")) {
+            if (!word.matches("[1-9]")) {
+                throw ToolFailure.error("--members: \"" + word + "\" is not a number from 1 to 9");
+            }
+            members.add(Integer.parseInt(word));
+        }
+        return members;
+    }
+
+    private static List<Shape> shapes(ParsedFlags flags) throws ToolFailure {
+        List<Shape> shapes = new ArrayList<>();
+        for (String word : flags.texts("traffic")) {
+            shapes.add(
+                    Arrays.stream(Shape.values())
+                            .filter(shape -> shape.word().equals(word))
+                            .findFirst()
+                            .orElseThrow(() -> unknown("traffic", word, words(Shape.values()))));
+        }
+        return shapes;
+    }
+
+    private static Set<Fault.Kind> kinds(ParsedFlags flags) throws ToolFailure {
+        Set<Fault.Kind> kinds = EnumSet.noneOf(Fault.Kind.class);
+        for (String word : flags.texts("faults")) {
+            if (word.equals("none")) {
+                continue;
+            }
+            kinds.add(
+                    Arrays.stream(Fault.Kind.values())
+                            .filter(kind -> kind.word().equals(word))
+                            .findFirst()
+                            .orElseThrow(
+                                    () -> unknown("faults", word, words(Fault.Kind.values()))));
+        }
+        return kinds;
+    }
+
+    private static ToolFailure unknown(String flag, String word, String known) {
+        return ToolFailure.error(
+                "--%s: unknown value \"%s\"; expected one of %s".formatted(flag, word, known));
+    }
+
+    private Program program(ParsedFlags flags) throws ToolFailure {
+        String command = flags.text("program");
+        if (!command.isEmpty()) {
+            return probe("program", Program.words(command));
+        }
+        String launcher = environment.get("PLINTH_LAUNCHER");
+        if (launcher == null) {
+            throw ToolFailure.error(
+                    "start this command with the launcher, plinth, or use --program");
+        }
+        return probe("plinth", List.of(launcher, "server"));
+    }
+
+    private static List<Program> peers(ParsedFlags flags) throws ToolFailure {
+        List<Program> peers = new ArrayList<>();
+        for (String word : flags.texts("peer")) {
+            int equals = word.indexOf('=');
+            if (equals <= 0 || equals == word.length() - 1) {
+                throw ToolFailure.error("--peer takes NAME=COMMAND, not \"" + word + "\"");
+            }
+            String command = word.substring(equals + 1);
+            peers.add(probe(word.substring(0, equals), Program.words(command)));
+        }
+        return peers;
+    }
+
+    private static Program probe(String name, List<String> command) throws ToolFailure {
+        try {
+            return Program.of(name, command);
+        } catch (IOException e) {
+            throw ToolFailure.error(String.valueOf(e.getMessage()));
+        } catch (InterruptedException e) {
+            Thread.currentThread().interrupt();
+            throw ToolFailure.error("interrupted");
+        }
+    }
+}

@@ -1,0 +1,14 @@
+/**
+ * {@code plinth torture}: runs real members on loopback, injects faults while clients work, and
+ * checks what the clients saw.
+ *
+ * <p>A {@link dev.plinth.lab.torture.Campaign} runs rounds. Each has a fresh {@link
+ * dev.plinth.lab.torture.TestCluster}, one {@link dev.plinth.lab.torture.Traffic} and the faults of
+ * its {@link dev.plinth.lab.torture.RoundPlan}. Clients record each call as an {@link
+ * dev.plinth.lab.torture.Operation}, watchers fill the {@link dev.plinth.lab.torture.ChangeLog},
+ * and {@link dev.plinth.lab.torture.StoreCheck} compares the two when the round is over.
+ */
+@NullMarked
+package dev.plinth.lab.torture;
+
+import org.jspecify.annotations.NullMarked;

@@ -1,0 +1,61 @@
+package dev.plinth.lab.training;
+
+import dev.plinth.api.etcdserverpb.KVGrpc;
+import dev.plinth.lab.compare.FirstRequests;
+import dev.plinth.lab.load.ClosedLoop;
+import dev.plinth.lab.load.WatchFanOut;
+import dev.plinth.lab.load.Workload;
+import io.grpc.ManagedChannel;
+import io.grpc.netty.NettyChannelBuilder;
+import java.io.IOException;
+import java.util.concurrent.TimeUnit;
+
+/** The clients of a {@link TrainingRun}. */
+final class TrainingLoad {
+    private static final int KEYS = 10_000;
+    private static final int PUTS = 20_000;
+    private static final int READS = 10_000;
+
+    /** Each with a lease, a watch, a request in JSON and logins. */
+    private static final int SESSIONS = 2;
+
+    private static final int START_LIMIT_SECONDS = 60;
+
+    private TrainingLoad() {}
+
+    /** Runs every kind of load against each endpoint, and ends the process. */
+    public static void main(String[] endpoints) throws IOException, InterruptedException {
+        for (String endpoint : endpoints) {
+            load(endpoint);
+        }
+        System.exit(0);
+    }
+
+    private static void load(String endpoint) throws IOException, InterruptedException {
+        Workload.Requests requests = Workload.Requests.of(KEYS, 256);
+        ManagedChannel channel = NettyChannelBuilder.forTarget(endpoint).usePlaintext().build();
+        // Most clients set a deadline, and the cheap ones below do not.
+        for (int i = 0; i < PUTS / 40; i++) {
+            var _ =
+                    KVGrpc.newBlockingStub(channel)
+                            .withWaitForReady()
+                            .withDeadlineAfter(START_LIMIT_SECONDS, TimeUnit.SECONDS)
+                            .put(requests.put(i));
+        }
+        channel.shutdownNow();
+        try (ClosedLoop loop = new ClosedLoop(endpoint, 8)) {
+            loop.run(Workload.PUT, requests, 64, PUTS);
+            loop.run(Workload.GET, requests, 16, READS);
+            loop.run(Workload.GET_SERIALIZABLE, requests, 16, READS);
+            loop.run(Workload.RANGE_100, requests, 8, READS / 20);
+            loop.run(Workload.TXN, requests, 32, READS);
+            loop.run(Workload.TXN_10, requests, 4, READS / 20);
+        }
+        try (WatchFanOut watchers = new WatchFanOut(endpoint, requests.key(0), 100, 10, 2)) {
+            watchers.run(100, requests.value(), 100);
+        }
+        for (int i = 0; i < SESSIONS; i++) {
+            var _ = FirstRequests.of(endpoint, 0);
+        }
+    }
+}

@@ -1,0 +1,153 @@
+package dev.plinth.lab.training;
+
+import dev.plinth.server.boot.EmbeddedMember;
+import dev.plinth.server.boot.Main;
+import dev.plinth.server.member.StartException;
+import dev.plinth.server.observe.LogLevel;
+import dev.plinth.server.observe.LogSink;
+import dev.plinth.tools.client.FreePorts;
+import dev.plinth.tools.text.Console;
+import java.io.IOException;
+import java.net.InetAddress;
+import java.net.Socket;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.time.InstantSource;
+import java.time.ZoneOffset;
+import java.util.ArrayList;
+import java.util.Iterator;
+import java.util.List;
+import java.util.stream.Collectors;
+
+/**
+ * Runs members under every kind of load for a few seconds: one that is alone, at its first start
+ * and after a restart, and a cluster of three. The virtual machine records which classes they need
+ * and which of their methods are hot. The launcher makes it save this profile. A server that starts
+ * with the profile is ready sooner, and is fast sooner.
+ *
+ * <p>{@link TrainingLoad} runs in another process. Every server would otherwise load the classes of
+ * its clients, and compile their methods.
+ */
+public final class TrainingRun {
+    private static final int MEMBERS = 3;
+    private static final Duration START_LIMIT = Duration.ofMinutes(1);
+
+    /** A member's name and ports. */
+    private record Address(String name, int clientPort, int peerPort) {
+        static Address of(String name, Iterator<Integer> ports) {
+            return new Address(name, ports.next(), ports.next());
+        }
+
+        String client() {
+            return "127.0.0.1:" + clientPort;
+        }
+
+        String peer() {
+            return "http://127.0.0.1:" + peerPort;
+        }
+
+        List<String> flags(String folder, List<Address> cluster) {
+            String members =
+                    cluster.stream()
+                            .map(address -> address.name + "=" + address.peer())
+                            .collect(Collectors.joining(","));
+            return List.of(
+                    "--name=" + name,
+                    "--data-dir=" + folder + "/" + name,
+                    "--listen-client-urls=http://" + client(),
+                    "--advertise-client-urls=http://" + client(),
+                    "--listen-peer-urls=" + peer(),
+                    "--initial-advertise-peer-urls=" + peer(),
+                    "--initial-cluster=" + members);
+        }
+    }
+
+    private TrainingRun() {}
+
+    /** Runs the training with its data in {@code arguments[0]}, and ends the process. */
+    public static void main(String[] arguments) {
+        try {
+            System.exit(train(arguments[0]));
+        } catch (Exception | Error e) {
+            // The members that have started would keep the process alive.
+            Console.ofProcess().error("the training failed: " + e);
+            Runtime.getRuntime().halt(1);
+        }
+    }
+
+    private static int train(String folder) throws Exception {
+        Iterator<Integer> ports = FreePorts.find(2 * (1 + MEMBERS)).iterator();
+        Address alone = Address.of("alone", ports);
+        List<String> flags = alone.flags(folder, List.of(alone));
+        try (EmbeddedMember first = start(flags)) {
+            first.awaitServing(START_LIMIT);
+            putKey(alone);
+        }
+        // The restart goes through the real main method, so that the profile covers it.
+        List<String> command = new ArrayList<>(List.of("server"));
+        command.addAll(flags);
+        new Thread(() -> Main.main(command.toArray(String[]::new)), "main").start();
+
+        List<Address> cluster = new ArrayList<>();
+        for (int number = 0; number < MEMBERS; number++) {
+            cluster.add(Address.of("member" + number, ports));
+        }
+        for (Address member : cluster) {
+            var _ = start(member.flags(folder, cluster));
+        }
+        return load(alone, cluster.getFirst());
+    }
+
+    private static EmbeddedMember start(List<String> flags) throws StartException {
+        LogSink quiet =
+                new LogSink(
+                        InstantSource.system(),
+                        ZoneOffset.UTC,
+                        new LogSink.Settings(
+                                LogLevel.ERROR,
+                                LogSink.Format.JSON,
+                                List.of(LogSink.standardError())));
+        return EmbeddedMember.start(flags, quiet, () -> Runtime.getRuntime().halt(1));
+    }
+
+    /** Gives the restart something to read. A plain socket needs no classes of a client. */
+    private static void putKey(Address member) throws IOException {
+        String body = "{\"key\":\"aw==\"}";
+        String request =
+                "POST /v3/kv/put HTTP/1.0\r\nHost: localhost\r\nContent-Length: "
+                        + body.length()
+                        + "\r\n\r\n"
+                        + body;
+        try (Socket socket = new Socket(InetAddress.getLoopbackAddress(), member.clientPort)) {
+            socket.getOutputStream().write(request.getBytes(StandardCharsets.US_ASCII));
+            var _ = socket.getInputStream().readAllBytes();
+        }
+    }
+
+    /** Returns the exit code of the load. */
+    private static int load(Address alone, Address ofCluster)
+            throws IOException, InterruptedException {
+        return new ProcessBuilder(
+                        Path.of(System.getProperty("java.home"), "bin", "java").toString(),
+                        "-XX:+UseSerialGC",
+                        "-XX:TieredStopAtLevel=1",
+                        "-XX:-UsePerfData",
+                        "--enable-native-access=ALL-UNNAMED",
+                        "--sun-misc-unsafe-memory-access=allow",
+                        "--class-path",
+                        forChild("java.class.path") + ":" + forChild("jdk.module.path") + "/*",
+                        TrainingLoad.class.getName(),
+                        alone.client(),
+                        ofCluster.client())
+                .inheritIO()
+                .start()
+                .waitFor();
+    }
+
+    /** The launcher may name its folder by a file descriptor, which a child does not inherit. */
+    private static String forChild(String pathProperty) {
+        return System.getProperty(pathProperty)
+                .replace("/proc/self/", "/proc/" + ProcessHandle.current().pid() + "/");
+    }
+}

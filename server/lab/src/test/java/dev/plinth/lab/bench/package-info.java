@@ -1,0 +1,4 @@
+@NullMarked
+package dev.plinth.lab.bench;
+
+import org.jspecify.annotations.NullMarked;

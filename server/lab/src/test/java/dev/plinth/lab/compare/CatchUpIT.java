@@ -1,0 +1,57 @@
+package dev.plinth.lab.compare;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import dev.plinth.walio.peers.Launcher;
+import java.nio.file.Path;
+import java.util.List;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+
+/**
+ * A follower that is 64 MiB behind gets a single snapshot, no matter how much is written meanwhile,
+ * and neither side holds all of it in memory. Only {@code plinth bench catch-up} looks at the
+ * times.
+ */
+class CatchUpIT {
+    private static final int BEHIND_MEBIBYTES = 64;
+
+    /** So slow that more is written meanwhile than the log in memory keeps for anybody else. */
+    private static final String SERVER_FLAGS =
+            " server --snapshot-catchup-entries=100 --snapshot-send-rate=16777216";
+
+    @TempDir Path dir;
+
+    @Test
+    void doesNotKeepASnapshotInMemory() {
+        PeerCommandRun run =
+                PeerCommandRun.of(
+                        List.of(
+                                "catch-up",
+                                "--peer",
+                                "plinth=" + Launcher.program() + SERVER_FLAGS,
+                                "--dir=" + dir,
+                                "--behind=" + BEHIND_MEBIBYTES,
+                                "--val-size=8192",
+                                "--seconds=1",
+                                "--warm-up=2000",
+                                "--pause"));
+        assertThat(run.exitCode()).as(run.err()).isZero();
+        String table = run.out();
+        System.out.println(table);
+        assertThat(figure(table, "snapshots sent")).isEqualTo(1);
+        assertThat(figure(table, "puts that failed")).isZero();
+        assertThat(figure(table, "leader: extra, MiB")).isLessThan(BEHIND_MEBIBYTES / 2.0);
+        assertThat(figure(table, "follower: extra, MiB")).isLessThan(BEHIND_MEBIBYTES / 2.0);
+    }
+
+    private static double figure(String table, String name) {
+        return table.lines()
+                .map(String::strip)
+                .filter(line -> line.startsWith(name))
+                .map(line -> line.substring(name.length()).strip().replace(",", ""))
+                .mapToDouble(Double::parseDouble)
+                .findFirst()
+                .orElseThrow(() -> new AssertionError("no " + name + " in " + table));
+    }
+}

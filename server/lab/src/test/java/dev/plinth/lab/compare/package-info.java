@@ -1,0 +1,4 @@
+@NullMarked
+package dev.plinth.lab.compare;
+
+import org.jspecify.annotations.NullMarked;

@@ -1,0 +1,16 @@
+package dev.plinth.lab.kubernetes;
+
+import dev.plinth.server.interop.ClusterNode;
+import java.nio.file.Path;
+
+/** Three members of Plinth. */
+class PlinthClusterStorageIT extends StorageContract {
+    PlinthClusterStorageIT() {
+        super(3);
+    }
+
+    @Override
+    ClusterNode node(String name, Path root) {
+        return ClusterNode.plinth(name, root);
+    }
+}

@@ -1,0 +1,109 @@
+package dev.plinth.lab.torture;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import dev.plinth.walio.peers.Launcher;
+import java.io.BufferedReader;
+import java.io.IOException;
+import java.io.InputStreamReader;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.concurrent.TimeUnit;
+import java.util.stream.Stream;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.Timeout;
+import org.junit.jupiter.api.io.TempDir;
+
+/** Runs the command as a user types it: a short round, a wrong flag, and a kill in the middle. */
+class TortureIT {
+    private static final long LIMIT_SECONDS = 400;
+
+    @TempDir private Path folder = Path.of("");
+
+    private Process start(String... words) throws IOException {
+        List<String> command =
+                new ArrayList<>(List.of(Launcher.program().toString(), "torture", "--dir=."));
+        command.addAll(List.of(words));
+        return new ProcessBuilder(command)
+                .directory(folder.toFile())
+                .redirectErrorStream(true)
+                .start();
+    }
+
+    private static String output(Process process) throws IOException {
+        return new String(process.getInputStream().readAllBytes(), StandardCharsets.UTF_8);
+    }
+
+    @Test
+    @Timeout(value = LIMIT_SECONDS, unit = TimeUnit.SECONDS)
+    void threeMembersKeepAllPromises() throws IOException, InterruptedException {
+        // The first two faults of this seed hit fixed members, so both happen whoever leads.
+        Process process =
+                start(
+                        "--seed=169",
+                        "--duration=17s",
+                        "--members=3",
+                        "--traffic=counters",
+                        "--faults=kill,partition");
+        try {
+            String output = output(process);
+            assertThat(process.waitFor()).as(output).isZero();
+            assertThat(output).contains("kill: m", "partition: m", "no promise was broken");
+        } finally {
+            process.destroyForcibly();
+        }
+    }
+
+    @Test
+    void explainsAWrongFlagValue() throws IOException, InterruptedException {
+        Process process = start("--traffic=rain");
+        assertThat(output(process)).contains("unknown value \"rain\"", "counters");
+        assertThat(process.waitFor()).isOne();
+    }
+
+    /** A killed process cannot clean up, so its guardian does. */
+    @Test
+    @Timeout(value = LIMIT_SECONDS, unit = TimeUnit.SECONDS)
+    void noMemberSurvivesTheCommand() throws IOException, InterruptedException {
+        Process process =
+                start("--duration=5m", "--members=1", "--traffic=counters", "--faults=pause");
+        try (BufferedReader lines =
+                new BufferedReader(
+                        new InputStreamReader(process.getInputStream(), StandardCharsets.UTF_8))) {
+            List<ProcessHandle> members = List.of();
+            while (members.isEmpty()) {
+                assertThat(lines.readLine()).as("a line before any member runs").isNotNull();
+                // The first fault is printed when the members serve.
+                members = members();
+            }
+            process.destroyForcibly();
+            for (ProcessHandle member : members) {
+                member.onExit().join();
+            }
+            assertThat(members()).isEmpty();
+        } finally {
+            process.destroyForcibly();
+        }
+    }
+
+    /** Processes whose data is in the folder of this test. */
+    private List<ProcessHandle> members() {
+        try (Stream<ProcessHandle> all = ProcessHandle.allProcesses()) {
+            return all.filter(
+                            process -> {
+                                try {
+                                    return Files.readString(
+                                                    Path.of("/proc/" + process.pid() + "/cmdline"),
+                                                    StandardCharsets.ISO_8859_1)
+                                            .contains("--data-dir=" + folder.toAbsolutePath());
+                                } catch (IOException _) {
+                                    return false;
+                                }
+                            })
+                    .toList();
+        }
+    }
+}

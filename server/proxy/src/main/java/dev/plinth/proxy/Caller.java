@@ -1,0 +1,96 @@
+package dev.plinth.proxy;
+
+import io.grpc.CallOptions;
+import io.grpc.Channel;
+import io.grpc.ClientCall;
+import io.grpc.ClientInterceptor;
+import io.grpc.Context;
+import io.grpc.Contexts;
+import io.grpc.ForwardingClientCall.SimpleForwardingClientCall;
+import io.grpc.Metadata;
+import io.grpc.MethodDescriptor;
+import io.grpc.ServerCall;
+import io.grpc.ServerCallHandler;
+import io.grpc.ServerInterceptor;
+import java.util.Objects;
+
+/**
+ * Identifies the client that makes a call. Every call to the cluster on behalf of this client
+ * carries the same identity.
+ *
+ * @param token the user's token; may be empty
+ * @param requiresLeader whether a stream ends when the member loses its leader
+ */
+record Caller(String token, boolean requiresLeader) {
+    private static final Caller NOBODY = new Caller("", false);
+    private static final Context.Key<Caller> KEY = Context.keyWithDefault("caller", NOBODY);
+    private static final Metadata.Key<String> TOKEN =
+            Metadata.Key.of("token", Metadata.ASCII_STRING_MARSHALLER);
+    private static final Metadata.Key<String> HAS_LEADER =
+            Metadata.Key.of("hasleader", Metadata.ASCII_STRING_MARSHALLER);
+
+    /** The caller of the call that is being handled. */
+    static Caller current() {
+        return KEY.get();
+    }
+
+    /**
+     * Starts a call to the cluster in the name of this caller. Several clients may share it, so it
+     * does not end with the call that is being handled.
+     */
+    <Q, A> ClientCall<Q, A> newCall(
+            Channel cluster, MethodDescriptor<Q, A> method, CallOptions options) {
+        Context own = Context.ROOT.withValue(KEY, this);
+        Context previous = own.attach();
+        try {
+            return cluster.newCall(method, options);
+        } finally {
+            own.detach(previous);
+        }
+    }
+
+    /** Reads the caller from the headers of a client's call. */
+    static final class Incoming implements ServerInterceptor {
+        @Override
+        public <Q, A> ServerCall.Listener<Q> interceptCall(
+                ServerCall<Q, A> call, Metadata headers, ServerCallHandler<Q, A> next) {
+            Caller caller =
+                    new Caller(
+                            Objects.requireNonNullElse(headers.get(TOKEN), ""),
+                            "true".equals(headers.get(HAS_LEADER)));
+            return Contexts.interceptCall(
+                    Context.current().withValue(KEY, caller), call, headers, next);
+        }
+    }
+
+    /** Adds the caller to the headers of a call to the cluster. */
+    static final class Outgoing implements ClientInterceptor {
+        private final int sendBytesMax;
+
+        /**
+         * @param sendBytesMax most bytes of a request
+         */
+        Outgoing(int sendBytesMax) {
+            this.sendBytesMax = sendBytesMax;
+        }
+
+        @Override
+        public <Q, A> ClientCall<Q, A> interceptCall(
+                MethodDescriptor<Q, A> method, CallOptions options, Channel next) {
+            Caller caller = current();
+            return new SimpleForwardingClientCall<>(
+                    next.newCall(method, options.withMaxOutboundMessageSize(sendBytesMax))) {
+                @Override
+                public void start(Listener<A> listener, Metadata headers) {
+                    if (!caller.token().isEmpty()) {
+                        headers.put(TOKEN, caller.token());
+                    }
+                    if (caller.requiresLeader()) {
+                        headers.put(HAS_LEADER, "true");
+                    }
+                    super.start(listener, headers);
+                }
+            };
+        }
+    }
+}

@@ -1,0 +1,174 @@
+package dev.plinth.proxy;
+
+import dev.plinth.api.etcdserverpb.ResponseHeader;
+import dev.plinth.api.etcdserverpb.WatchResponse;
+import io.grpc.Status;
+import io.grpc.stub.ServerCallStreamObserver;
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import org.jspecify.annotations.Nullable;
+
+/** A client's stream of watches. Call this with the lock of {@link WatchProxy}. */
+final class ClientStream {
+    /** With this many unanswered requests, the proxy stops reading further ones. */
+    private static final int UNANSWERED_MAX = 256;
+
+    private final Caller caller;
+    private final ServerCallStreamObserver<WatchResponse> client;
+    private final Map<Long, ClientWatch> watches = new HashMap<>();
+
+    /** Streams from the cluster that are not read until this client accepts more. */
+    private final List<WatchUpstream> held = new ArrayList<>();
+
+    /** While the client waits for the answer to a progress request: the watches still missing. */
+    private final Set<ClientWatch> unconfirmed = new HashSet<>();
+
+    /** The lowest revision that the other watches have reported so far. */
+    private @Nullable ResponseHeader confirmed;
+
+    private long nextId;
+
+    /** Number of watches that the client has requested and the cluster has not created yet. */
+    private int unanswered;
+
+    /** Whether the next request has been asked for and has not been handled. */
+    private boolean isReading = true;
+
+    private boolean isEnded;
+
+    ClientStream(Caller caller, ServerCallStreamObserver<WatchResponse> client) {
+        this.caller = caller;
+        this.client = client;
+    }
+
+    Caller caller() {
+        return caller;
+    }
+
+    Map<Long, ClientWatch> watches() {
+        return watches;
+    }
+
+    /**
+     * Returns the id for a new watch: the wanted one, or a free one if that is 0. Returns -1 if the
+     * wanted one is in use.
+     */
+    long idFor(long wanted) {
+        if (wanted != 0) {
+            return watches.containsKey(wanted) ? -1 : wanted;
+        }
+        while (watches.containsKey(nextId)) {
+            nextId++;
+        }
+        return nextId++;
+    }
+
+    // ---------------------------------------------------------------- flow
+
+    boolean isReady() {
+        return client.isReady();
+    }
+
+    void send(WatchResponse answer) {
+        if (!isEnded) {
+            client.onNext(answer);
+        }
+    }
+
+    void creationRequested() {
+        unanswered++;
+    }
+
+    void creationAnswered() {
+        unanswered--;
+        readNextRequest();
+    }
+
+    /** Call this at the end of each request. */
+    void requestHandled() {
+        isReading = false;
+        readNextRequest();
+    }
+
+    /** Reads the next request, unless the client has too many unread or missing answers. */
+    void readNextRequest() {
+        if (!isReading && !isEnded && client.isReady() && unanswered < UNANSWERED_MAX) {
+            isReading = true;
+            client.request(1);
+        }
+    }
+
+    /** Reads the next message for a slow client, as soon as the client accepts more. */
+    void readNext(WatchUpstream upstream) {
+        if (client.isReady()) {
+            upstream.readNext();
+        } else {
+            held.add(upstream);
+        }
+    }
+
+    void onReady() {
+        List<WatchUpstream> waiting = List.copyOf(held);
+        held.clear();
+        waiting.forEach(WatchUpstream::readNext);
+        readNextRequest();
+    }
+
+    // ---------------------------------------------------------------- progress
+
+    /** The client asks up to which revision it has received all events. */
+    void requestProgress() {
+        confirmed = null;
+        unconfirmed.clear();
+        unconfirmed.addAll(watches.values());
+    }
+
+    boolean awaitsProgressOf(ClientWatch watch) {
+        return unconfirmed.contains(watch);
+    }
+
+    /**
+     * A watch has received all events up to the header's revision. Once that is known for all
+     * watches, the client gets the lowest of these revisions.
+     */
+    void progressed(ClientWatch watch, ResponseHeader header) {
+        if (!unconfirmed.remove(watch)) {
+            return;
+        }
+        if (confirmed == null || header.getRevision() < confirmed.getRevision()) {
+            confirmed = header;
+        }
+        answerProgressRequest();
+    }
+
+    private void answerProgressRequest() {
+        if (unconfirmed.isEmpty() && confirmed != null) {
+            send(WatchResponse.newBuilder().setHeader(confirmed).setWatchId(-1).build());
+        }
+    }
+
+    void remove(ClientWatch watch) {
+        watches.remove(watch.id());
+        if (unconfirmed.remove(watch)) {
+            answerProgressRequest();
+        }
+    }
+
+    // ---------------------------------------------------------------- end
+
+    boolean isEnded() {
+        return isEnded;
+    }
+
+    void end(Status status) {
+        if (isEnded) {
+            return;
+        }
+        isEnded = true;
+        client.onError(status.asRuntimeException());
+    }
+}

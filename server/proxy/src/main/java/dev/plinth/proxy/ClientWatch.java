@@ -1,0 +1,116 @@
+package dev.plinth.proxy;
+
+import dev.plinth.api.etcdserverpb.WatchCreateRequest;
+import dev.plinth.api.etcdserverpb.WatchResponse;
+import dev.plinth.api.mvccpb.Event;
+import java.util.List;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * A client's watch. It keeps its own position, so it can move from one watch of the cluster to
+ * another. Call this with the lock of {@link WatchProxy}.
+ */
+final class ClientWatch {
+    private final ClientStream stream;
+    private final long id;
+    private final WatchCreateRequest interest;
+    private final boolean wantsProgress;
+    private long next;
+    private boolean isAnnounced;
+    private boolean isAbandoned;
+    private @Nullable SharedWatch source;
+
+    ClientWatch(ClientStream stream, long id, WatchCreateRequest request) {
+        this.stream = stream;
+        this.id = id;
+        this.interest = SharedWatch.interestOf(request);
+        this.wantsProgress = request.getProgressNotify();
+        this.next = request.getStartRevision();
+    }
+
+    ClientStream stream() {
+        return stream;
+    }
+
+    long id() {
+        return id;
+    }
+
+    WatchCreateRequest interest() {
+        return interest;
+    }
+
+    /** The next revision to deliver; 0 until the cluster has determined it. */
+    long next() {
+        return next;
+    }
+
+    /** The watch of the cluster that provides the events; null while a new one is being created. */
+    @Nullable SharedWatch source() {
+        return source;
+    }
+
+    void setSource(@Nullable SharedWatch newSource) {
+        source = newSource;
+    }
+
+    /** Whether the client was told that the watch was created. */
+    boolean isAnnounced() {
+        return isAnnounced;
+    }
+
+    /** Whether the client cancelled the watch before it was created. */
+    boolean isAbandoned() {
+        return isAbandoned;
+    }
+
+    void abandon() {
+        isAbandoned = true;
+    }
+
+    /** Tells the client that the watch was created. */
+    void announce(WatchResponse answer) {
+        isAnnounced = true;
+        if (next == 0) {
+            next = answer.getHeader().getRevision() + 1;
+        }
+        stream.send(answer.toBuilder().setWatchId(id).build());
+    }
+
+    /**
+     * Sends the events that the client has not received yet.
+     *
+     * @param nextAfter the revision after that of the last event
+     */
+    void deliver(WatchResponse answer, long nextAfter) {
+        if (nextAfter <= next) {
+            return;
+        }
+        WatchResponse.Builder changed = answer.toBuilder().setWatchId(id);
+        if (answer.getEvents(0).getKv().getModRevision() < next) {
+            List<Event> unseen =
+                    answer.getEventsList().stream()
+                            .filter(event -> event.getKv().getModRevision() >= next)
+                            .toList();
+            changed.clearEvents().addAllEvents(unseen);
+        }
+        next = nextAfter;
+        stream.send(changed.build());
+    }
+
+    /** There are no more events before this revision. */
+    void advance(long newNext) {
+        next = Math.max(next, newNext);
+    }
+
+    /** There were no events up to the header's revision. The client hears this if it wants to. */
+    void deliverProgress(WatchResponse answer) {
+        if (answer.getHeader().getRevision() + 1 < next) {
+            return;
+        }
+        advance(answer.getHeader().getRevision() + 1);
+        if (wantsProgress) {
+            stream.send(answer.toBuilder().setWatchId(id).build());
+        }
+    }
+}

@@ -1,0 +1,316 @@
+package dev.plinth.proxy;
+
+import com.google.protobuf.ByteString;
+import dev.plinth.api.etcdserverpb.Member;
+import dev.plinth.client.Bytes;
+import dev.plinth.client.PlinthClient;
+import dev.plinth.client.TlsConfig;
+import dev.plinth.client.engine.EventLoops;
+import dev.plinth.client.engine.TlsFiles;
+import dev.plinth.server.api.CallExecutors;
+import dev.plinth.server.api.CallMetrics;
+import dev.plinth.server.call.MemoryBudget;
+import dev.plinth.server.config.ListenUrl;
+import dev.plinth.server.discovery.SrvClients;
+import dev.plinth.server.gateway.HttpListener;
+import dev.plinth.server.gateway.Pages;
+import dev.plinth.server.listener.ClientListener;
+import dev.plinth.server.listener.ListenerOptions;
+import dev.plinth.server.metrics.ProcessMetrics;
+import dev.plinth.server.observe.Metrics;
+import dev.plinth.server.socket.SocketLoops;
+import dev.plinth.server.tls.TlsException;
+import dev.plinth.tools.cli.Command;
+import dev.plinth.tools.cli.ParsedFlags;
+import dev.plinth.tools.cli.ToolFailure;
+import dev.plinth.tools.client.CallFailure;
+import dev.plinth.tools.client.ClientSettings;
+import dev.plinth.tools.client.EtcdClient;
+import io.grpc.Channel;
+import io.grpc.ClientInterceptors;
+import io.grpc.ServerServiceDefinition;
+import io.netty.handler.ssl.JdkSslContext;
+import java.io.IOException;
+import java.net.InetAddress;
+import java.net.InetSocketAddress;
+import java.net.UnknownHostException;
+import java.security.GeneralSecurityException;
+import java.time.Duration;
+import java.util.List;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CountDownLatch;
+import java.util.concurrent.Executor;
+import java.util.concurrent.ExecutorService;
+import java.util.concurrent.Executors;
+import java.util.concurrent.TimeUnit;
+import java.util.function.Supplier;
+import java.util.random.RandomGenerator;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * The command {@code etcd grpc-proxy start}: serves clients like a member, and gets the answers
+ * from the members.
+ */
+final class GrpcProxyCommand {
+    private static final long DIAL_NANOS = TimeUnit.SECONDS.toNanos(5);
+
+    /**
+     * The proxy reads requests of up to this size, which is gRPC's default, or more if {@code
+     * --max-send-bytes} is higher. {@link Caller.Outgoing} rejects those above that flag's limit.
+     */
+    private static final int REQUEST_BYTES_MAX = 4 << 20;
+
+    private final ProxyContext context;
+
+    GrpcProxyCommand(ProxyContext context) {
+        this.context = context;
+    }
+
+    Command command() {
+        return new Command("grpc-proxy <subcommand>", "grpc-proxy related command")
+                .add(
+                        new Command("start", "start the grpc proxy")
+                                .flags(GrpcProxyFlags.all())
+                                .does(this::start));
+    }
+
+    private void start(ParsedFlags flags) throws ToolFailure {
+        GrpcProxyFlags.requirePossible(flags, context);
+        if (flags.isOn("debug")) {
+            context.verbosity().run();
+        }
+        HostPort listen = HostPort.parse(flags.text("listen-addr"));
+        if (listen == null) {
+            throw context.failed(
+                    "listen tcp: address " + flags.text("listen-addr") + ": not host:port");
+        }
+        List<String> endpoints = endpoints(flags);
+        try (ExecutorService background = Executors.newVirtualThreadPerTaskExecutor();
+                SocketLoops transport = SocketLoops.open(0);
+                EventLoops loops = EventLoops.fastest()) {
+            ProxyTls tls = ProxyTls.open(flags, listen, background, context.log());
+            try (EtcdClient cluster = client(flags, endpoints, tls.cluster(), loops);
+                    EtcdClient self =
+                            client(flags, List.of(ownAddress(flags, listen)), tls.self(), loops);
+                    ProxyDirectory directory = directory(flags, endpoints, tls.cluster())) {
+                if (directory != null) {
+                    directory.start(background);
+                }
+                Supplier<List<Member>> proxies = proxies(flags, directory);
+                serve(flags, listen, new Parts(tls, cluster, self, proxies, transport, background));
+            }
+        } catch (TlsException | CallFailure | IOException e) {
+            throw context.failed(String.valueOf(e.getMessage()));
+        } catch (InterruptedException _) {
+            Thread.currentThread().interrupt();
+        }
+    }
+
+    /**
+     * What the proxy consists of.
+     *
+     * @param self a client of this proxy, with which it checks its own health
+     * @param proxies the list of members for clients; null to pass on the real list
+     */
+    private record Parts(
+            ProxyTls tls,
+            EtcdClient cluster,
+            EtcdClient self,
+            @Nullable Supplier<List<Member>> proxies,
+            SocketLoops transport,
+            ExecutorService background) {}
+
+    private void serve(ParsedFlags flags, HostPort listen, Parts parts)
+            throws IOException, InterruptedException {
+        Metrics metrics = new Metrics();
+        ProcessMetrics.register(metrics);
+        CallMetrics calls = new CallMetrics(metrics, false, System::nanoTime);
+        int sendBytesMax = (int) Math.min(flags.number("max-send-bytes"), Integer.MAX_VALUE);
+        Channel cluster =
+                ClientInterceptors.intercept(
+                        parts.cluster().direct(), new Caller.Outgoing(sendBytesMax));
+        KeySpace keys = new KeySpace(ByteString.copyFromUtf8(flags.text("namespace")));
+        List<ServerServiceDefinition> services =
+                new ProxyServices(
+                                cluster,
+                                keys,
+                                new ProxyMetrics(metrics),
+                                scheduler(parts.background()))
+                        .definitions(parts.proxies());
+        calls.announce(services);
+        Pages pages =
+                new ProxyPages(cluster, parts.self().direct(), memberMetrics(parts), metrics)
+                        .pages(parts.background());
+        InetSocketAddress address = new InetSocketAddress(listen.host(), listen.port());
+        try (ClientListener _ =
+                        ClientListener.start(
+                                listen.host().isEmpty()
+                                        ? new InetSocketAddress(listen.port())
+                                        : address,
+                                parts.transport(),
+                                options(flags, calls),
+                                services,
+                                new CallExecutors(parts.background(), parts.background()),
+                                Math.max(REQUEST_BYTES_MAX, sendBytesMax),
+                                parts.tls().clients(),
+                                pages);
+                HttpListener _ = metricsListener(flags, parts, pages)) {
+            context.log().info("started gRPC proxy", "address", flags.text("listen-addr"));
+            context.readiness().run();
+            new CountDownLatch(1).await();
+        }
+    }
+
+    private static Scheduler scheduler(Executor background) {
+        return (nanos, what) ->
+                CompletableFuture.delayedExecutor(nanos, TimeUnit.NANOSECONDS, background)
+                        .execute(what);
+    }
+
+    private static ListenerOptions options(ParsedFlags flags, CallMetrics calls) {
+        return new ListenerOptions(
+                (int) Math.min(flags.number("max-concurrent-streams"), Integer.MAX_VALUE),
+                flags.nanos("grpc-keepalive-min-time"),
+                flags.nanos("grpc-keepalive-interval"),
+                flags.nanos("grpc-keepalive-timeout"),
+                List.of(calls),
+                MemoryBudget.unbounded(),
+                false,
+                null);
+    }
+
+    private @Nullable HttpListener metricsListener(ParsedFlags flags, Parts parts, Pages pages)
+            throws IOException {
+        String text = flags.text("metrics-addr");
+        if (text.isEmpty()) {
+            return null;
+        }
+        ListenUrl url;
+        try {
+            url = ListenUrl.parse(text);
+        } catch (IllegalArgumentException e) {
+            throw new IOException("--metrics-addr: " + e.getMessage(), e);
+        }
+        if (url.isUnix() || (url.isSecure() && parts.tls().clients() == null)) {
+            throw new IOException(
+                    "--metrics-addr=%s: needs http, or https and a certificate".formatted(text));
+        }
+        context.log().info("gRPC proxy listening for metrics", "address", text);
+        return HttpListener.start(
+                new InetSocketAddress(url.host(), url.port()),
+                parts.transport(),
+                url.isSecure() ? parts.tls().clients() : null,
+                pages);
+    }
+
+    /**
+     * Returns the servers that DNS lists. If there are none, returns those from {@code
+     * --endpoints}.
+     */
+    private List<String> endpoints(ParsedFlags flags) throws ToolFailure {
+        List<String> found =
+                new ServerDiscovery(context)
+                        .find(flags, flags.text("cacert")).stream()
+                                .map(SrvClients.Server::url)
+                                .toList();
+        return found.isEmpty() ? flags.texts("endpoints") : found;
+    }
+
+    private static EtcdClient client(
+            ParsedFlags flags, List<String> endpoints, @Nullable TlsFiles tls, EventLoops loops)
+            throws CallFailure {
+        long pingNanos = flags.nanos("dial-keepalive-time");
+        return EtcdClient.connect(
+                new ClientSettings(
+                        endpoints,
+                        DIAL_NANOS,
+                        pingNanos > 0 ? pingNanos : Long.MAX_VALUE,
+                        flags.nanos("dial-keepalive-timeout"),
+                        flags.isOn("permit-without-stream"),
+                        0, // Caller.Outgoing limits the requests
+                        (int) Math.min(flags.number("max-recv-bytes"), Integer.MAX_VALUE),
+                        tls,
+                        "",
+                        "",
+                        ""),
+                loops);
+    }
+
+    private static String ownAddress(ParsedFlags flags, HostPort listen) {
+        String advertised = flags.text("advertise-client-url");
+        return advertised.isEmpty() ? listen.text() : advertised;
+    }
+
+    /**
+     * The list of members for clients. It contains the proxies, so that clients do not go to the
+     * members directly. Null to pass on the real list.
+     */
+    private static @Nullable Supplier<List<Member>> proxies(
+            ParsedFlags flags, @Nullable ProxyDirectory directory) {
+        if (directory != null) {
+            return directory::members;
+        }
+        List<Member> alone = List.of(self(flags));
+        return flags.text("advertise-client-url").isEmpty() ? null : () -> alone;
+    }
+
+    private static Member self(ParsedFlags flags) {
+        return Member.newBuilder()
+                .setName(hostName())
+                .addClientURLs(flags.text("advertise-client-url"))
+                .build();
+    }
+
+    /** The directory in which this proxy registers; null if it does not. */
+    private @Nullable ProxyDirectory directory(
+            ParsedFlags flags, List<String> endpoints, @Nullable TlsFiles tls) throws IOException {
+        String prefix = flags.text("resolver-prefix");
+        if (prefix.isEmpty()) {
+            return null;
+        }
+        PlinthClient.Builder builder =
+                PlinthClient.builder(endpoints.toArray(String[]::new)).checksHealth(false);
+        if (tls != null) {
+            builder.tls(
+                    new TlsConfig(
+                            tls.authorities(),
+                            tls.certificate(),
+                            tls.key(),
+                            null,
+                            tls.skipsVerification()));
+        }
+        PlinthClient cluster;
+        try {
+            cluster = builder.build();
+        } catch (IllegalArgumentException e) {
+            throw new IOException(e.getMessage(), e);
+        }
+        return new ProxyDirectory(
+                cluster.namespace(Bytes.of(flags.text("namespace"))),
+                prefix,
+                self(flags),
+                Duration.ofSeconds(flags.number("resolver-ttl")),
+                context.log());
+    }
+
+    private static String hostName() {
+        try {
+            return InetAddress.getLocalHost().getHostName();
+        } catch (UnknownHostException _) {
+            return "";
+        }
+    }
+
+    private static MemberMetrics memberMetrics(Parts parts) throws IOException {
+        TlsFiles tls = parts.tls().cluster();
+        try {
+            return MemberMetrics.ofOne(
+                    parts.cluster().settings().endpoints(),
+                    tls == null ? null : (JdkSslContext) tls.context(),
+                    tls != null && tls.skipsVerification(),
+                    RandomGenerator.getDefault());
+        } catch (GeneralSecurityException e) {
+            throw new IOException(e.getMessage(), e);
+        }
+    }
+}

@@ -1,0 +1,227 @@
+package dev.plinth.proxy;
+
+import dev.plinth.tools.cli.Flag;
+import dev.plinth.tools.cli.FlagType;
+import dev.plinth.tools.cli.ParsedFlags;
+import dev.plinth.tools.cli.ToolFailure;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+
+/** The flags of {@code etcd grpc-proxy start}. */
+final class GrpcProxyFlags {
+    /** The flags of etcd that this proxy does not support, with the reasons. */
+    private static final Map<String, String> REFUSED =
+            Map.of(
+                    "enable-pprof",
+                    "it serves profiles of Go's runtime; 'jcmd PID JFR.start' records this process",
+                    "endpoints-auto-sync-interval",
+                    "the members are those that --endpoints or DNS names; name all of them",
+                    "experimental-leasing-prefix",
+                    "linearizable reads are always answered by the cluster",
+                    "experimental-serializable-ordering",
+                    "members answer serializable reads as they are; linearizable ones never go back");
+
+    private GrpcProxyFlags() {}
+
+    static Flag[] all() {
+        List<Flag> flags = new ArrayList<>(toCluster());
+        flags.addAll(toClients());
+        flags.addAll(
+                List.of(
+                        Flag.text(
+                                "namespace",
+                                "",
+                                "string to prefix to all keys for namespacing requests"),
+                        Flag.text(
+                                "advertise-client-url",
+                                "127.0.0.1:23790",
+                                "advertise address to register (must be reachable by client)"),
+                        Flag.text(
+                                "resolver-prefix",
+                                "",
+                                "prefix to use for registering proxy (must be shared with other"
+                                        + " grpc-proxy members)"),
+                        of(
+                                "resolver-ttl",
+                                FlagType.INT,
+                                "0",
+                                "specify TTL, in seconds, when registering proxy endpoints"),
+                        Flag.text(
+                                "experimental-leasing-prefix",
+                                "",
+                                "leasing metadata prefix for disconnected linearized reads."),
+                        Flag.bool(
+                                "experimental-serializable-ordering",
+                                "Ensure serializable reads have monotonically increasing store"
+                                        + " revisions across endpoints."),
+                        Flag.bool("debug", "Enable debug-level logging for grpc-proxy."),
+                        Flag.bool(
+                                "enable-pprof",
+                                "Enable runtime profiling data via HTTP server. Address is at"
+                                        + " client URL + \"/debug/pprof/\"")));
+        return flags.toArray(Flag[]::new);
+    }
+
+    private static Flag of(String name, FlagType type, String initial, String usage) {
+        return new Flag(name, "", type, initial, usage, false);
+    }
+
+    private static List<Flag> toCluster() {
+        List<Flag> flags =
+                new ArrayList<>(
+                        ServerDiscovery.flags(
+                                "domain name to query for SRV records describing cluster"
+                                        + " endpoints"));
+        flags.addAll(
+                List.of(
+                        Flag.texts(
+                                "endpoints",
+                                "127.0.0.1:2379",
+                                "comma separated etcd cluster endpoints"),
+                        Flag.duration(
+                                "endpoints-auto-sync-interval",
+                                "0s",
+                                "etcd endpoints auto sync interval (disabled by default)"),
+                        Flag.text(
+                                "cacert",
+                                "",
+                                "verify certificates of TLS-enabled secure etcd servers using this"
+                                        + " CA bundle"),
+                        Flag.text(
+                                "cert",
+                                "",
+                                "identify secure connections with etcd servers using this TLS"
+                                        + " certificate file"),
+                        Flag.text(
+                                "key",
+                                "",
+                                "identify secure connections with etcd servers using this TLS key"
+                                        + " file"),
+                        Flag.bool(
+                                "insecure-skip-tls-verify",
+                                "skip authentication of etcd server TLS certificates (CAUTION: this"
+                                        + " option should be enabled only for testing purposes)"),
+                        of(
+                                "max-send-bytes",
+                                FlagType.INT,
+                                "1572864",
+                                "message send limits in bytes (default value is 1.5 MiB)"),
+                        of(
+                                "max-recv-bytes",
+                                FlagType.INT,
+                                "2147483647",
+                                "message receive limits in bytes (default value is math.MaxInt32)"),
+                        Flag.duration(
+                                "dial-keepalive-time",
+                                "0s",
+                                "keepalive time for client(grpc-proxy) connections (default 0,"
+                                        + " disable)."),
+                        Flag.duration(
+                                "dial-keepalive-timeout",
+                                "20s",
+                                "keepalive timeout for client(grpc-proxy) connections (default"
+                                        + " 20s)."),
+                        Flag.bool(
+                                "permit-without-stream",
+                                "Enable client(grpc-proxy) to send keepalive pings even with no"
+                                        + " active RPCs.")));
+        return flags;
+    }
+
+    private static List<Flag> toClients() {
+        return List.of(
+                Flag.text("listen-addr", "127.0.0.1:23790", "listen address"),
+                Flag.text(
+                        "metrics-addr",
+                        "",
+                        "listen for endpoint /metrics requests on an additional interface"),
+                Flag.text("data-dir", "default.proxy", "Data directory for persistent data"),
+                Flag.text(
+                        "cert-file",
+                        "",
+                        "identify secure connections to the proxy using this TLS certificate file"),
+                Flag.text(
+                        "key-file",
+                        "",
+                        "identify secure connections to the proxy using this TLS key file"),
+                Flag.text(
+                        "trusted-ca-file",
+                        "",
+                        "verify certificates of TLS-enabled secure proxy using this CA bundle"),
+                Flag.bool("auto-tls", "proxy TLS using generated certificates"),
+                Flag.text("client-crl-file", "", "proxy client certificate revocation list file."),
+                Flag.unsigned(
+                        "self-signed-cert-validity",
+                        1,
+                        "The validity period of the proxy certificates, unit is year"),
+                Flag.texts(
+                        "listen-cipher-suites",
+                        "",
+                        "Comma-separated list of supported TLS cipher suites between client/proxy"
+                                + " (empty will be auto-populated by Go)."),
+                Flag.text(
+                        "tls-min-version",
+                        "TLS1.2",
+                        "Minimum TLS version supported by grpc proxy. Possible values: TLS1.2,"
+                                + " TLS1.3."),
+                Flag.text(
+                        "tls-max-version",
+                        "",
+                        "Maximum TLS version supported by grpc proxy. Possible values: TLS1.2,"
+                                + " TLS1.3 (empty defers to Go)."),
+                of(
+                        "max-concurrent-streams",
+                        FlagType.UINT32,
+                        "4294967295",
+                        "Maximum concurrent streams that each client can open at a time."),
+                Flag.duration(
+                        "grpc-keepalive-min-time",
+                        "5s",
+                        "Minimum interval duration that a client should wait before pinging"
+                                + " proxy."),
+                Flag.duration(
+                        "grpc-keepalive-interval",
+                        "2h0m0s",
+                        "Frequency duration of server-to-client ping to check if a connection is"
+                                + " alive (0 to disable)."),
+                Flag.duration(
+                        "grpc-keepalive-timeout",
+                        "20s",
+                        "Additional duration of wait before closing a non-responsive connection (0"
+                                + " to disable)."));
+    }
+
+    /** Fails if a flag cannot take effect. */
+    static void requirePossible(ParsedFlags flags, ProxyContext context) throws ToolFailure {
+        for (Map.Entry<String, String> refused : REFUSED.entrySet()) {
+            if (flags.isGiven(refused.getKey())) {
+                throw context.failed(
+                        "--%s is not supported by Plinth's grpc-proxy: %s"
+                                .formatted(refused.getKey(), refused.getValue()));
+            }
+        }
+        requireDirectory(flags, context);
+        for (String name : List.of("max-send-bytes", "max-recv-bytes", "max-concurrent-streams")) {
+            if (flags.number(name) <= 0) {
+                throw context.failed("--" + name + " must be greater than 0");
+            }
+        }
+    }
+
+    /** Fails unless the flags for the directory of proxies are either all set or all missing. */
+    private static void requireDirectory(ParsedFlags flags, ProxyContext context)
+            throws ToolFailure {
+        String prefix = flags.text("resolver-prefix");
+        long ttl = flags.number("resolver-ttl");
+        if (!prefix.isEmpty() && ttl < 1) {
+            throw context.failed("invalid resolver-ttl " + ttl);
+        }
+        if (prefix.isEmpty() && ttl > 0) {
+            throw context.failed("invalid resolver-prefix \"\"");
+        }
+        if (!prefix.isEmpty() && flags.text("advertise-client-url").isEmpty()) {
+            throw context.failed("invalid advertise-client-url \"\"");
+        }
+    }
+}

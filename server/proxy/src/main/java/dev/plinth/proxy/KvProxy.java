@@ -1,0 +1,235 @@
+package dev.plinth.proxy;
+
+import com.google.protobuf.ByteString;
+import dev.plinth.api.etcdserverpb.CompactionRequest;
+import dev.plinth.api.etcdserverpb.CompactionResponse;
+import dev.plinth.api.etcdserverpb.DeleteRangeRequest;
+import dev.plinth.api.etcdserverpb.DeleteRangeResponse;
+import dev.plinth.api.etcdserverpb.KVGrpc;
+import dev.plinth.api.etcdserverpb.PutRequest;
+import dev.plinth.api.etcdserverpb.PutResponse;
+import dev.plinth.api.etcdserverpb.RangeRequest;
+import dev.plinth.api.etcdserverpb.RangeResponse;
+import dev.plinth.api.etcdserverpb.RequestOp;
+import dev.plinth.api.etcdserverpb.ResponseHeader;
+import dev.plinth.api.etcdserverpb.ResponseOp;
+import dev.plinth.api.etcdserverpb.TxnRequest;
+import dev.plinth.api.etcdserverpb.TxnResponse;
+import io.grpc.CallOptions;
+import io.grpc.Channel;
+import io.grpc.MethodDescriptor;
+import io.grpc.StatusRuntimeException;
+import io.grpc.stub.ClientCalls;
+import io.grpc.stub.ServerCallStreamObserver;
+import io.grpc.stub.StreamObserver;
+import java.util.List;
+import java.util.function.UnaryOperator;
+
+/**
+ * Handles reads and writes of keys. The cache answers serializable reads if it can, and the cluster
+ * answers everything else.
+ */
+final class KvProxy extends KVGrpc.KVImplBase {
+    private final Channel cluster;
+    private final KeySpace keys;
+    private final AnswerCache cache;
+
+    KvProxy(Channel cluster, KeySpace keys, AnswerCache cache) {
+        this.cluster = cluster;
+        this.keys = keys;
+        this.cache = cache;
+    }
+
+    @Override
+    public void range(RangeRequest request, StreamObserver<RangeResponse> client) {
+        String token = Caller.current().token();
+        if (request.getSerializable()) {
+            RangeResponse known;
+            try {
+                known = cache.get(token, request);
+            } catch (StatusRuntimeException e) {
+                client.onError(e);
+                return;
+            }
+            if (known != null) {
+                client.onNext(known);
+                client.onCompleted();
+                return;
+            }
+        }
+        call(
+                KVGrpc.getRangeMethod(),
+                request,
+                keys::in,
+                () -> {},
+                client,
+                answer -> {
+                    RangeResponse seen = keys.out(answer);
+                    cache.add(token, request, seen);
+                    return seen;
+                });
+    }
+
+    @Override
+    public void put(PutRequest request, StreamObserver<PutResponse> client) {
+        call(
+                KVGrpc.getPutMethod(),
+                request,
+                keys::in,
+                () -> cache.written(request.getKey(), ByteString.EMPTY, 0),
+                client,
+                answer -> {
+                    long revision = answer.getHeader().getRevision();
+                    cache.written(request.getKey(), ByteString.EMPTY, revision);
+                    return keys.out(answer);
+                });
+    }
+
+    @Override
+    public void deleteRange(
+            DeleteRangeRequest request, StreamObserver<DeleteRangeResponse> client) {
+        call(
+                KVGrpc.getDeleteRangeMethod(),
+                request,
+                keys::in,
+                () -> cache.written(request.getKey(), request.getRangeEnd(), 0),
+                client,
+                answer -> {
+                    long revision = answer.getHeader().getRevision();
+                    cache.written(request.getKey(), request.getRangeEnd(), revision);
+                    return keys.out(answer);
+                });
+    }
+
+    @Override
+    public void txn(TxnRequest request, StreamObserver<TxnResponse> client) {
+        String token = Caller.current().token();
+        call(
+                KVGrpc.getTxnMethod(),
+                request,
+                keys::in,
+                () -> mayHaveDone(request),
+                client,
+                answer -> {
+                    TxnResponse seen = keys.out(answer);
+                    hasDone(token, request, seen, answer.getHeader());
+                    return seen;
+                });
+    }
+
+    /**
+     * Drops the cached answers that a transaction may have made outdated, if its outcome is
+     * unknown.
+     */
+    private void mayHaveDone(TxnRequest request) {
+        for (List<RequestOp> branch : List.of(request.getSuccessList(), request.getFailureList())) {
+            for (RequestOp operation : branch) {
+                if (operation.hasRequestTxn()) {
+                    mayHaveDone(operation.getRequestTxn());
+                } else {
+                    written(operation, 0);
+                }
+            }
+        }
+    }
+
+    /**
+     * Drops the cached answers that a transaction made outdated, and caches its reads, in the order
+     * of its operations. It also drops the answers for compared keys: a client that loses a race
+     * reads them next, and must see who won.
+     *
+     * @param header contains the revision of the whole transaction
+     */
+    private void hasDone(
+            String token, TxnRequest request, TxnResponse answer, ResponseHeader header) {
+        long revision = header.getRevision();
+        request.getCompareList()
+                .forEach(compare ->
+                        cache.written(compare.getKey(), compare.getRangeEnd(), revision));
+        List<RequestOp> done =
+                answer.getSucceeded() ? request.getSuccessList() : request.getFailureList();
+        for (int i = 0; i < done.size(); i++) {
+            RequestOp operation = done.get(i);
+            ResponseOp result = answer.getResponses(i);
+            if (operation.hasRequestTxn()) {
+                hasDone(token, operation.getRequestTxn(), result.getResponseTxn(), header);
+            } else if (operation.hasRequestRange()) {
+                cache.add(
+                        token,
+                        operation.getRequestRange(),
+                        result.getResponseRange().toBuilder().setHeader(header).build());
+            } else {
+                written(operation, revision);
+            }
+        }
+    }
+
+    private void written(RequestOp operation, long revision) {
+        if (operation.hasRequestPut()) {
+            cache.written(operation.getRequestPut().getKey(), ByteString.EMPTY, revision);
+        } else if (operation.hasRequestDeleteRange()) {
+            DeleteRangeRequest deletion = operation.getRequestDeleteRange();
+            cache.written(deletion.getKey(), deletion.getRangeEnd(), revision);
+        }
+    }
+
+    @Override
+    public void compact(CompactionRequest request, StreamObserver<CompactionResponse> client) {
+        call(
+                KVGrpc.getCompactMethod(),
+                request,
+                UnaryOperator.identity(),
+                () -> {},
+                client,
+                answer -> {
+                    cache.compacted(request.getRevision());
+                    return answer;
+                });
+    }
+
+    /**
+     * Passes a call on to the cluster.
+     *
+     * @param forget drops cached answers if the call fails, since it may still have changed
+     *     something
+     * @param answers converts the answer
+     */
+    private <Q, A> void call(
+            MethodDescriptor<Q, A> method,
+            Q request,
+            UnaryOperator<Q> requests,
+            Runnable forget,
+            StreamObserver<A> client,
+            UnaryOperator<A> answers) {
+        Q changed;
+        try {
+            changed = requests.apply(request);
+        } catch (StatusRuntimeException e) {
+            client.onError(e);
+            return;
+        }
+        // With this handler, gRPC drops an answer if the client has gone. Otherwise it would throw
+        // an exception.
+        ((ServerCallStreamObserver<A>) client).setOnCancelHandler(() -> {});
+        ClientCalls.asyncUnaryCall(
+                cluster.newCall(method, CallOptions.DEFAULT),
+                changed,
+                new StreamObserver<>() {
+                    @Override
+                    public void onNext(A answer) {
+                        client.onNext(answers.apply(answer));
+                    }
+
+                    @Override
+                    public void onError(Throwable failure) {
+                        forget.run();
+                        client.onError(failure);
+                    }
+
+                    @Override
+                    public void onCompleted() {
+                        client.onCompleted();
+                    }
+                });
+    }
+}

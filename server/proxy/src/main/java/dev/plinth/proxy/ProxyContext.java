@@ -1,0 +1,50 @@
+package dev.plinth.proxy;
+
+import dev.plinth.server.discovery.NameService;
+import dev.plinth.server.observe.Log;
+import dev.plinth.tools.cli.ToolFailure;
+import dev.plinth.tools.text.Console;
+import java.util.ArrayList;
+import java.util.List;
+
+/**
+ * What the commands need from the process.
+ *
+ * @param console its standard streams
+ * @param log its log
+ * @param names queries DNS
+ * @param words its command line, for the log
+ * @param verbosity switches the log to the level {@code debug}
+ * @param readiness tells the program which started this process that it is ready
+ */
+record ProxyContext(
+        Console console,
+        Log log,
+        NameService names,
+        List<String> words,
+        Runnable verbosity,
+        Runnable readiness) {
+    ProxyContext {
+        words = List.copyOf(words);
+    }
+
+    /** Logs the command line, as etcd does first. */
+    void logStart() {
+        List<String> all = new ArrayList<>();
+        all.add("etcd");
+        all.addAll(words);
+        log.info("Running: ", "args", all);
+    }
+
+    /** A failure whose message etcd prints on standard output. */
+    ToolFailure refused(String message) {
+        console.println(message);
+        return ToolFailure.silent(ToolFailure.ERROR);
+    }
+
+    /** A failure whose message etcd prints on standard error. */
+    ToolFailure failed(String message) {
+        console.error(message);
+        return ToolFailure.silent(ToolFailure.ERROR);
+    }
+}

@@ -1,0 +1,122 @@
+package dev.plinth.proxy;
+
+import com.google.protobuf.ByteString;
+import dev.plinth.api.etcdserverpb.KVGrpc;
+import dev.plinth.api.etcdserverpb.RangeRequest;
+import dev.plinth.api.etcdserverpb.WatchCreateRequest;
+import dev.plinth.api.etcdserverpb.WatchGrpc;
+import dev.plinth.api.etcdserverpb.WatchRequest;
+import dev.plinth.api.etcdserverpb.WatchResponse;
+import dev.plinth.server.gateway.Pages;
+import dev.plinth.server.gateway.Pages.Page;
+import dev.plinth.server.json.JsonStrings;
+import dev.plinth.server.observe.Metrics;
+import dev.plinth.server.observe.TextForm;
+import io.grpc.CallOptions;
+import io.grpc.Channel;
+import io.grpc.Status;
+import io.grpc.StatusException;
+import io.grpc.StatusRuntimeException;
+import io.grpc.stub.BlockingClientCall;
+import io.grpc.stub.ClientCalls;
+import java.util.Map;
+import java.util.concurrent.Executor;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.TimeoutException;
+
+/** The proxy's HTTP pages: health and metrics, both of the cluster and of the proxy itself. */
+final class ProxyPages {
+    private static final String TEXT = "text/plain; charset=utf-8";
+    private static final long READ_SECONDS = 1;
+    private static final long WATCH_SECONDS = 3;
+    private static final ByteString PROBE = ByteString.copyFromUtf8("a");
+
+    private final Channel cluster;
+    private final Channel self;
+    private final MemberMetrics members;
+    private final Metrics metrics;
+
+    /**
+     * @param self connects to this proxy, like its clients do
+     * @param members reads the metrics of a member
+     * @param metrics the proxy's own metrics
+     */
+    ProxyPages(Channel cluster, Channel self, MemberMetrics members, Metrics metrics) {
+        this.cluster = cluster;
+        this.self = self;
+        this.members = members;
+        this.metrics = metrics;
+    }
+
+    Pages pages(Executor background) {
+        return new Pages(
+                Map.of(
+                        "/metrics",
+                        members::page,
+                        "/health",
+                        () -> health(readFailure(cluster)),
+                        "/proxy/metrics",
+                        this::ownMetrics,
+                        "/proxy/health",
+                        () -> health(ownFailure())),
+                background);
+    }
+
+    private Page ownMetrics() {
+        TextForm form = TextForm.PROMETHEUS;
+        return new Page(200, form.contentType(), form.write(metrics));
+    }
+
+    private static Page health(String failure) {
+        String text =
+                "{\"health\":\"%s\",\"reason\":%s}"
+                        .formatted(failure.isEmpty(), JsonStrings.quote(failure));
+        return new Page(failure.isEmpty() ? 200 : 503, TEXT, text);
+    }
+
+    /**
+     * Makes a read and returns why it failed; empty if it did not fail. A lack of rights does not
+     * count, because it shows that the server works.
+     */
+    private static String readFailure(Channel server) {
+        try {
+            var _ =
+                    ClientCalls.blockingUnaryCall(
+                            server,
+                            KVGrpc.getRangeMethod(),
+                            CallOptions.DEFAULT.withDeadlineAfter(READ_SECONDS, TimeUnit.SECONDS),
+                            RangeRequest.newBuilder().setKey(PROBE).build());
+            return "";
+        } catch (StatusRuntimeException e) {
+            return e.getStatus().getCode() == Status.Code.PERMISSION_DENIED
+                    ? ""
+                    : "GET ERROR:" + e.getStatus().getDescription();
+        }
+    }
+
+    private String ownFailure() {
+        String failure = readFailure(self);
+        if (!failure.isEmpty()) {
+            return failure;
+        }
+        BlockingClientCall<WatchRequest, WatchResponse> watch =
+                ClientCalls.blockingBidiStreamingCall(
+                        self, WatchGrpc.getWatchMethod(), CallOptions.DEFAULT);
+        try {
+            watch.write(
+                    WatchRequest.newBuilder()
+                            .setCreateRequest(WatchCreateRequest.newBuilder().setKey(PROBE))
+                            .build());
+            return watch.read(WATCH_SECONDS, TimeUnit.SECONDS) == null ? "WATCH ENDED" : "";
+        } catch (TimeoutException _) {
+            return "WATCH TIMEOUT";
+        } catch (StatusException e) {
+            return "WATCH ERROR:" + e.getStatus().getDescription();
+        } catch (InterruptedException _) {
+            Thread.currentThread().interrupt();
+            return "INTERRUPTED";
+        } finally {
+            watch.cancel("the answer is known", null);
+        }
+    }
+}

@@ -1,0 +1,185 @@
+package dev.plinth.proxy;
+
+import dev.plinth.api.etcdserverpb.AuthGrpc;
+import dev.plinth.api.etcdserverpb.ClusterGrpc;
+import dev.plinth.api.etcdserverpb.KVGrpc;
+import dev.plinth.api.etcdserverpb.LeaseGrpc;
+import dev.plinth.api.etcdserverpb.MaintenanceGrpc;
+import dev.plinth.api.etcdserverpb.Member;
+import dev.plinth.api.etcdserverpb.MemberListRequest;
+import dev.plinth.api.etcdserverpb.MemberListResponse;
+import dev.plinth.api.etcdserverpb.RangeStreamResponse;
+import dev.plinth.api.v3electionpb.ElectionGrpc;
+import dev.plinth.api.v3lockpb.LockGrpc;
+import io.grpc.Channel;
+import io.grpc.MethodDescriptor;
+import io.grpc.MethodDescriptor.Marshaller;
+import io.grpc.ServerInterceptors;
+import io.grpc.ServerMethodDefinition;
+import io.grpc.ServerServiceDefinition;
+import io.grpc.ServiceDescriptor;
+import io.grpc.stub.ServerCalls;
+import java.io.ByteArrayInputStream;
+import java.io.IOException;
+import java.io.InputStream;
+import java.io.UncheckedIOException;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import java.util.function.Supplier;
+import java.util.function.UnaryOperator;
+import org.jspecify.annotations.Nullable;
+
+/** All services of a member, as the proxy offers them. */
+final class ProxyServices {
+    /** The methods that do not change users or roles. */
+    private static final Set<String> READING_AUTH =
+            Set.of("AuthStatus", "Authenticate", "UserGet", "UserList", "RoleGet", "RoleList");
+
+    private final Channel cluster;
+    private final KeySpace keys;
+    private final AnswerCache cache;
+    private final WatchProxy watches;
+    private final RenewalProxy renewals;
+
+    /**
+     * @param cluster makes calls in the name of {@link Caller#current()}
+     */
+    ProxyServices(Channel cluster, KeySpace keys, ProxyMetrics metrics, Scheduler scheduler) {
+        this.cluster = cluster;
+        this.keys = keys;
+        this.cache = new AnswerCache(metrics);
+        this.watches = new WatchProxy(cluster, keys, metrics, scheduler);
+        this.renewals = new RenewalProxy(cluster, scheduler);
+    }
+
+    /**
+     * Returns the definitions of the services.
+     *
+     * @param proxies the list of members for clients; null to pass on the real list
+     */
+    List<ServerServiceDefinition> definitions(@Nullable Supplier<List<Member>> proxies) {
+        return List.of(
+                        kv(),
+                        watches.bindService(),
+                        service(
+                                LeaseGrpc.getServiceDescriptor(),
+                                renewals.bindService()
+                                        .getMethod(
+                                                LeaseGrpc.getLeaseKeepAliveMethod()
+                                                        .getFullMethodName()),
+                                relay(
+                                        LeaseGrpc.getLeaseTimeToLiveMethod(),
+                                        UnaryOperator.identity(),
+                                        keys::out)),
+                        proxies == null
+                                ? service(ClusterGrpc.getServiceDescriptor())
+                                : service(ClusterGrpc.getServiceDescriptor(), members(proxies)),
+                        auth(),
+                        service(MaintenanceGrpc.getServiceDescriptor()),
+                        service(ElectionGrpc.getServiceDescriptor()),
+                        service(LockGrpc.getServiceDescriptor()))
+                .stream()
+                .map(service -> ServerInterceptors.intercept(service, new Caller.Incoming()))
+                .toList();
+    }
+
+    private ServerServiceDefinition kv() {
+        Map<String, ServerMethodDefinition<?, ?>> own = new HashMap<>();
+        for (ServerMethodDefinition<?, ?> method :
+                new KvProxy(cluster, keys, cache).bindService().getMethods()) {
+            own.put(method.getMethodDescriptor().getFullMethodName(), method);
+        }
+        ServerMethodDefinition<?, ?> stream =
+                relay(
+                        KVGrpc.getRangeStreamMethod(),
+                        keys::in,
+                        answer ->
+                                RangeStreamResponse.newBuilder()
+                                        .setRangeResponse(keys.out(answer.getRangeResponse()))
+                                        .build());
+        own.put(stream.getMethodDescriptor().getFullMethodName(), stream);
+        return service(
+                KVGrpc.getServiceDescriptor(),
+                own.values().toArray(ServerMethodDefinition<?, ?>[]::new));
+    }
+
+    /**
+     * The service for users and roles. All of its methods but those in {@link #READING_AUTH} may
+     * change what users can see, so they clear the cache.
+     */
+    private ServerServiceDefinition auth() {
+        return service(
+                AuthGrpc.getServiceDescriptor(),
+                AuthGrpc.getServiceDescriptor().getMethods().stream()
+                        .filter(method ->
+                                !READING_AUTH.contains(String.valueOf(method.getBareMethodName())))
+                        .map(method ->
+                                relay(
+                                        inBytes(method),
+                                        UnaryOperator.identity(),
+                                        answer -> {
+                                            cache.clear();
+                                            return answer;
+                                        }))
+                        .toArray(ServerMethodDefinition<?, ?>[]::new));
+    }
+
+    private static ServerMethodDefinition<?, ?> members(Supplier<List<Member>> proxies) {
+        return ServerMethodDefinition.create(
+                ClusterGrpc.getMemberListMethod(),
+                ServerCalls.<MemberListRequest, MemberListResponse>asyncUnaryCall((_, client) -> {
+                    client.onNext(
+                            MemberListResponse.newBuilder().addAllMembers(proxies.get()).build());
+                    client.onCompleted();
+                }));
+    }
+
+    /** Defines a service. Passes all methods on unchanged, except the given ones. */
+    private ServerServiceDefinition service(
+            ServiceDescriptor service, ServerMethodDefinition<?, ?>... own) {
+        ServerServiceDefinition.Builder builder =
+                ServerServiceDefinition.builder(service.getName());
+        Map<String, ServerMethodDefinition<?, ?>> methods = new HashMap<>();
+        for (MethodDescriptor<?, ?> method : service.getMethods()) {
+            methods.put(
+                    method.getFullMethodName(),
+                    relay(inBytes(method), UnaryOperator.identity(), UnaryOperator.identity()));
+        }
+        for (ServerMethodDefinition<?, ?> method : own) {
+            methods.put(method.getMethodDescriptor().getFullMethodName(), method);
+        }
+        methods.values().forEach(builder::addMethod);
+        return builder.build();
+    }
+
+    private <Q, A> ServerMethodDefinition<Q, A> relay(
+            MethodDescriptor<Q, A> method, UnaryOperator<Q> requests, UnaryOperator<A> answers) {
+        return ServerMethodDefinition.create(
+                method, new Relay<>(cluster, method, requests, answers));
+    }
+
+    private static MethodDescriptor<byte[], byte[]> inBytes(MethodDescriptor<?, ?> method) {
+        return method.toBuilder(Bytes.INSTANCE, Bytes.INSTANCE).build();
+    }
+
+    /** Passes messages on without decoding them. */
+    private enum Bytes implements Marshaller<byte[]> {
+        INSTANCE;
+
+        @Override
+        public InputStream stream(byte[] message) {
+            return new ByteArrayInputStream(message);
+        }
+
+        @Override
+        public byte[] parse(InputStream stream) {
+            try {
+                return stream.readAllBytes();
+            } catch (IOException e) {
+                throw new UncheckedIOException(e);
+            }
+        }
+    }
+}

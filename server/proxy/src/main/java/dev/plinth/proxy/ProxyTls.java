@@ -1,0 +1,128 @@
+package dev.plinth.proxy;
+
+import dev.plinth.client.engine.TlsFiles;
+import dev.plinth.server.observe.Log;
+import dev.plinth.server.pem.PemException;
+import dev.plinth.server.pem.PemKeys;
+import dev.plinth.server.tls.MadeCertificate;
+import dev.plinth.server.tls.ServerTls;
+import dev.plinth.server.tls.TlsException;
+import dev.plinth.server.tls.TlsSettings;
+import dev.plinth.tools.cli.ParsedFlags;
+import dev.plinth.tools.client.TlsFlags;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Instant;
+import java.util.List;
+import java.util.concurrent.Executor;
+import java.util.random.RandomGenerator;
+import javax.naming.InvalidNameException;
+import javax.naming.ldap.LdapName;
+import javax.naming.ldap.Rdn;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * The TLS settings for both sides of the proxy.
+ *
+ * @param cluster for connections to members; null for plain text, unless an endpoint requires TLS
+ * @param clients for the listeners; null for plain text
+ * @param self for connections of the proxy to itself
+ */
+record ProxyTls(@Nullable TlsFiles cluster, @Nullable ServerTls clients, @Nullable TlsFiles self) {
+    static ProxyTls open(ParsedFlags flags, HostPort listen, Executor lookups, Log log)
+            throws TlsException {
+        TlsSettings given = ofListeners(flags);
+        boolean isSecure =
+                given.certificate() != null
+                        || given.key() != null
+                        || given.authorities() != null
+                        || given.isAutomatic();
+        if (!isSecure) {
+            return new ProxyTls(ofCluster(flags), null, null);
+        }
+        TlsSettings settings =
+                MadeCertificate.complete(
+                        given,
+                        Path.of(flags.text("data-dir")).resolve("fixtures").resolve("proxy"),
+                        List.of(listen.host()),
+                        Instant.now(),
+                        RandomGenerator.of("SecureRandom"),
+                        log);
+        return new ProxyTls(
+                ofCluster(flags),
+                ServerTls.open(settings, "client", ServerTls.HTTP, lookups, log),
+                TlsFlags.files(
+                        String.valueOf(settings.certificate()),
+                        String.valueOf(settings.key()),
+                        flags.text("trusted-ca-file"),
+                        !given.hasCertificate())); // nobody has signed a generated certificate
+    }
+
+    private static @Nullable Path path(ParsedFlags flags, String name) {
+        return flags.text(name).isEmpty() ? null : Path.of(flags.text(name));
+    }
+
+    private static TlsSettings ofListeners(ParsedFlags flags) {
+        Path authorities = path(flags, "trusted-ca-file");
+        return new TlsSettings(
+                path(flags, "cert-file"),
+                path(flags, "key-file"),
+                null, // no other certificate for outgoing connections
+                null,
+                authorities,
+                path(flags, "client-crl-file"),
+                authorities != null,
+                List.of(), // accepts certificates with any name
+                List.of(),
+                false, // and from any address
+                flags.isOn("auto-tls"),
+                flags.number("self-signed-cert-validity"),
+                flags.text("tls-min-version"),
+                flags.text("tls-max-version"),
+                flags.texts("listen-cipher-suites"));
+    }
+
+    private static @Nullable TlsFiles ofCluster(ParsedFlags flags) throws TlsException {
+        String certificate = flags.text("cert");
+        String key = flags.text("key");
+        String authorities = flags.text("cacert");
+        boolean skipsVerification = flags.isOn("insecure-skip-tls-verify");
+        if (certificate.isEmpty() != key.isEmpty()) {
+            throw new TlsException(
+                    "KeyFile and CertFile must both be present[key: %s, cert: %s]"
+                            .formatted(key, certificate));
+        }
+        if (certificate.isEmpty() && authorities.isEmpty() && !skipsVerification) {
+            return null;
+        }
+        if (!certificate.isEmpty()) {
+            requireNobody(certificate);
+        }
+        return TlsFlags.files(certificate, key, authorities, skipsVerification);
+    }
+
+    /**
+     * Rejects a certificate with a common name. Members would take that for the user name, and all
+     * clients of the proxy would have this user's rights.
+     */
+    private static void requireNobody(String certificate) throws TlsException {
+        try {
+            String subject =
+                    PemKeys.certificates(Files.readAllBytes(Path.of(certificate)))
+                            .getFirst()
+                            .getSubjectX500Principal()
+                            .getName();
+            for (Rdn part : new LdapName(subject).getRdns()) {
+                if (part.getType().equalsIgnoreCase("CN")
+                        && !String.valueOf(part.getValue()).isEmpty()) {
+                    throw new TlsException(
+                            "cert has non empty Common Name (%s): %s"
+                                    .formatted(part.getValue(), certificate));
+                }
+            }
+        } catch (IOException | PemException | InvalidNameException e) {
+            throw new TlsException("cannot read " + certificate + ": " + e.getMessage(), e);
+        }
+    }
+}

@@ -1,0 +1,65 @@
+package dev.plinth.proxy;
+
+import dev.plinth.server.boot.InitDaemon;
+import dev.plinth.server.discovery.DnsNameService;
+import dev.plinth.server.observe.Log;
+import dev.plinth.server.observe.LogLevel;
+import dev.plinth.server.observe.LogSink;
+import dev.plinth.server.observe.SinkLoggerFinder;
+import dev.plinth.server.socket.SocketLoops;
+import dev.plinth.tools.cli.Command;
+import dev.plinth.tools.cli.CommandLine;
+import dev.plinth.tools.text.Console;
+import dev.plinth.tools.text.ProcessWords;
+import java.util.List;
+
+/**
+ * The commands {@code plinth server gateway} and {@code plinth server grpc-proxy}, which also work
+ * under the name {@code etcd}.
+ */
+public final class ProxyTool {
+    private ProxyTool() {}
+
+    /** The program. */
+    public static void main(String[] decoded) {
+        Log log = new Log(SinkLoggerFinder.processSink(), "");
+        SinkLoggerFinder.adoptJavaUtilLogging(false);
+        List<String> words = ProcessWords.of(decoded);
+        ProxyContext context =
+                new ProxyContext(
+                        Console.ofProcess(),
+                        log,
+                        new DnsNameService("dns:"),
+                        words,
+                        ProxyTool::tellEverything,
+                        () -> notifyStarter(log));
+        System.exit(run(context));
+    }
+
+    /** Runs a command line. Returns the exit code. */
+    static int run(ProxyContext context) {
+        Command root =
+                new Command("etcd", "etcd server")
+                        .add(
+                                new GatewayCommand(context).command(),
+                                new GrpcProxyCommand(context).command());
+        // etcd prints errors in the arguments twice.
+        return new CommandLine(root, context.console(), true).execute(context.words());
+    }
+
+    private static void tellEverything() {
+        SinkLoggerFinder.processSink()
+                .configure(
+                        new LogSink.Settings(
+                                LogLevel.DEBUG,
+                                LogSink.Format.JSON,
+                                List.of(LogSink.standardError())));
+        SinkLoggerFinder.adoptJavaUtilLogging(true);
+    }
+
+    private static void notifyStarter(Log log) {
+        try (SocketLoops sockets = SocketLoops.open(1)) {
+            InitDaemon.ready(System.getenv().getOrDefault("NOTIFY_SOCKET", ""), sockets, log);
+        }
+    }
+}

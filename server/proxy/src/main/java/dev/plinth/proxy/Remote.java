@@ -1,0 +1,49 @@
+package dev.plinth.proxy;
+
+import dev.plinth.server.discovery.NameService;
+
+/** A server to which the proxy forwards connections. Thread-safe. */
+final class Remote {
+    private final NameService.Target target;
+    private final String name;
+    private volatile boolean isActive = true;
+
+    private Remote(NameService.Target target, String name) {
+        this.target = target;
+        this.name = name;
+    }
+
+    Remote(NameService.Target target) {
+        this(target, target.host());
+    }
+
+    /** A server from an SRV record. Messages show its name with a final dot, as etcd's do. */
+    static Remote ofRecord(NameService.Target target) {
+        return new Remote(target, target.host() + ".");
+    }
+
+    NameService.Target target() {
+        return target;
+    }
+
+    /** The host, as messages show it. */
+    String name() {
+        return name;
+    }
+
+    /** Host and port, as messages show them. */
+    String address() {
+        return name.indexOf(':') < 0
+                ? name + ":" + target.port()
+                : "[" + name + "]:" + target.port();
+    }
+
+    /** Whether the last attempt to reach it succeeded; true before the first one. */
+    boolean isActive() {
+        return isActive;
+    }
+
+    void setActive(boolean active) {
+        isActive = active;
+    }
+}

@@ -1,0 +1,120 @@
+package dev.plinth.proxy;
+
+import dev.plinth.server.discovery.DiscoveryException;
+import dev.plinth.server.discovery.SrvClients;
+import dev.plinth.server.observe.Log;
+import dev.plinth.server.pem.PemException;
+import dev.plinth.server.pem.PemKeys;
+import dev.plinth.tools.cli.Flag;
+import dev.plinth.tools.cli.ParsedFlags;
+import dev.plinth.tools.cli.ToolFailure;
+import java.io.IOException;
+import java.net.InetSocketAddress;
+import java.net.Socket;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.List;
+
+/**
+ * Finds servers through DNS for {@code --discovery-srv}. As in etcd, a server counts if its record
+ * says that it uses TLS and if it accepts a connection. Its certificate is only checked later, by
+ * the clients. With {@code --insecure-discovery}, all listed servers count.
+ */
+final class ServerDiscovery {
+    private static final int DIAL_MILLIS = 5_000;
+
+    private final ProxyContext context;
+    private final Log log;
+
+    ServerDiscovery(ProxyContext context) {
+        this.context = context;
+        this.log = context.log();
+    }
+
+    /** The flags for the search. */
+    static List<Flag> flags(String domainUsage) {
+        return List.of(
+                Flag.text("discovery-srv", "", domainUsage),
+                Flag.text(
+                        "discovery-srv-name", "", "service name to query when using DNS discovery"),
+                Flag.bool("insecure-discovery", "accept insecure SRV records"));
+    }
+
+    /**
+     * Finds the servers. Returns an empty list if there is no {@code --discovery-srv}, or if no
+     * server is usable.
+     *
+     * @param authorities file with certificates of authorities; no server is usable if it cannot be
+     *     read. May be empty
+     * @throws ToolFailure if DNS has no records
+     */
+    List<SrvClients.Server> find(ParsedFlags flags, String authorities) throws ToolFailure {
+        String domain = flags.text("discovery-srv");
+        if (domain.isEmpty()) {
+            return List.of();
+        }
+        List<SrvClients.Server> found;
+        try {
+            found = new SrvClients(context.names()).find(domain, flags.text("discovery-srv-name"));
+        } catch (DiscoveryException e) {
+            throw context.failed(String.valueOf(e.getMessage()));
+        }
+        tell("discovered cluster from SRV", domain, found);
+        if (flags.isOn("insecure-discovery")) {
+            return found;
+        }
+        tell("validating discovered SRV endpoints", domain, found);
+        List<String> refusals = new ArrayList<>();
+        List<SrvClients.Server> usable = usable(found, authorities, refusals);
+        if (refusals.isEmpty()) {
+            tell("using validated discovered SRV endpoints", domain, usable);
+        } else {
+            log.warn(
+                    "failed to validate discovered endpoints",
+                    "srv-server",
+                    domain,
+                    "endpoints",
+                    urls(usable),
+                    "error",
+                    String.join(",", refusals));
+        }
+        return usable;
+    }
+
+    private static List<SrvClients.Server> usable(
+            List<SrvClients.Server> found, String authorities, List<String> refusals) {
+        if (!authorities.isEmpty()) {
+            try {
+                var _ = PemKeys.certificates(Files.readAllBytes(Path.of(authorities)));
+            } catch (IOException | PemException e) {
+                refusals.add("cannot read authorities " + authorities + ": " + e.getMessage());
+                return List.of();
+            }
+        }
+        List<SrvClients.Server> usable = new ArrayList<>();
+        for (SrvClients.Server server : found) {
+            if (!server.scheme().equals("https")) {
+                refusals.add("\"" + server.url() + "\" is insecure");
+                continue;
+            }
+            try (Socket socket = new Socket()) {
+                socket.connect(
+                        new InetSocketAddress(server.target().host(), server.target().port()),
+                        DIAL_MILLIS);
+                usable.add(server);
+            } catch (IOException e) {
+                refusals.add("\"%s\" failed to dial (%s)".formatted(server.url(), e.getMessage()));
+            }
+        }
+        return usable;
+    }
+
+    private void tell(String message, String domain, List<SrvClients.Server> servers) {
+        log.info(message, "srv-server", domain, "endpoints", urls(servers));
+    }
+
+    private static List<String> urls(List<SrvClients.Server> servers) {
+        return servers.stream().map(SrvClients.Server::url).toList();
+    }
+}

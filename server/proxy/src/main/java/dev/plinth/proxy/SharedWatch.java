@@ -1,0 +1,128 @@
+package dev.plinth.proxy;
+
+import dev.plinth.api.etcdserverpb.WatchCreateRequest;
+import java.util.LinkedHashSet;
+import java.util.Objects;
+import java.util.Set;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * A watch of the cluster, and the clients' watches that get their events from it. Call this with
+ * the lock of {@link WatchProxy}.
+ */
+final class SharedWatch {
+    private final WatchCreateRequest interest;
+    private final Set<ClientWatch> receivers = new LinkedHashSet<>();
+    private @Nullable WatchUpstream upstream;
+    private long id;
+    private long next;
+
+    /** Whether it has sent its history once, and so gets new events as they happen. */
+    private boolean isCurrent;
+
+    private boolean isCreated;
+
+    /** The member's revision when it created the watch. */
+    private long createdAt;
+
+    /** How many of the next answers to progress requests may be older than this watch. */
+    private int olderProgressAnswers;
+
+    /**
+     * @param interest the request to create it, without the start revision and the id
+     */
+    SharedWatch(WatchCreateRequest interest) {
+        this.interest = interest;
+    }
+
+    /**
+     * The part of a request that must be equal for two watches to be shared. The proxy always wants
+     * to know the progress, and {@link ClientWatch} passes it on only to clients that want it, too.
+     */
+    static WatchCreateRequest interestOf(WatchCreateRequest request) {
+        return request.toBuilder()
+                .clearWatchId()
+                .clearStartRevision()
+                .clearFragment()
+                .setProgressNotify(true)
+                .build();
+    }
+
+    WatchCreateRequest interest() {
+        return interest;
+    }
+
+    /**
+     * Assigns the watch to a stream, just before it is requested there.
+     *
+     * @param openProgressRequests progress requests on that stream that have no answer yet
+     */
+    void placeOn(WatchUpstream newUpstream, long newId, int openProgressRequests) {
+        upstream = newUpstream;
+        id = newId;
+        olderProgressAnswers = openProgressRequests;
+    }
+
+    /** The member has created the watch at this revision of its store. */
+    void created(long storeRevision) {
+        isCreated = true;
+        createdAt = storeRevision;
+    }
+
+    /**
+     * Whether an answer to a progress request also speaks for this watch. The member may have
+     * answered before it created the watch, so the answer must not hide history that is still to
+     * come. Call this once for each answer.
+     */
+    boolean isCoveredByProgress(long storeRevision) {
+        if (isCreated && (isCurrent || olderProgressAnswers == 0 || storeRevision > createdAt)) {
+            return true;
+        }
+        olderProgressAnswers = Math.max(0, olderProgressAnswers - 1);
+        return false;
+    }
+
+    WatchUpstream upstream() {
+        return Objects.requireNonNull(upstream);
+    }
+
+    long id() {
+        return id;
+    }
+
+    Set<ClientWatch> receivers() {
+        return receivers;
+    }
+
+    void add(ClientWatch watch) {
+        receivers.add(watch);
+        watch.setSource(this);
+    }
+
+    /** All events before this revision have been passed on; 0 if the position is not known yet. */
+    long next() {
+        return next;
+    }
+
+    /**
+     * Moves the position forward.
+     *
+     * @param newNext the first revision whose events may follow
+     * @param storeRevision the member's revision when it sent the response
+     */
+    void advance(long newNext, long storeRevision) {
+        next = Math.max(next, newNext);
+        isCurrent |= next > storeRevision;
+    }
+
+    /**
+     * Whether the clients of a newer watch can move here without missing events, and without
+     * waiting until this watch has sent its history. A paced watch, which is read at the speed of
+     * its slow client, takes nobody.
+     */
+    boolean canTake(SharedWatch newer) {
+        return isCurrent
+                && !upstream().isPaced()
+                && newer.receivers.stream().allMatch(watch -> next <= watch.next());
+    }
+}

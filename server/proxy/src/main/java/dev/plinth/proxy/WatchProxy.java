@@ -1,0 +1,437 @@
+package dev.plinth.proxy;
+
+import dev.plinth.api.etcdserverpb.ResponseHeader;
+import dev.plinth.api.etcdserverpb.WatchCreateRequest;
+import dev.plinth.api.etcdserverpb.WatchGrpc;
+import dev.plinth.api.etcdserverpb.WatchRequest;
+import dev.plinth.api.etcdserverpb.WatchResponse;
+import dev.plinth.server.error.EtcdError;
+import io.grpc.Channel;
+import io.grpc.Status;
+import io.grpc.stub.ServerCallStreamObserver;
+import io.grpc.stub.StreamObserver;
+import java.util.HashMap;
+import java.util.LinkedHashSet;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import java.util.concurrent.TimeUnit;
+import java.util.stream.Collectors;
+import java.util.stream.Stream;
+
+/**
+ * Serves the watches of many clients with few watches of the cluster.
+ *
+ * <p>Each client's watch first gets a separate watch of the cluster. So the cluster checks the
+ * client's rights, and determines the first revision. As soon as an older watch of the same keys
+ * has reached the same position, the client's watch moves there, and the separate one ends. If a
+ * client is too slow, its watch moves back to a separate one, which is read at the client's speed.
+ * If a member fails, all watches resume at another member.
+ *
+ * <p>The lock of this object guards all state, including that of the classes which it uses.
+ */
+final class WatchProxy extends WatchGrpc.WatchImplBase implements WatchUpstream.Owner {
+    /** A client is too slow if more bytes than this wait for it. */
+    private static final int WAITING_BYTES_MAX = 4 << 20;
+
+    private static final long PAUSE_NANOS = TimeUnit.MILLISECONDS.toNanos(25);
+    private static final int PAUSE_DOUBLINGS_MAX = 6;
+    private static final long NO_ID = -1;
+
+    /** Watches in the same group can share a watch of the cluster. */
+    private record Group(WatchCreateRequest interest, boolean requiresLeader) {
+        static Group of(SharedWatch watch) {
+            return new Group(watch.interest(), watch.upstream().caller().requiresLeader());
+        }
+    }
+
+    private final Channel cluster;
+    private final KeySpace keys;
+    private final ProxyMetrics metrics;
+    private final Scheduler scheduler;
+    private final Map<Caller, WatchUpstream> upstreams = new HashMap<>();
+    private final Map<Group, Set<SharedWatch>> groups = new HashMap<>();
+
+    /** The newest header from the cluster, for responses that the proxy itself creates. */
+    private ResponseHeader latest = ResponseHeader.getDefaultInstance();
+
+    /** Streams that broke since the last answer. */
+    private int failures;
+
+    WatchProxy(Channel cluster, KeySpace keys, ProxyMetrics metrics, Scheduler scheduler) {
+        this.cluster = cluster;
+        this.keys = keys;
+        this.metrics = metrics;
+        this.scheduler = scheduler;
+    }
+
+    // ---------------------------------------------------------------- clients
+
+    @Override
+    public StreamObserver<WatchRequest> watch(StreamObserver<WatchResponse> responses) {
+        ServerCallStreamObserver<WatchResponse> client =
+                (ServerCallStreamObserver<WatchResponse>) responses;
+        ClientStream stream = new ClientStream(Caller.current(), client);
+        client.disableAutoRequest();
+        client.setOnReadyThreshold(WAITING_BYTES_MAX);
+        client.setOnReadyHandler(() -> onReady(stream));
+        client.setOnCancelHandler(() -> end(stream, Status.CANCELLED));
+        client.request(1);
+        return new StreamObserver<>() {
+            @Override
+            public void onNext(WatchRequest request) {
+                onRequest(stream, request);
+            }
+
+            @Override
+            public void onError(Throwable failure) {
+                end(stream, Status.fromThrowable(failure));
+            }
+
+            // The client sends no more requests, but still wants events.
+            @Override
+            public void onCompleted() {}
+        };
+    }
+
+    private synchronized void onReady(ClientStream stream) {
+        stream.onReady();
+    }
+
+    private synchronized void end(ClientStream stream, Status status) {
+        stream.end(status);
+        List.copyOf(stream.watches().values()).forEach(this::remove);
+    }
+
+    private synchronized void onRequest(ClientStream stream, WatchRequest request) {
+        switch (request.getRequestUnionCase()) {
+            case CREATE_REQUEST -> create(stream, request.getCreateRequest());
+            case CANCEL_REQUEST -> {
+                ClientWatch watch = stream.watches().get(request.getCancelRequest().getWatchId());
+                if (watch != null) {
+                    cancel(watch);
+                }
+            }
+            case PROGRESS_REQUEST -> {
+                stream.requestProgress();
+                stream.watches().values().stream()
+                        .flatMap(watch -> Stream.ofNullable(watch.source()))
+                        .map(SharedWatch::upstream)
+                        .collect(Collectors.toSet())
+                        .forEach(WatchUpstream::requestProgress);
+            }
+            case REQUESTUNION_NOT_SET -> {}
+        }
+        stream.requestHandled();
+    }
+
+    private void create(ClientStream stream, WatchCreateRequest request) {
+        long id = stream.idFor(request.getWatchId());
+        if (id == NO_ID) {
+            stream.send(
+                    WatchResponse.newBuilder()
+                            .setHeader(latest)
+                            .setWatchId(NO_ID)
+                            .setCreated(true)
+                            .setCanceled(true)
+                            .setCancelReason("mvcc: duplicate watch ID provided on the WatchStream")
+                            .build());
+            return;
+        }
+        ClientWatch watch = new ClientWatch(stream, id, request);
+        stream.watches().put(id, watch);
+        stream.creationRequested();
+        watchAlone(watch, upstream(stream.caller()));
+    }
+
+    private void cancel(ClientWatch watch) {
+        if (!watch.isAnnounced()) {
+            watch.abandon();
+            return;
+        }
+        remove(watch);
+        watch.stream()
+                .send(
+                        WatchResponse.newBuilder()
+                                .setHeader(latest)
+                                .setWatchId(watch.id())
+                                .setCanceled(true)
+                                .build());
+    }
+
+    private void remove(ClientWatch watch) {
+        watch.stream().remove(watch);
+        detach(watch);
+    }
+
+    // ---------------------------------------------------------------- watches of the cluster
+
+    private WatchUpstream upstream(Caller caller) {
+        return upstreams.computeIfAbsent(
+                caller, _ -> new WatchUpstream(cluster, caller, false, keys, this));
+    }
+
+    /** Starts a separate watch of the cluster for a client's watch. */
+    private void watchAlone(ClientWatch watch, WatchUpstream upstream) {
+        SharedWatch own = new SharedWatch(watch.interest());
+        own.add(watch);
+        upstream.open(own, watch.next());
+        repeatProgressRequest(watch);
+    }
+
+    /** Requests progress again if the client still waits for it and the watch has moved. */
+    private static void repeatProgressRequest(ClientWatch watch) {
+        SharedWatch source = watch.source();
+        if (source != null && watch.stream().awaitsProgressOf(watch)) {
+            source.upstream().requestProgress();
+        }
+    }
+
+    /** Separates a client's watch from the cluster's, which ends if no other client uses it. */
+    private void detach(ClientWatch watch) {
+        SharedWatch source = watch.source();
+        if (source == null) {
+            return;
+        }
+        watch.setSource(null);
+        source.receivers().remove(watch);
+        if (source.receivers().isEmpty()) {
+            close(source);
+        } else {
+            metrics.coalescedWatches().add(-1);
+        }
+    }
+
+    private void close(SharedWatch watch) {
+        leaveGroup(watch);
+        WatchUpstream upstream = watch.upstream();
+        upstream.close(watch);
+        endIfEmpty(upstream);
+    }
+
+    private void endIfEmpty(WatchUpstream upstream) {
+        if (upstream.isEmpty()) {
+            upstreams.remove(upstream.caller(), upstream);
+            upstream.end();
+        }
+    }
+
+    private void leaveGroup(SharedWatch watch) {
+        groups.computeIfPresent(
+                Group.of(watch),
+                (_, members) -> {
+                    members.remove(watch);
+                    return members.isEmpty() ? null : members;
+                });
+    }
+
+    /** Moves the clients of a watch to an older one, if they neither miss nor repeat changes. */
+    private void merge(SharedWatch watch) {
+        Set<SharedWatch> members =
+                groups.computeIfAbsent(Group.of(watch), _ -> new LinkedHashSet<>());
+        members.add(watch);
+        for (SharedWatch older : members) {
+            if (older == watch) {
+                return;
+            }
+            if (older.canTake(watch)) {
+                for (ClientWatch receiver : watch.receivers()) {
+                    older.add(receiver);
+                    repeatProgressRequest(receiver);
+                }
+                watch.receivers().clear();
+                metrics.coalescedWatches().add(1);
+                close(watch);
+                return;
+            }
+        }
+    }
+
+    // ---------------------------------------------------------------- answers
+
+    @Override
+    public synchronized void onAnswer(WatchUpstream upstream, WatchResponse answer) {
+        failures = 0;
+        if (answer.getHeader().getRevision() >= latest.getRevision()) {
+            latest = answer.getHeader();
+        }
+        if (answer.getCreated()) {
+            SharedWatch watch = upstream.nextCreated();
+            if (watch != null && !watch.receivers().isEmpty()) {
+                onCreated(watch, answer);
+            }
+        } else if (answer.getWatchId() == NO_ID) {
+            onProgress(upstream, answer.getHeader());
+        } else {
+            SharedWatch watch = upstream.watch(answer.getWatchId());
+            if (watch != null) {
+                onEvents(watch, answer);
+            }
+        }
+        if (upstream.isPaced()) {
+            upstream.watches().stream()
+                    .flatMap(watch -> watch.receivers().stream())
+                    .forEach(watch -> watch.stream().readNext(upstream));
+        }
+    }
+
+    private void onCreated(SharedWatch watch, WatchResponse answer) {
+        if (answer.getCanceled()) {
+            onCancelled(watch, answer);
+            return;
+        }
+        watch.created(answer.getHeader().getRevision());
+        for (ClientWatch receiver : List.copyOf(watch.receivers())) {
+            if (!receiver.isAnnounced()) {
+                receiver.announce(answer);
+                receiver.stream().creationAnswered();
+            }
+            watch.advance(receiver.next(), answer.getHeader().getRevision());
+            if (receiver.isAbandoned()) {
+                cancel(receiver);
+            }
+        }
+        if (!watch.receivers().isEmpty()) {
+            merge(watch);
+        }
+    }
+
+    private void onEvents(SharedWatch watch, WatchResponse answer) {
+        if (answer.getCanceled()) {
+            onCancelled(watch, answer);
+            return;
+        }
+        long revision = answer.getHeader().getRevision();
+        metrics.coalescedEvents().add(watch.receivers().size() - 1);
+        if (answer.getEventsCount() == 0) {
+            watch.advance(revision + 1, revision);
+            watch.receivers().forEach(receiver -> receiver.deliverProgress(answer));
+        } else {
+            long next = answer.getEvents(answer.getEventsCount() - 1).getKv().getModRevision() + 1;
+            watch.advance(next, revision);
+            for (ClientWatch receiver : List.copyOf(watch.receivers())) {
+                if (watch.upstream().isPaced() || receiver.stream().isReady()) {
+                    receiver.deliver(answer, next);
+                } else {
+                    detach(receiver);
+                    watchAlone(
+                            receiver,
+                            new WatchUpstream(
+                                    cluster, receiver.stream().caller(), true, keys, this));
+                }
+            }
+        }
+        if (!watch.receivers().isEmpty()) {
+            merge(watch);
+        }
+    }
+
+    /**
+     * The cluster has answered a progress request. The answer may be older than some watches. If a
+     * client waits for the progress of one of these, the proxy asks again.
+     */
+    private static void onProgress(WatchUpstream upstream, ResponseHeader header) {
+        upstream.progressAnswered();
+        boolean isIncomplete = false;
+        for (SharedWatch watch : upstream.watches()) {
+            if (watch.isCoveredByProgress(header.getRevision())) {
+                progressed(watch, header);
+            } else {
+                isIncomplete |=
+                        watch.receivers().stream()
+                                .anyMatch(each -> each.stream().awaitsProgressOf(each));
+            }
+        }
+        if (isIncomplete) {
+            upstream.requestProgress();
+        }
+    }
+
+    /** The cluster has sent all events up to the header's revision. */
+    private static void progressed(SharedWatch watch, ResponseHeader header) {
+        watch.advance(header.getRevision() + 1, header.getRevision());
+        for (ClientWatch receiver : watch.receivers()) {
+            receiver.advance(header.getRevision() + 1);
+            receiver.stream().progressed(receiver, header);
+        }
+    }
+
+    /** The cluster has rejected or cancelled a watch. Passes the reason on to the clients. */
+    private void onCancelled(SharedWatch watch, WatchResponse answer) {
+        WatchUpstream upstream = watch.upstream();
+        leaveGroup(watch);
+        if (answer.getCompactRevision() == 0) {
+            upstream.forget(watch);
+        } else {
+            // The member keeps such a watch, and would not answer progress requests any more.
+            upstream.close(watch);
+        }
+        metrics.coalescedWatches().add(1 - watch.receivers().size());
+        for (ClientWatch receiver : watch.receivers()) {
+            ClientStream stream = receiver.stream();
+            receiver.setSource(null);
+            stream.remove(receiver);
+            // As from a member: a refused watch has no id, and the first response says "created".
+            boolean isRefused = !receiver.isAnnounced() && answer.getWatchId() == NO_ID;
+            stream.send(
+                    answer.toBuilder()
+                            .setCreated(!receiver.isAnnounced())
+                            .setWatchId(isRefused ? NO_ID : receiver.id())
+                            .build());
+            if (!receiver.isAnnounced()) {
+                stream.creationAnswered();
+            }
+        }
+        watch.receivers().clear();
+        endIfEmpty(upstream);
+    }
+
+    @Override
+    public void onClose(WatchUpstream upstream, Status status) {
+        // gRPC may call this while a stream is being created, when the maps must not change.
+        scheduler.schedule(0, () -> onBroken(upstream, status));
+    }
+
+    private synchronized void onBroken(WatchUpstream upstream, Status status) {
+        upstreams.remove(upstream.caller(), upstream);
+        List<SharedWatch> remaining = upstream.end();
+        if (remaining.isEmpty()) {
+            return;
+        }
+        boolean canRetry = canRetry(status);
+        long pause = failures == 0 ? 0 : PAUSE_NANOS << Math.min(failures, PAUSE_DOUBLINGS_MAX);
+        failures++;
+        for (SharedWatch watch : remaining) {
+            leaveGroup(watch);
+            metrics.coalescedWatches().add(1 - watch.receivers().size());
+            for (ClientWatch receiver : watch.receivers()) {
+                receiver.setSource(null);
+                ClientStream stream = receiver.stream();
+                // The cluster has only rejected the stream's own caller. Clients with other callers
+                // just shared the stream, so they may retry.
+                if (canRetry || !stream.caller().equals(upstream.caller())) {
+                    scheduler.schedule(pause, () -> resume(receiver));
+                } else {
+                    scheduler.schedule(0, () -> end(stream, status));
+                }
+            }
+        }
+    }
+
+    /**
+     * Whether to continue on another stream. Clients that require a leader get the error if there
+     * is none, as from a member.
+     */
+    private static boolean canRetry(Status status) {
+        return (status.getCode() == Status.Code.UNAVAILABLE
+                        || status.getCode() == Status.Code.INTERNAL)
+                && EtcdError.of(status.getDescription()) != EtcdError.NO_LEADER;
+    }
+
+    private synchronized void resume(ClientWatch watch) {
+        ClientStream stream = watch.stream();
+        if (!stream.isEnded() && stream.watches().get(watch.id()) == watch) {
+            watchAlone(watch, upstream(stream.caller()));
+        }
+    }
+}

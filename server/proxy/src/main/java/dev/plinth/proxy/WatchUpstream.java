@@ -1,0 +1,175 @@
+package dev.plinth.proxy;
+
+import dev.plinth.api.etcdserverpb.WatchCancelRequest;
+import dev.plinth.api.etcdserverpb.WatchCreateRequest;
+import dev.plinth.api.etcdserverpb.WatchGrpc;
+import dev.plinth.api.etcdserverpb.WatchProgressRequest;
+import dev.plinth.api.etcdserverpb.WatchRequest;
+import dev.plinth.api.etcdserverpb.WatchResponse;
+import io.grpc.CallOptions;
+import io.grpc.Channel;
+import io.grpc.ClientCall;
+import io.grpc.Metadata;
+import io.grpc.Status;
+import java.util.ArrayDeque;
+import java.util.ArrayList;
+import java.util.Collection;
+import java.util.Deque;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * A stream of watches from the proxy to the cluster. It carries all watches of one caller, or a
+ * single watch of a slow client, which is only read as fast as the client accepts events.
+ *
+ * <p>Call this with the lock of {@link WatchProxy}. The callbacks of {@link Owner} come without it.
+ */
+final class WatchUpstream {
+    /** Receives the cluster's responses, on a thread of the connection. */
+    interface Owner {
+        void onAnswer(WatchUpstream upstream, WatchResponse answer);
+
+        void onClose(WatchUpstream upstream, Status status);
+    }
+
+    private final Caller caller;
+    private final boolean isPaced;
+    private final KeySpace keys;
+    private final ClientCall<WatchRequest, WatchResponse> call;
+    private final Map<Long, SharedWatch> watches = new HashMap<>();
+
+    /** The watches that the cluster has not created yet, in the order of the requests. */
+    private final Deque<SharedWatch> unanswered = new ArrayDeque<>();
+
+    private long lastId;
+
+    /** Requests without an answer so far. The member never answers some of them. */
+    private int openProgressRequests;
+
+    private boolean isEnded;
+
+    /**
+     * Opens the stream.
+     *
+     * @param caller determines the rights
+     * @param isPaced whether to read each message only after {@link #readNext}
+     */
+    WatchUpstream(Channel cluster, Caller caller, boolean isPaced, KeySpace keys, Owner owner) {
+        this.caller = caller;
+        this.isPaced = isPaced;
+        this.keys = keys;
+        this.call =
+                caller.newCall(
+                        cluster,
+                        WatchGrpc.getWatchMethod(),
+                        CallOptions.DEFAULT.withWaitForReady());
+        call.start(
+                new ClientCall.Listener<>() {
+                    @Override
+                    public void onMessage(WatchResponse answer) {
+                        owner.onAnswer(WatchUpstream.this, keys.out(answer));
+                        if (!isPaced) {
+                            call.request(1);
+                        }
+                    }
+
+                    @Override
+                    public void onClose(Status status, Metadata trailers) {
+                        owner.onClose(WatchUpstream.this, status);
+                    }
+                },
+                new Metadata());
+        call.request(1);
+    }
+
+    Caller caller() {
+        return caller;
+    }
+
+    boolean isPaced() {
+        return isPaced;
+    }
+
+    /** Requests the next message if the stream is paced. */
+    void readNext() {
+        if (isPaced && !isEnded) {
+            call.request(1);
+        }
+    }
+
+    /** Creates a watch that starts at a revision; 0 for new events only. */
+    void open(SharedWatch watch, long revision) {
+        long id = ++lastId;
+        watch.placeOn(this, id, openProgressRequests);
+        watches.put(id, watch);
+        unanswered.add(watch);
+        WatchCreateRequest request =
+                watch.interest().toBuilder().setStartRevision(revision).setWatchId(id).build();
+        call.sendMessage(keys.in(WatchRequest.newBuilder().setCreateRequest(request).build()));
+    }
+
+    /** Returns the watch whose creation the cluster has just answered. It answers in order. */
+    @Nullable SharedWatch nextCreated() {
+        return unanswered.poll();
+    }
+
+    @Nullable SharedWatch watch(long id) {
+        return watches.get(id);
+    }
+
+    Collection<SharedWatch> watches() {
+        return List.copyOf(watches.values());
+    }
+
+    /** Removes a watch that the cluster has ended. */
+    void forget(SharedWatch watch) {
+        watches.remove(watch.id());
+    }
+
+    /** Cancels a watch. */
+    void close(SharedWatch watch) {
+        if (watches.remove(watch.id()) != null && !isEnded) {
+            call.sendMessage(
+                    WatchRequest.newBuilder()
+                            .setCancelRequest(
+                                    WatchCancelRequest.newBuilder().setWatchId(watch.id()))
+                            .build());
+        }
+    }
+
+    /**
+     * Asks the member to confirm that all watches have received all events. The response has the
+     * watch id -1. While a watch is behind, the member ignores the request.
+     */
+    void requestProgress() {
+        if (!isEnded) {
+            openProgressRequests++;
+            call.sendMessage(
+                    WatchRequest.newBuilder()
+                            .setProgressRequest(WatchProgressRequest.getDefaultInstance())
+                            .build());
+        }
+    }
+
+    /** Call this for each answer to {@link #requestProgress}. */
+    void progressAnswered() {
+        openProgressRequests = Math.max(0, openProgressRequests - 1);
+    }
+
+    /** Ends the stream. Returns the watches that were still on it. */
+    List<SharedWatch> end() {
+        if (!isEnded) {
+            isEnded = true;
+            call.cancel("no watch is left", null);
+        }
+        List<SharedWatch> remaining = new ArrayList<>(watches.values());
+        watches.clear();
+        return remaining;
+    }
+
+    boolean isEmpty() {
+        return watches.isEmpty();
+    }
+}

@@ -1,0 +1,133 @@
+package dev.plinth.proxy;
+
+import static java.nio.charset.StandardCharsets.US_ASCII;
+import static org.assertj.core.api.Assertions.assertThat;
+
+import dev.plinth.server.discovery.NameService;
+import java.io.IOException;
+import java.io.UncheckedIOException;
+import java.net.InetAddress;
+import java.net.InetSocketAddress;
+import java.net.ServerSocket;
+import java.net.Socket;
+import java.time.Duration;
+import java.util.List;
+import java.util.Random;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.Timeout;
+
+@Timeout(60)
+class TcpForwarderTest {
+    private static final Duration NEVER = Duration.ofDays(1);
+
+    private final ProxyRun run = new ProxyRun();
+    private final ServerSocket first = listener(0);
+    private final ServerSocket second = listener(0);
+    private final ServerSocket front = listener(0);
+    private final TcpForwarder forwarder =
+            new TcpForwarder(
+                    front,
+                    new RemoteChoice(List.of(remote(first, 1), remote(second, 2)), new Random(7)),
+                    NEVER,
+                    run.log());
+    private final Thread serving = Thread.ofVirtual().unstarted(this::serve);
+
+    private static ServerSocket listener(int port) {
+        try {
+            ServerSocket socket = new ServerSocket();
+            socket.setReuseAddress(true);
+            socket.bind(new InetSocketAddress(InetAddress.getLoopbackAddress(), port));
+            return socket;
+        } catch (IOException e) {
+            throw new UncheckedIOException(e);
+        }
+    }
+
+    private static Remote remote(ServerSocket server, int priority) {
+        return new Remote(new NameService.Target("127.0.0.1", server.getLocalPort(), priority, 0));
+    }
+
+    private void serve() {
+        try {
+            forwarder.serve();
+        } catch (IOException e) {
+            throw new UncheckedIOException(e);
+        }
+    }
+
+    @BeforeEach
+    void start() {
+        serving.start();
+    }
+
+    @AfterEach
+    void stop() throws Exception {
+        forwarder.close();
+        first.close();
+        second.close();
+        serving.join();
+    }
+
+    private Socket dial() throws IOException {
+        return new Socket(front.getInetAddress(), front.getLocalPort());
+    }
+
+    private static void assertConnected(Socket client, Socket server) throws IOException {
+        client.getOutputStream().write("ping".getBytes(US_ASCII));
+        assertThat(server.getInputStream().readNBytes(4)).asString(US_ASCII).isEqualTo("ping");
+        server.getOutputStream().write("pong".getBytes(US_ASCII));
+        assertThat(client.getInputStream().readNBytes(4)).asString(US_ASCII).isEqualTo("pong");
+    }
+
+    @Test
+    void forwardsBothDirectionsUntilOneSideCloses() throws IOException {
+        try (Socket client = dial();
+                Socket server = first.accept()) {
+            assertConnected(client, server);
+            server.shutdownOutput();
+            assertThat(client.getInputStream().read()).isEqualTo(-1);
+        }
+        try (Socket client = dial();
+                Socket server = first.accept()) {
+            client.shutdownOutput();
+            assertThat(server.getInputStream().read()).isEqualTo(-1);
+        }
+    }
+
+    @Test
+    void failedServerIsSkippedUntilItAnswersAgain() throws IOException {
+        int port = first.getLocalPort();
+        first.close();
+        try (Socket client = dial();
+                Socket server = second.accept()) {
+            assertConnected(client, server);
+        }
+        assertThat(run.logged()).contains("deactivated endpoint", "127.0.0.1:" + port);
+        forwarder.retryFailed();
+        assertThat(run.logged()).contains("failed to activate endpoint");
+        try (ServerSocket again = listener(port)) {
+            try (Socket client = dial();
+                    Socket server = second.accept()) {
+                assertConnected(client, server);
+            }
+            forwarder.retryFailed();
+            again.accept().close();
+            assertThat(run.logged()).contains("\"activated\"");
+            try (Socket client = dial();
+                    Socket server = again.accept()) {
+                assertConnected(client, server);
+            }
+        }
+    }
+
+    @Test
+    void connectionIsClosedIfNoServerAnswers() throws IOException {
+        first.close();
+        second.close();
+        try (Socket client = dial()) {
+            assertThat(client.getInputStream().read()).isEqualTo(-1);
+        }
+    }
+}

@@ -1,8 +1,0 @@
-/**
- * The requests that a Kubernetes API server sends to etcd, and a load made of them. Nothing here
- * needs Kubernetes.
- */
-@NullMarked
-package dev.plinth.tools.kubernetes;
-
-import org.jspecify.annotations.NullMarked;

@@ -1,4 +1,0 @@
-@NullMarked
-package dev.plinth.tools.bench;
-
-import org.jspecify.annotations.NullMarked;

@@ -1,4 +1,0 @@
-@NullMarked
-package dev.plinth.tools.compare;
-
-import org.jspecify.annotations.NullMarked;

@@ -1,5 +1,0 @@
-/** The storage contract of a Kubernetes API server, tested with Plinth and the real etcd. */
-@NullMarked
-package dev.plinth.tools.kubernetes;
-
-import org.jspecify.annotations.NullMarked;

@@ -1,5 +1,0 @@
-/** Tests of the commands that stand between clients and a cluster. */
-@NullMarked
-package dev.plinth.tools.proxy;
-
-import org.jspecify.annotations.NullMarked;

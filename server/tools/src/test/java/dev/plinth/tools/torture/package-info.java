@@ -1,5 +1,0 @@
-/** Tests of {@code plinth torture}: its judges by histories that are right and wrong. */
-@NullMarked
-package dev.plinth.tools.torture;
-
-import org.jspecify.annotations.NullMarked;
