@@ -23,8 +23,8 @@ import org.jspecify.annotations.Nullable;
  *
  * <p>An entry at or below the compaction revision only counts if it is still the state of its key
  * at the hashed revision. We ask the index about each such entry instead of collecting them in a
- * set first. The answers only change with a compaction, not with later writes. So we pin the index
- * for a thousand entries at a time, and restart the scan if a compaction was accepted in the
+ * set first. The responses only change with a compaction, not with later writes. So we pin the
+ * index for a thousand entries at a time, and restart the scan if a compaction was accepted in the
  * meantime.
  */
 final class KvHasher {
@@ -144,7 +144,7 @@ final class KvHasher {
             if (kept == null) {
                 // If a compaction keeps nothing, etcd hashes everything that it has not deleted
                 // yet. We must ignore data that is still to be deleted: members delete at different
-                // times, and compare their hashes. The answer is the same during the whole scan,
+                // times, and compare their hashes. The response is the same during the whole scan,
                 // and may take a visit to all keys.
                 kept =
                         new NewestRevisions(

@@ -16,7 +16,7 @@ import java.util.Objects;
 import java.util.zip.GZIPInputStream;
 import org.jspecify.annotations.Nullable;
 
-/** A database written by etcd 3.5.30, with etcd's answers when started on it. */
+/** A database written by etcd 3.5.30, with etcd's responses when started on it. */
 record Vector(String name, JsonObject expected) {
 
     static Vector load(String name) {

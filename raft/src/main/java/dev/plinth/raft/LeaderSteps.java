@@ -360,7 +360,7 @@ final class LeaderSteps {
     }
 
     private void appendAccepted(Message m, Progress progress) {
-        // While we probe, an answer without news counts too: it shows where the logs agree.
+        // While we probe, a response without news counts too: it shows where the logs agree.
         boolean news = progress.maybeUpdate(m.index());
         if (!news
                 && !(progress.match() == m.index() && progress.state() == ReplicationState.PROBE)) {
@@ -441,7 +441,8 @@ final class LeaderSteps {
                 raft.id,
                 m.from(),
                 progress);
-        // The next append waits for a sign of life: the member's own answer to the snapshot or to a
+        // The next append waits for a sign of life: the member's own response to the snapshot or to
+        // a
         // heartbeat.
         progress.setFlowPaused(true);
     }

@@ -62,9 +62,9 @@ public enum MessageType {
     }
 
     /**
-     * Whether this is a vote request or an answer to one. All other messages carry the sender's
+     * Whether this is a vote request or a response to one. All other messages carry the sender's
      * current term. A pre-vote asks about the next term, which its sender has not entered yet, and
-     * the answer repeats the term of the request.
+     * the response repeats the term of the request.
      */
     boolean isVoting() {
         return this == VOTE || this == VOTE_RESP || this == PRE_VOTE || this == PRE_VOTE_RESP;

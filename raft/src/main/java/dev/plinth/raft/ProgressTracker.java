@@ -58,7 +58,7 @@ final class ProgressTracker {
         return votes.containsKey(id);
     }
 
-    /** Records a vote. Only a member's first answer counts. */
+    /** Records a vote. Only a member's first response counts. */
     void recordVote(long id, boolean granted) {
         votes.putIfAbsent(id, granted);
     }

@@ -456,7 +456,7 @@ final class Raft {
     }
 
     /**
-     * Handles a message with a lower term. Most are dropped, but two kinds get an answer, because
+     * Handles a message with a lower term. Most are dropped, but two kinds get a response, because
      * otherwise a node that returned with a higher term than everyone else could never rejoin. An
      * old leader learns the new term and steps down. An old candidate learns it and stops its
      * useless requests.

@@ -285,7 +285,7 @@ public final class RawNode {
     }
 
     /**
-     * Requests an index for a linearizable read. The answer is a {@link ReadState} with the same
+     * Requests an index for a linearizable read. The response is a {@link ReadState} with the same
      * context. It may never come; then ask again.
      */
     public void readIndex(Bytes context) {

@@ -2,7 +2,7 @@ package dev.plinth.raft;
 
 /** How a leader makes sure that it still leads before it allows a linearizable read. */
 public enum ReadOnlyOption {
-    /** It sends heartbeats and waits for the answers of a quorum. */
+    /** It sends heartbeats and waits for the responses of a quorum. */
     SAFE,
     /**
      * It asks nobody, and relies on its lease: the time in which the others elect no new leader.

@@ -1,8 +1,8 @@
 package dev.plinth.raft;
 
 /**
- * The answer to {@link RawNode#readIndex}. The read may proceed once everything up to the index is
- * applied.
+ * The response to {@link RawNode#readIndex}. The read may proceed once everything up to the index
+ * is applied.
  *
  * @param index the leader's commit index at some moment after the request was made
  * @param context the request's context, which identifies it

@@ -201,9 +201,9 @@ class RawNodeTest {
         assertThat(sent).extracting(Message::term).containsExactly(0L, 5L, 0L);
         assertThat(sent).extracting(Message::from).containsExactly(1L, 3L, 1L);
         Entry request = Entry.proposal(new byte[] {7});
-        Message.Builder answer = Message.of(MessageType.READ_INDEX_RESP).from(2).term(5).index(1);
-        s.step(answer);
-        s.step(answer.entries(List.of(request)));
+        Message.Builder response = Message.of(MessageType.READ_INDEX_RESP).from(2).term(5).index(1);
+        s.step(response);
+        s.step(response.entries(List.of(request)));
         assertThat(s.raw.ready().readStates()).containsExactly(new ReadState(1, request.data()));
         assertThat(s.lines)
                 .contains("1 invalid format of MsgReadIndexResp from 2, entries count: 0");

@@ -34,7 +34,7 @@ import org.openjdk.jmh.annotations.Warmup;
 public class MessageBenchmark {
     private MemoryCluster cluster;
     private Message heartbeat;
-    private Message heartbeatAnswer;
+    private Message heartbeatResponse;
     private Message append;
     private byte[] encoded;
     private byte[] target;
@@ -45,7 +45,7 @@ public class MessageBenchmark {
         cluster = new MemoryCluster(3);
         long term = cluster.leader().basicStatus().hardState().term();
         heartbeat = Message.of(MessageType.HEARTBEAT).from(1).to(2).term(term).build();
-        heartbeatAnswer = Message.of(MessageType.HEARTBEAT_RESP).from(2).to(1).term(term).build();
+        heartbeatResponse = Message.of(MessageType.HEARTBEAT_RESP).from(2).to(1).term(term).build();
         List<Entry> entries = new ArrayList<>();
         for (int i = 0; i < 16; i++) {
             entries.add(Entry.of(term, 100 + i, EntryType.NORMAL, Bytes.wrap(new byte[256])));
@@ -64,7 +64,7 @@ public class MessageBenchmark {
         target = new byte[encoded.length];
     }
 
-    /** A follower steps a heartbeat and produces the Ready with the answer. */
+    /** A follower steps a heartbeat and produces the Ready with the response. */
     @Benchmark
     public Ready followerHeartbeat() {
         MemoryCluster.step(cluster.node(2), heartbeat);
@@ -73,8 +73,8 @@ public class MessageBenchmark {
 
     /** A leader steps a heartbeat answer, which needs no reaction. */
     @Benchmark
-    public boolean leaderHeartbeatAnswer() {
-        MemoryCluster.step(cluster.leader(), heartbeatAnswer);
+    public boolean leaderHeartbeatResponse() {
+        MemoryCluster.step(cluster.leader(), heartbeatResponse);
         return cluster.leader().hasReady();
     }
 

@@ -7,7 +7,7 @@ import java.util.Map;
 /**
  * Remembers, for a scan of the key bucket, in which revision a key last changed up to a given one.
  * A scan asks that for each old entry of a key. With a long history after the given revision, each
- * answer would take a walk through that history, so we remember those. One thread.
+ * response would take a walk through that history, so we remember those. One thread.
  */
 public final class NewestRevisions {
     /** Total size of the keys that are remembered. */

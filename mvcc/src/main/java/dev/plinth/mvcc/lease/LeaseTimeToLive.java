@@ -3,7 +3,7 @@ package dev.plinth.mvcc.lease;
 import java.util.List;
 
 /**
- * The answer to a LeaseTimeToLive request.
+ * The response to a LeaseTimeToLive request.
  *
  * @param grantedTtlSeconds the granted lifetime
  * @param remainingSeconds remaining seconds, rounded down. Only the leader knows them; other

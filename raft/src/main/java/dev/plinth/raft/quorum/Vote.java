@@ -1,6 +1,6 @@
 package dev.plinth.raft.quorum;
 
-/** A member's answer to a vote request. */
+/** A member's response to a vote request. */
 public enum Vote {
     YES,
     NO,

@@ -70,15 +70,15 @@ class QuorumExhaustiveTest {
 
     @Test
     void voteIsOpenWhileMissingAnswersCanChangeIt() {
-        Vote[] answers = Vote.values();
+        Vote[] responses = Vote.values();
         for (IdSet incoming : subsets()) {
             for (IdSet outgoing : subsets()) {
                 JointConfig config = new JointConfig(incoming, outgoing);
-                for (int code = 0; code < Math.pow(answers.length, IDS); code++) {
-                    long[] votes = digits(code, answers.length);
-                    assertThat(config.voteResult(id -> answers[(int) votes[(int) id]]))
+                for (int code = 0; code < Math.pow(responses.length, IDS); code++) {
+                    long[] votes = digits(code, responses.length);
+                    assertThat(config.voteResult(id -> responses[(int) votes[(int) id]]))
                             .as("%s %s", config, votes)
-                            .isEqualTo(naiveVote(config, votes, answers));
+                            .isEqualTo(naiveVote(config, votes, responses));
                 }
             }
         }
@@ -88,12 +88,12 @@ class QuorumExhaustiveTest {
      * Fills in all missing answers with no, then with yes. If both lead to the same result, the
      * vote is decided.
      */
-    private static VoteResult naiveVote(JointConfig config, long[] votes, Vote[] answers) {
+    private static VoteResult naiveVote(JointConfig config, long[] votes, Vote[] responses) {
         boolean surelyWon = true;
         boolean mayBeWon = true;
         for (IdSet half : List.of(config.incoming(), config.outgoing())) {
-            long yes = count(half, votes, answers, Vote.YES);
-            long missing = count(half, votes, answers, Vote.MISSING);
+            long yes = count(half, votes, responses, Vote.YES);
+            long missing = count(half, votes, responses, Vote.MISSING);
             surelyWon &= half.isEmpty() || 2 * yes > half.size();
             mayBeWon &= half.isEmpty() || 2 * (yes + missing) > half.size();
         }
@@ -103,9 +103,9 @@ class QuorumExhaustiveTest {
         return mayBeWon ? VoteResult.PENDING : VoteResult.LOST;
     }
 
-    private static long count(IdSet members, long[] votes, Vote[] answers, Vote wanted) {
+    private static long count(IdSet members, long[] votes, Vote[] responses, Vote wanted) {
         return members.toList().stream()
-                .filter(id -> answers[(int) votes[id.intValue()]] == wanted)
+                .filter(id -> responses[(int) votes[id.intValue()]] == wanted)
                 .count();
     }
 

@@ -11,7 +11,7 @@ import java.util.SplittableRandom;
  * to any running member.
  */
 final class Clients {
-    /** A request that has no answer yet. */
+    /** A request that has no response yet. */
     private record Pending(
             int client, SimMember member, int incarnation, long begin, long commitAtBegin) {}
 
@@ -94,7 +94,7 @@ final class Clients {
         }
     }
 
-    /** A member applied a write. If the client is waiting at that member, it gets its answer. */
+    /** A member applied a write. If the client is waiting at that member, it gets its response. */
     void applied(SimMember member, long value) {
         Pending pending = writes.get(value);
         if (pending != null

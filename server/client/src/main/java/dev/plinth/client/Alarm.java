@@ -13,7 +13,7 @@ public record Alarm(long member, Kind kind) {
         /** The member's database has reached its quota: the cluster accepts no more writes. */
         NO_SPACE,
         /**
-         * The member's data differs from that of the other members, so its answers cannot be
+         * The member's data differs from that of the other members, so its responses cannot be
          * trusted.
          */
         CORRUPT,

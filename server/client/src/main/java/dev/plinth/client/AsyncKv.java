@@ -14,7 +14,7 @@ import org.jspecify.annotations.Nullable;
  * future cancels the call, but a write may still be carried out.
  *
  * <p>Reads are retried while servers are unavailable. A write that was sent is not retried: it
- * fails with {@link EtcdException.OutcomeUnknown} if no answer arrives.
+ * fails with {@link EtcdException.OutcomeUnknown} if no response arrives.
  */
 public final class AsyncKv {
     private final Calls calls;

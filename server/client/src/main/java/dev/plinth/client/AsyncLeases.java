@@ -17,7 +17,7 @@ import java.util.function.Function;
 /**
  * Grants, renews and revokes leases without blocking. Futures fail with an {@link EtcdException}.
  *
- * <p>All these calls are retried while servers are unavailable. If the answer to a grant is lost,
+ * <p>All these calls are retried while servers are unavailable. If the response to a grant is lost,
  * that lease simply expires.
  */
 public final class AsyncLeases {

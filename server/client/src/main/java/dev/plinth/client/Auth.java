@@ -24,8 +24,8 @@ import io.grpc.MethodDescriptor;
 import java.util.List;
 
 /**
- * Manages users, roles and permissions. Methods block until the answer arrives and throw an {@link
- * EtcdException}. Keys in permissions are full server keys, even in a namespace view.
+ * Manages users, roles and permissions. Methods block until the response arrives and throw an
+ * {@link EtcdException}. Keys in permissions are full server keys, even in a namespace view.
  */
 public final class Auth {
     private final Calls calls;
@@ -37,7 +37,7 @@ public final class Auth {
     }
 
     private <Q, A> void call(MethodDescriptor<Q, A> method, Q request) {
-        var _ = Await.result(calls.call(method, request, options, answer -> answer));
+        var _ = Await.result(calls.call(method, request, options, response -> response));
     }
 
     /** Turns authentication on. The user {@code root} must exist and have the role {@code root}. */

@@ -63,7 +63,7 @@ final class Calls {
     /**
      * Makes a call. Cancelling the future cancels the call.
      *
-     * @param reading converts the answer into the result
+     * @param reading converts the response into the result
      */
     <Q, A, R> CompletableFuture<R> call(
             MethodDescriptor<Q, A> method, Q request, CallOptions options, Function<A, R> reading) {

@@ -14,7 +14,7 @@ import dev.plinth.api.etcdserverpb.MemberUpdateResponse;
 import java.util.List;
 
 /**
- * Lists and changes the members of the cluster. Methods block until the answer arrives. If a
+ * Lists and changes the members of the cluster. Methods block until the response arrives. If a
  * request fails, they throw an {@link EtcdException}.
  */
 public final class Cluster {

@@ -82,7 +82,7 @@ public sealed class EtcdException extends RuntimeException {
     }
 
     /**
-     * No answer arrived before the deadline. For a write, this exception means that the write was
+     * No response arrived before the deadline. For a write, this exception means that the write was
      * never sent.
      */
     public static final class DeadlineExceeded extends EtcdException {
@@ -94,7 +94,7 @@ public sealed class EtcdException extends RuntimeException {
     }
 
     /**
-     * A write was sent but no answer arrived. It may have been carried out, may still be carried
+     * A write was sent but no response arrived. It may have been carried out, may still be carried
      * out, or may be lost. Check the state before you retry it.
      */
     public static final class OutcomeUnknown extends EtcdException {

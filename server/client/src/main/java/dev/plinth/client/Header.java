@@ -7,7 +7,7 @@ import dev.plinth.api.etcdserverpb.ResponseHeader;
  *
  * @param clusterId id of the cluster, uses all 64 bits
  * @param memberId id of the member that answered, uses all 64 bits
- * @param revision revision of the store at the time of the answer
+ * @param revision revision of the store at the time of the response
  * @param raftTerm the member's current raft term
  */
 public record Header(long clusterId, long memberId, long revision, long raftTerm) {

@@ -21,9 +21,9 @@ public final class KeepAlive implements AutoCloseable {
         this.lease = lease;
     }
 
-    /** Starts renewing. The first answer must arrive within the time limit. */
-    KeepAlive start(Duration firstAnswer) {
-        hub.join(lease, firstAnswer.toNanos(), listener);
+    /** Starts renewing. The first response must arrive within the time limit. */
+    KeepAlive start(Duration firstResponse) {
+        hub.join(lease, firstResponse.toNanos(), listener);
         return this;
     }
 

@@ -13,7 +13,7 @@ package dev.plinth.client;
  */
 public record KeyValue(
         Bytes key, Bytes value, long createRevision, long modRevision, long version, long lease) {
-    /** Converts a server's answer. Removes the prefix that the client adds to all its keys. */
+    /** Converts a server's response. Removes the prefix that the client adds to all its keys. */
     static KeyValue of(dev.plinth.api.mvccpb.KeyValue item, Namespace namespace) {
         return new KeyValue(
                 namespace.strip(item.getKey()),

@@ -7,12 +7,12 @@ import java.util.stream.Stream;
 import java.util.stream.StreamSupport;
 
 /**
- * Reads and writes keys. Methods block until the answer arrives, which suits virtual threads.
+ * Reads and writes keys. Methods block until the response arrives, which suits virtual threads.
  * {@link #async} offers the same methods without blocking.
  *
  * <p>All methods throw an {@link EtcdException}: {@link EtcdException.OutcomeUnknown} if a write
  * was sent but not answered, {@link EtcdException.Cancelled} if the thread is interrupted while it
- * waits, other subclasses depending on the server's answer.
+ * waits, other subclasses depending on the server's response.
  */
 public final class Kv {
     private final AsyncKv async;

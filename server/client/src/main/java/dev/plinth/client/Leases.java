@@ -5,7 +5,7 @@ import java.time.Duration;
 import java.util.List;
 
 /**
- * Grants, renews and revokes leases. Methods block until the answer arrives and throw an {@link
+ * Grants, renews and revokes leases. Methods block until the response arrives and throw an {@link
  * EtcdException}. {@link #async} offers most of them without blocking.
  */
 public final class Leases {
@@ -80,7 +80,7 @@ public final class Leases {
         return keepAlive(lease, async.calls().defaultDeadline());
     }
 
-    KeepAlive keepAlive(long lease, Duration firstAnswer) {
-        return new KeepAlive(renewals, lease).start(firstAnswer);
+    KeepAlive keepAlive(long lease, Duration firstResponse) {
+        return new KeepAlive(renewals, lease).start(firstResponse);
     }
 }

@@ -22,7 +22,7 @@ import java.util.Iterator;
 import java.util.List;
 
 /**
- * Maintains individual members. Methods block until the answer arrives and throw an {@link
+ * Maintains individual members. Methods block until the response arrives and throw an {@link
  * EtcdException}. Each call goes to any one member; to reach a specific member, build a client with
  * only its endpoint.
  */

@@ -6,7 +6,7 @@ import java.util.function.Function;
 import java.util.function.Supplier;
 
 /**
- * Prevents reads from going back in time when different members answer them. If an answer is older
+ * Prevents reads from going back in time when different members answer them. If a response is older
  * than an earlier one, the read is sent again, to another member.
  */
 final class OrderingGuard {
@@ -20,14 +20,14 @@ final class OrderingGuard {
         this.calls = calls;
     }
 
-    /** Records the revision of an answer. */
+    /** Records the revision of a response. */
     void saw(Header header) {
         greatest.accumulateAndGet(header.revision(), Math::max);
     }
 
     /**
-     * Repeats a call until the answer is recent enough. The client's channel sends each call to the
-     * next member in turn, so every attempt can reach another one.
+     * Repeats a call until the response is recent enough. The client's channel sends each call to
+     * the next member in turn, so every attempt can reach another one.
      */
     <R> CompletableFuture<R> ordered(
             Supplier<CompletableFuture<R>> call, Function<R, Header> header) {

@@ -140,9 +140,9 @@ public final class PlinthClient implements AutoCloseable {
     }
 
     /**
-     * Returns a view whose reads never go back in time, not even serializable ones. If an answer is
-     * older than an earlier answer of this view, the view asks other members before it fails with
-     * {@link Reason#STALE_MEMBERS}.
+     * Returns a view whose reads never go back in time, not even serializable ones. If a response
+     * is older than an earlier answer of this view, the view asks other members before it fails
+     * with {@link Reason#STALE_MEMBERS}.
      */
     public PlinthClient ordered() {
         return new PlinthClient(shared, options, namespace, new OrderingGuard(shared.calls()));

@@ -77,7 +77,7 @@ public enum Reason {
     DEADLINE_EXCEEDED(EtcdError.DEADLINE_EXCEEDED),
 
     /**
-     * Detected by the client: every member is behind an answer that this client has already seen.
+     * Detected by the client: every member is behind a response that this client has already seen.
      */
     STALE_MEMBERS(
             Code.UNAVAILABLE,

@@ -48,7 +48,7 @@ import java.util.concurrent.LinkedBlockingQueue;
 import java.util.concurrent.Semaphore;
 import java.util.function.Function;
 
-/** A server whose answers come from the test. It records all requests. */
+/** A server whose responses come from the test. It records all requests. */
 final class FakeServer implements AutoCloseable {
     private static final Metadata.Key<String> TOKEN =
             Metadata.Key.of("token", Metadata.ASCII_STRING_MARSHALLER);
@@ -180,11 +180,11 @@ final class FakeServer implements AutoCloseable {
     }
 
     /** The requests of a client's stream, and the way to answer them. */
-    record Streaming<Q, A>(BlockingQueue<Q> asked, StreamObserver<A> answers) {
+    record Streaming<Q, A>(BlockingQueue<Q> asked, StreamObserver<A> responses) {
         private static <Q, A> StreamObserver<Q> open(
-                BlockingQueue<Streaming<Q, A>> streams, StreamObserver<A> answers) {
+                BlockingQueue<Streaming<Q, A>> streams, StreamObserver<A> responses) {
             BlockingQueue<Q> asked = new LinkedBlockingQueue<>();
-            streams.add(new Streaming<>(asked, answers));
+            streams.add(new Streaming<>(asked, responses));
             return new StreamObserver<>() {
                 @Override
                 public void onNext(Q request) {
@@ -198,7 +198,7 @@ final class FakeServer implements AutoCloseable {
 
                 @Override
                 public void onCompleted() {
-                    answers.onCompleted();
+                    responses.onCompleted();
                 }
             };
         }
@@ -206,16 +206,16 @@ final class FakeServer implements AutoCloseable {
 
     private final class Watching extends WatchGrpc.WatchImplBase {
         @Override
-        public StreamObserver<WatchRequest> watch(StreamObserver<WatchResponse> answers) {
-            return Streaming.open(watches, answers);
+        public StreamObserver<WatchRequest> watch(StreamObserver<WatchResponse> responses) {
+            return Streaming.open(watches, responses);
         }
     }
 
     private final class Renewing extends LeaseGrpc.LeaseImplBase {
         @Override
         public StreamObserver<LeaseKeepAliveRequest> leaseKeepAlive(
-                StreamObserver<LeaseKeepAliveResponse> answers) {
-            return Streaming.open(renewals, answers);
+                StreamObserver<LeaseKeepAliveResponse> responses) {
+            return Streaming.open(renewals, responses);
         }
     }
 

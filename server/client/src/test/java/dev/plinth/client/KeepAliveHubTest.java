@@ -51,13 +51,13 @@ class KeepAliveHubTest {
         var stream = server.renewals.take();
         assertThat(stream.asked().take().getID()).isEqualTo(LEASE);
         KeepAlive second = client.leases().keepAlive(LEASE);
-        stream.answers().onNext(left(LEASE, 1));
+        stream.responses().onNext(left(LEASE, 1));
         // The next renewal comes after a third of the time to live, counted from an answered one.
         assertThat(stream.asked().take().getID()).isEqualTo(LEASE);
         first.close();
         assertThat(first.lost().join()).isEqualTo(LossReason.CLOSED);
         assertThat(second.isAlive()).isTrue();
-        stream.answers().onNext(left(LEASE, 0));
+        stream.responses().onNext(left(LEASE, 0));
         assertThat(second.lost().join()).isEqualTo(LossReason.EXPIRED);
     }
 
@@ -66,7 +66,7 @@ class KeepAliveHubTest {
         try (KeepAlive one = client.leases().keepAlive(LEASE);
                 KeepAlive two = client.leases().keepAlive(LEASE + 1)) {
             var stream = server.renewals.take();
-            stream.answers().onError(Status.UNAVAILABLE.asRuntimeException());
+            stream.responses().onError(Status.UNAVAILABLE.asRuntimeException());
             var again = server.renewals.take();
             LeaseKeepAliveRequest first = again.asked().take();
             assertThat(first.getID() + again.asked().take().getID()).isEqualTo(2 * LEASE + 1);
@@ -120,7 +120,7 @@ class KeepAliveHubTest {
         try (KeepAlive lease = client.leases().keepAlive(LEASE)) {
             server.renewals
                     .take()
-                    .answers()
+                    .responses()
                     .onError(
                             Status.PERMISSION_DENIED
                                     .withDescription("etcdserver: permission denied")
@@ -140,12 +140,12 @@ class KeepAliveHubTest {
                     // On a slow machine, the first lease is asked for again.
                     asked = stream.asked().take().getID();
                     if (asked == LEASE) {
-                        stream.answers().onNext(left(LEASE, 600));
+                        stream.responses().onNext(left(LEASE, 600));
                     }
                 }
                 assertThat(asked).isEqualTo(LEASE + 1);
-                stream.answers().onNext(left(LEASE, 600));
-                stream.answers()
+                stream.responses().onNext(left(LEASE, 600));
+                stream.responses()
                         .onError(
                                 Status.PERMISSION_DENIED
                                         .withDescription("etcdserver: permission denied")
@@ -191,11 +191,11 @@ class KeepAliveHubTest {
             var stream = server.renewals.take();
             assertThat(stream.asked().take().getID()).isEqualTo(LEASE);
             seconds.set(2);
-            // Another lease wakes the hub, which then repeats the request without an answer.
+            // Another lease wakes the hub, which then repeats the request without a response.
             hub.join(LEASE + 1, patience, _ -> {});
             assertThat(stream.asked().take().getID() + stream.asked().take().getID())
                     .isEqualTo(2 * LEASE + 1);
-            stream.answers().onNext(left(LEASE, 10));
+            stream.responses().onNext(left(LEASE, 10));
             renewed.acquire();
             seconds.set(12);
             hub.join(LEASE + 2, patience, _ -> {});

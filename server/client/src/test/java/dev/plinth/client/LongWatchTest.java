@@ -57,8 +57,8 @@ class LongWatchTest {
             for (int i = 0; i < 2; i++) {
                 WatchCreateRequest request = creation(first);
                 assertThat(request.getProgressNotify()).isTrue();
-                first.answers().onNext(created(request, 4));
-                first.answers()
+                first.responses().onNext(created(request, 4));
+                first.responses()
                         .onNext(
                                 WatchResponse.newBuilder()
                                         .setHeader(at(90))
@@ -67,12 +67,12 @@ class LongWatchTest {
             }
             assertThat(curious.next()).isInstanceOf(WatchSignal.Created.class);
             assertThat(curious.next()).isInstanceOf(WatchSignal.Progress.class);
-            first.answers().onError(Status.UNAVAILABLE.asRuntimeException());
+            first.responses().onError(Status.UNAVAILABLE.asRuntimeException());
             var second = server.watches.take();
             WatchCreateRequest again = creation(second);
             assertThat(again.getStartRevision()).isEqualTo(91);
-            second.answers().onNext(created(again, 95));
-            second.answers()
+            second.responses().onNext(created(again, 95));
+            second.responses()
                     .onNext(
                             WatchResponse.newBuilder()
                                     .setHeader(at(96))
@@ -119,7 +119,7 @@ class LongWatchTest {
                 accepted.countDown();
             }
             var stream = server.watches.take();
-            stream.answers().onNext(created(creation(stream), 4));
+            stream.responses().onNext(created(creation(stream), 4));
             assertThat(watch.next()).isInstanceOf(WatchSignal.Created.class);
         }
     }

@@ -79,12 +79,12 @@ class WatchHubTest {
         try (WatchCursor watch = client.watches().open(ALL)) {
             var stream = server.watches.take();
             WatchCreateRequest request = creation(stream);
-            stream.answers().onNext(created(request, 4));
+            stream.responses().onNext(created(request, 4));
             assertThat(watch.next()).isInstanceOf(WatchSignal.Created.class);
-            stream.answers().onNext(told(request, true, put("a", 5), put("b", 6)));
+            stream.responses().onNext(told(request, true, put("a", 5), put("b", 6)));
             assertThat(keys(watch.next())).containsExactly("a");
-            stream.answers().onNext(told(request, true, put("c", 6)));
-            stream.answers().onNext(told(request, false, put("d", 6)));
+            stream.responses().onNext(told(request, true, put("c", 6)));
+            stream.responses().onNext(told(request, false, put("d", 6)));
             assertThat(keys(watch.next())).containsExactly("b", "c", "d");
         }
     }
@@ -97,8 +97,8 @@ class WatchHubTest {
             var stream = server.watches.take();
             for (long id = 0; id < 2; id++) {
                 WatchCreateRequest own = creation(stream).toBuilder().setWatchId(id).build();
-                stream.answers().onNext(created(own, 4));
-                stream.answers().onNext(told(own, false, put("k" + id, 5)));
+                stream.responses().onNext(created(own, 4));
+                stream.responses().onNext(told(own, false, put("k" + id, 5)));
             }
             assertThat(first.next()).isInstanceOf(WatchSignal.Created.class);
             assertThat(keys(first.next())).containsExactly("k0");
@@ -115,18 +115,18 @@ class WatchHubTest {
             var first = server.watches.take();
             WatchCreateRequest request = creation(first);
             assertThat(request.getStartRevision()).isZero();
-            first.answers().onNext(created(request, 4));
-            first.answers().onNext(told(request, true, put("a", 5), put("b", 6)));
+            first.responses().onNext(created(request, 4));
+            first.responses().onNext(told(request, true, put("a", 5), put("b", 6)));
             assertThat(watch.next()).isInstanceOf(WatchSignal.Created.class);
             assertThat(keys(watch.next())).containsExactly("a");
-            first.answers().onError(Status.UNAVAILABLE.asRuntimeException());
+            first.responses().onError(Status.UNAVAILABLE.asRuntimeException());
             var second = server.watches.take();
             WatchCreateRequest again = creation(second);
             assertThat(again.getStartRevision()).isEqualTo(6);
             assertThat(again.getWatchId()).isNotEqualTo(request.getWatchId());
-            second.answers().onNext(created(again, 6));
+            second.responses().onNext(created(again, 6));
             // The server sends an event again, which must not be delivered twice.
-            second.answers().onNext(told(again, false, put("a", 5), put("b", 6), put("c", 6)));
+            second.responses().onNext(told(again, false, put("a", 5), put("b", 6), put("c", 6)));
             assertThat(keys(watch.next())).containsExactly("b", "c");
         }
     }
@@ -137,9 +137,9 @@ class WatchHubTest {
         try (WatchCursor watch = client.watches().open(ALL)) {
             var stream = server.watches.take();
             WatchCreateRequest request = creation(stream);
-            stream.answers().onNext(created(request, 4));
-            stream.answers().onNext(told(request, false, put(large, 5)));
-            stream.answers().onNext(told(request, false, put(large, 6)));
+            stream.responses().onNext(created(request, 4));
+            stream.responses().onNext(told(request, false, put(large, 5)));
+            stream.responses().onNext(told(request, false, put(large, 6)));
             WatchRequest cancel = stream.asked().take();
             assertThat(cancel.getCancelRequest().getWatchId()).isEqualTo(request.getWatchId());
             assertThat(watch.next()).isInstanceOf(WatchSignal.Created.class);
@@ -147,9 +147,9 @@ class WatchHubTest {
             WatchCreateRequest again = creation(stream);
             assertThat(again.getStartRevision()).isEqualTo(6);
             // A late response for the cancelled watch.
-            stream.answers().onNext(told(request, false, put("late", 7)));
-            stream.answers().onNext(created(again, 6));
-            stream.answers().onNext(told(again, false, put("next", 6)));
+            stream.responses().onNext(told(request, false, put("late", 7)));
+            stream.responses().onNext(created(again, 6));
+            stream.responses().onNext(told(again, false, put("next", 6)));
             assertThat(keys(watch.next())).containsExactly("next");
         }
     }
@@ -161,25 +161,25 @@ class WatchHubTest {
     void progressFromBeforeAWatchDoesNotAdvanceIt() throws InterruptedException {
         try (WatchCursor old = client.watches().open(ALL)) {
             var stream = server.watches.take();
-            stream.answers().onNext(created(creation(stream), 10));
+            stream.responses().onNext(created(creation(stream), 10));
             assertThat(old.next()).isInstanceOf(WatchSignal.Created.class);
             client.watches().requestProgress();
             assertThat(stream.asked().take().hasProgressRequest()).isTrue();
             try (WatchCursor young = client.watches().open(ALL.from(3))) {
                 WatchCreateRequest request = creation(stream);
-                stream.answers().onNext(created(request, 10));
+                stream.responses().onNext(created(request, 10));
                 assertThat(young.next()).isInstanceOf(WatchSignal.Created.class);
-                stream.answers()
+                stream.responses()
                         .onNext(
                                 WatchResponse.newBuilder()
                                         .setHeader(at(10))
                                         .setWatchId(-1)
                                         .build());
                 assertThat(old.next()).isInstanceOf(WatchSignal.Progress.class);
-                stream.answers().onError(Status.UNAVAILABLE.asRuntimeException());
+                stream.responses().onError(Status.UNAVAILABLE.asRuntimeException());
                 var second = server.watches.take();
                 WatchCreateRequest first = creation(second);
-                second.answers().onNext(created(first, 10));
+                second.responses().onNext(created(first, 10));
                 assertThat(List.of(first.getStartRevision(), creation(second).getStartRevision()))
                         .containsExactly(11L, 3L);
             }
@@ -193,8 +193,8 @@ class WatchHubTest {
             WatchCreateRequest request = creation(stream);
             client.watches().requestProgress();
             assertThat(stream.asked().take().hasProgressRequest()).isTrue();
-            stream.answers().onNext(created(request, 10));
-            stream.answers()
+            stream.responses().onNext(created(request, 10));
+            stream.responses()
                     .onNext(WatchResponse.newBuilder().setHeader(at(10)).setWatchId(-1).build());
             assertThat(watch.next()).isInstanceOf(WatchSignal.Created.class);
             assertThat(watch.next()).isInstanceOf(WatchSignal.Progress.class);
@@ -207,9 +207,9 @@ class WatchHubTest {
         WatchCursor watch = client.watches().open(ALL);
         var stream = server.watches.take();
         WatchCreateRequest request = creation(stream);
-        stream.answers().onNext(created(request, 4));
-        stream.answers().onNext(told(request, false, put(large, 5)));
-        stream.answers().onNext(told(request, false, put(large, 6)));
+        stream.responses().onNext(created(request, 4));
+        stream.responses().onNext(told(request, false, put(large, 5)));
+        stream.responses().onNext(told(request, false, put(large, 6)));
         assertThat(stream.asked().take().hasCancelRequest()).isTrue();
         client.close();
         assertThat(watch.next()).isInstanceOf(WatchSignal.Created.class);
@@ -221,12 +221,12 @@ class WatchHubTest {
     void watchClosedBeforeItsCreationIsCancelledAfterIt() throws InterruptedException {
         try (WatchCursor other = client.watches().open(ALL)) {
             var stream = server.watches.take();
-            stream.answers().onNext(created(creation(stream), 4));
+            stream.responses().onNext(created(creation(stream), 4));
             assertThat(other.next()).isInstanceOf(WatchSignal.Created.class);
             WatchCursor hasty = client.watches().open(ALL);
             WatchCreateRequest request = creation(stream);
             hasty.close();
-            stream.answers().onNext(created(request, 4));
+            stream.responses().onNext(created(request, 4));
             assertThat(stream.asked().take().getCancelRequest().getWatchId())
                     .isEqualTo(request.getWatchId());
         }

@@ -24,7 +24,7 @@ final class ClientStream {
     /** Streams from the cluster that are not read until this client accepts more. */
     private final List<WatchUpstream> held = new ArrayList<>();
 
-    /** While the client waits for the answer to a progress request: the watches still missing. */
+    /** While the client waits for the response to a progress request: the watches still missing. */
     private final Set<ClientWatch> unconfirmed = new HashSet<>();
 
     /** The lowest revision that the other watches have reported so far. */
@@ -73,9 +73,9 @@ final class ClientStream {
         return client.isReady();
     }
 
-    void send(WatchResponse answer) {
+    void send(WatchResponse response) {
         if (!isEnded) {
-            client.onNext(answer);
+            client.onNext(response);
         }
     }
 

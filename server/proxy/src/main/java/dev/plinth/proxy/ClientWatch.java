@@ -69,12 +69,12 @@ final class ClientWatch {
     }
 
     /** Tells the client that the watch was created. */
-    void announce(WatchResponse answer) {
+    void announce(WatchResponse response) {
         isAnnounced = true;
         if (next == 0) {
-            next = answer.getHeader().getRevision() + 1;
+            next = response.getHeader().getRevision() + 1;
         }
-        stream.send(answer.toBuilder().setWatchId(id).build());
+        stream.send(response.toBuilder().setWatchId(id).build());
     }
 
     /**
@@ -82,14 +82,14 @@ final class ClientWatch {
      *
      * @param nextAfter the revision after that of the last event
      */
-    void deliver(WatchResponse answer, long nextAfter) {
+    void deliver(WatchResponse response, long nextAfter) {
         if (nextAfter <= next) {
             return;
         }
-        WatchResponse.Builder changed = answer.toBuilder().setWatchId(id);
-        if (answer.getEvents(0).getKv().getModRevision() < next) {
+        WatchResponse.Builder changed = response.toBuilder().setWatchId(id);
+        if (response.getEvents(0).getKv().getModRevision() < next) {
             List<Event> unseen =
-                    answer.getEventsList().stream()
+                    response.getEventsList().stream()
                             .filter(event -> event.getKv().getModRevision() >= next)
                             .toList();
             changed.clearEvents().addAllEvents(unseen);
@@ -104,13 +104,13 @@ final class ClientWatch {
     }
 
     /** There were no events up to the header's revision. The client hears this if it wants to. */
-    void deliverProgress(WatchResponse answer) {
-        if (answer.getHeader().getRevision() + 1 < next) {
+    void deliverProgress(WatchResponse response) {
+        if (response.getHeader().getRevision() + 1 < next) {
             return;
         }
-        advance(answer.getHeader().getRevision() + 1);
+        advance(response.getHeader().getRevision() + 1);
         if (wantsProgress) {
-            stream.send(answer.toBuilder().setWatchId(id).build());
+            stream.send(response.toBuilder().setWatchId(id).build());
         }
     }
 }

@@ -48,7 +48,7 @@ import java.util.random.RandomGenerator;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The command {@code etcd grpc-proxy start}: serves clients like a member, and gets the answers
+ * The command {@code etcd grpc-proxy start}: serves clients like a member, and gets the responses
  * from the members.
  */
 final class GrpcProxyCommand {

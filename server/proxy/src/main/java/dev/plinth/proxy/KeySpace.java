@@ -131,58 +131,58 @@ final class KeySpace {
         pair.setKey(out(pair.getKey()));
     }
 
-    RangeResponse out(RangeResponse answer) {
-        if (isWhole() || answer.getKvsCount() == 0) {
-            return answer;
+    RangeResponse out(RangeResponse response) {
+        if (isWhole() || response.getKvsCount() == 0) {
+            return response;
         }
-        RangeResponse.Builder changed = answer.toBuilder();
+        RangeResponse.Builder changed = response.toBuilder();
         changed.getKvsBuilderList().forEach(this::takeOut);
         return changed.build();
     }
 
-    PutResponse out(PutResponse answer) {
-        if (isWhole() || !answer.hasPrevKv()) {
-            return answer;
+    PutResponse out(PutResponse response) {
+        if (isWhole() || !response.hasPrevKv()) {
+            return response;
         }
-        PutResponse.Builder changed = answer.toBuilder();
+        PutResponse.Builder changed = response.toBuilder();
         takeOut(changed.getPrevKvBuilder());
         return changed.build();
     }
 
-    DeleteRangeResponse out(DeleteRangeResponse answer) {
-        if (isWhole() || answer.getPrevKvsCount() == 0) {
-            return answer;
+    DeleteRangeResponse out(DeleteRangeResponse response) {
+        if (isWhole() || response.getPrevKvsCount() == 0) {
+            return response;
         }
-        DeleteRangeResponse.Builder changed = answer.toBuilder();
+        DeleteRangeResponse.Builder changed = response.toBuilder();
         changed.getPrevKvsBuilderList().forEach(this::takeOut);
         return changed.build();
     }
 
-    TxnResponse out(TxnResponse answer) {
+    TxnResponse out(TxnResponse response) {
         if (isWhole()) {
-            return answer;
+            return response;
         }
-        TxnResponse.Builder changed = answer.toBuilder();
+        TxnResponse.Builder changed = response.toBuilder();
         changed.getResponsesBuilderList().forEach(this::takeOut);
         return changed.build();
     }
 
-    private void takeOut(ResponseOp.Builder answer) {
-        switch (answer.getResponseCase()) {
-            case RESPONSE_RANGE -> answer.setResponseRange(out(answer.getResponseRange()));
-            case RESPONSE_PUT -> answer.setResponsePut(out(answer.getResponsePut()));
+    private void takeOut(ResponseOp.Builder response) {
+        switch (response.getResponseCase()) {
+            case RESPONSE_RANGE -> response.setResponseRange(out(response.getResponseRange()));
+            case RESPONSE_PUT -> response.setResponsePut(out(response.getResponsePut()));
             case RESPONSE_DELETE_RANGE ->
-                    answer.setResponseDeleteRange(out(answer.getResponseDeleteRange()));
-            case RESPONSE_TXN -> answer.setResponseTxn(out(answer.getResponseTxn()));
+                    response.setResponseDeleteRange(out(response.getResponseDeleteRange()));
+            case RESPONSE_TXN -> response.setResponseTxn(out(response.getResponseTxn()));
             case RESPONSE_NOT_SET -> {}
         }
     }
 
-    WatchResponse out(WatchResponse answer) {
-        if (isWhole() || answer.getEventsCount() == 0) {
-            return answer;
+    WatchResponse out(WatchResponse response) {
+        if (isWhole() || response.getEventsCount() == 0) {
+            return response;
         }
-        WatchResponse.Builder changed = answer.toBuilder();
+        WatchResponse.Builder changed = response.toBuilder();
         for (Event.Builder event : changed.getEventsBuilderList()) {
             takeOut(event.getKvBuilder());
             if (event.hasPrevKv()) {
@@ -193,12 +193,12 @@ final class KeySpace {
     }
 
     /** Translates the keys of a lease, and omits those that clients must not see. */
-    LeaseTimeToLiveResponse out(LeaseTimeToLiveResponse answer) {
+    LeaseTimeToLiveResponse out(LeaseTimeToLiveResponse response) {
         if (isWhole()) {
-            return answer;
+            return response;
         }
-        LeaseTimeToLiveResponse.Builder changed = answer.toBuilder().clearKeys();
-        answer.getKeysList().stream()
+        LeaseTimeToLiveResponse.Builder changed = response.toBuilder().clearKeys();
+        response.getKeysList().stream()
                 .filter(key -> key.startsWith(prefix))
                 .map(this::out)
                 .forEach(changed::addKeys);

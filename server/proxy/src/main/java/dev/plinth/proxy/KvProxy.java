@@ -32,9 +32,9 @@ import java.util.function.UnaryOperator;
 final class KvProxy extends KVGrpc.KVImplBase {
     private final Channel cluster;
     private final KeySpace keys;
-    private final AnswerCache cache;
+    private final ResponseCache cache;
 
-    KvProxy(Channel cluster, KeySpace keys, AnswerCache cache) {
+    KvProxy(Channel cluster, KeySpace keys, ResponseCache cache) {
         this.cluster = cluster;
         this.keys = keys;
         this.cache = cache;
@@ -63,8 +63,8 @@ final class KvProxy extends KVGrpc.KVImplBase {
                 keys::in,
                 () -> {},
                 client,
-                answer -> {
-                    RangeResponse seen = keys.out(answer);
+                response -> {
+                    RangeResponse seen = keys.out(response);
                     cache.add(token, request, seen);
                     return seen;
                 });
@@ -78,10 +78,10 @@ final class KvProxy extends KVGrpc.KVImplBase {
                 keys::in,
                 () -> cache.written(request.getKey(), ByteString.EMPTY, 0),
                 client,
-                answer -> {
-                    long revision = answer.getHeader().getRevision();
+                response -> {
+                    long revision = response.getHeader().getRevision();
                     cache.written(request.getKey(), ByteString.EMPTY, revision);
-                    return keys.out(answer);
+                    return keys.out(response);
                 });
     }
 
@@ -94,10 +94,10 @@ final class KvProxy extends KVGrpc.KVImplBase {
                 keys::in,
                 () -> cache.written(request.getKey(), request.getRangeEnd(), 0),
                 client,
-                answer -> {
-                    long revision = answer.getHeader().getRevision();
+                response -> {
+                    long revision = response.getHeader().getRevision();
                     cache.written(request.getKey(), request.getRangeEnd(), revision);
-                    return keys.out(answer);
+                    return keys.out(response);
                 });
     }
 
@@ -110,9 +110,9 @@ final class KvProxy extends KVGrpc.KVImplBase {
                 keys::in,
                 () -> mayHaveDone(request),
                 client,
-                answer -> {
-                    TxnResponse seen = keys.out(answer);
-                    hasDone(token, request, seen, answer.getHeader());
+                response -> {
+                    TxnResponse seen = keys.out(response);
+                    hasDone(token, request, seen, response.getHeader());
                     return seen;
                 });
     }
@@ -135,22 +135,22 @@ final class KvProxy extends KVGrpc.KVImplBase {
 
     /**
      * Drops the cached answers that a transaction made outdated, and caches its reads, in the order
-     * of its operations. It also drops the answers for compared keys: a client that loses a race
+     * of its operations. It also drops the responses for compared keys: a client that loses a race
      * reads them next, and must see who won.
      *
      * @param header contains the revision of the whole transaction
      */
     private void hasDone(
-            String token, TxnRequest request, TxnResponse answer, ResponseHeader header) {
+            String token, TxnRequest request, TxnResponse response, ResponseHeader header) {
         long revision = header.getRevision();
         request.getCompareList()
                 .forEach(compare ->
                         cache.written(compare.getKey(), compare.getRangeEnd(), revision));
         List<RequestOp> done =
-                answer.getSucceeded() ? request.getSuccessList() : request.getFailureList();
+                response.getSucceeded() ? request.getSuccessList() : request.getFailureList();
         for (int i = 0; i < done.size(); i++) {
             RequestOp operation = done.get(i);
-            ResponseOp result = answer.getResponses(i);
+            ResponseOp result = response.getResponses(i);
             if (operation.hasRequestTxn()) {
                 hasDone(token, operation.getRequestTxn(), result.getResponseTxn(), header);
             } else if (operation.hasRequestRange()) {
@@ -181,9 +181,9 @@ final class KvProxy extends KVGrpc.KVImplBase {
                 UnaryOperator.identity(),
                 () -> {},
                 client,
-                answer -> {
+                response -> {
                     cache.compacted(request.getRevision());
-                    return answer;
+                    return response;
                 });
     }
 
@@ -192,7 +192,7 @@ final class KvProxy extends KVGrpc.KVImplBase {
      *
      * @param forget drops cached answers if the call fails, since it may still have changed
      *     something
-     * @param answers converts the answer
+     * @param responses converts the response
      */
     private <Q, A> void call(
             MethodDescriptor<Q, A> method,
@@ -200,7 +200,7 @@ final class KvProxy extends KVGrpc.KVImplBase {
             UnaryOperator<Q> requests,
             Runnable forget,
             StreamObserver<A> client,
-            UnaryOperator<A> answers) {
+            UnaryOperator<A> responses) {
         Q changed;
         try {
             changed = requests.apply(request);
@@ -208,7 +208,7 @@ final class KvProxy extends KVGrpc.KVImplBase {
             client.onError(e);
             return;
         }
-        // With this handler, gRPC drops an answer if the client has gone. Otherwise it would throw
+        // With this handler, gRPC drops a response if the client has gone. Otherwise it would throw
         // an exception.
         ((ServerCallStreamObserver<A>) client).setOnCancelHandler(() -> {});
         ClientCalls.asyncUnaryCall(
@@ -216,8 +216,8 @@ final class KvProxy extends KVGrpc.KVImplBase {
                 changed,
                 new StreamObserver<>() {
                     @Override
-                    public void onNext(A answer) {
-                        client.onNext(answers.apply(answer));
+                    public void onNext(A response) {
+                        client.onNext(responses.apply(response));
                     }
 
                     @Override

@@ -29,17 +29,17 @@ final class ProxyMetrics {
                         "Total number of events coalescing");
     }
 
-    /** Number of answers that came from the cache. */
+    /** Number of responses that came from the cache. */
     Gauge hits() {
         return hits;
     }
 
-    /** Number of answers that were not in the cache. */
+    /** Number of responses that were not in the cache. */
     Gauge misses() {
         return misses;
     }
 
-    /** Number of answers in the cache. */
+    /** Number of responses in the cache. */
     Gauge cached() {
         return cached;
     }

@@ -39,7 +39,7 @@ final class ProxyServices {
 
     private final Channel cluster;
     private final KeySpace keys;
-    private final AnswerCache cache;
+    private final ResponseCache cache;
     private final WatchProxy watches;
     private final RenewalProxy renewals;
 
@@ -49,7 +49,7 @@ final class ProxyServices {
     ProxyServices(Channel cluster, KeySpace keys, ProxyMetrics metrics, Scheduler scheduler) {
         this.cluster = cluster;
         this.keys = keys;
-        this.cache = new AnswerCache(metrics);
+        this.cache = new ResponseCache(metrics);
         this.watches = new WatchProxy(cluster, keys, metrics, scheduler);
         this.renewals = new RenewalProxy(cluster, scheduler);
     }
@@ -95,9 +95,9 @@ final class ProxyServices {
                 relay(
                         KVGrpc.getRangeStreamMethod(),
                         keys::in,
-                        answer ->
+                        response ->
                                 RangeStreamResponse.newBuilder()
-                                        .setRangeResponse(keys.out(answer.getRangeResponse()))
+                                        .setRangeResponse(keys.out(response.getRangeResponse()))
                                         .build());
         own.put(stream.getMethodDescriptor().getFullMethodName(), stream);
         return service(
@@ -119,9 +119,9 @@ final class ProxyServices {
                                 relay(
                                         inBytes(method),
                                         UnaryOperator.identity(),
-                                        answer -> {
+                                        response -> {
                                             cache.clear();
-                                            return answer;
+                                            return response;
                                         }))
                         .toArray(ServerMethodDefinition<?, ?>[]::new));
     }
@@ -155,9 +155,9 @@ final class ProxyServices {
     }
 
     private <Q, A> ServerMethodDefinition<Q, A> relay(
-            MethodDescriptor<Q, A> method, UnaryOperator<Q> requests, UnaryOperator<A> answers) {
+            MethodDescriptor<Q, A> method, UnaryOperator<Q> requests, UnaryOperator<A> responses) {
         return ServerMethodDefinition.create(
-                method, new Relay<>(cluster, method, requests, answers));
+                method, new Relay<>(cluster, method, requests, responses));
     }
 
     private static MethodDescriptor<byte[], byte[]> inBytes(MethodDescriptor<?, ?> method) {

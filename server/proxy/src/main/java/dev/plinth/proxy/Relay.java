@@ -19,21 +19,21 @@ final class Relay<Q, A> implements ServerCallHandler<Q, A> {
     private final Channel cluster;
     private final MethodDescriptor<Q, A> method;
     private final UnaryOperator<Q> requests;
-    private final UnaryOperator<A> answers;
+    private final UnaryOperator<A> responses;
 
     /**
      * @param requests converts requests; a {@link StatusRuntimeException} rejects the call
-     * @param answers converts answers
+     * @param responses converts answers
      */
     Relay(
             Channel cluster,
             MethodDescriptor<Q, A> method,
             UnaryOperator<Q> requests,
-            UnaryOperator<A> answers) {
+            UnaryOperator<A> responses) {
         this.cluster = cluster;
         this.method = method;
         this.requests = requests;
-        this.answers = answers;
+        this.responses = responses;
     }
 
     @Override
@@ -149,7 +149,7 @@ final class Relay<Q, A> implements ServerCallHandler<Q, A> {
 
         @Override
         public void onMessage(A message) {
-            client.sendMessage(answers.apply(message));
+            client.sendMessage(responses.apply(message));
             down.passedOn();
         }
 

@@ -22,7 +22,7 @@ import java.util.concurrent.TimeUnit;
  * Renews the leases of many clients over few streams to the cluster. All clients with the same
  * {@link Caller} share a stream. If several of them renew the same lease at the same time, the
  * cluster gets one request. If a stream breaks because a member failed, a new one repeats the
- * requests that have no answer yet.
+ * requests that have no response yet.
  *
  * <p>The lock of this object guards all state, including that of the inner classes. gRPC calls back
  * without the lock, so each callback first enters a synchronized method of this class.
@@ -92,11 +92,13 @@ final class RenewalProxy extends LeaseGrpc.LeaseImplBase {
 
     // --- callbacks of the cluster
 
-    private synchronized void onAnswer(ClusterStream stream, LeaseKeepAliveResponse answer) {
-        List<Client> clients = stream.waiting.remove(answer.getID());
+    private synchronized void onResponse(ClusterStream stream, LeaseKeepAliveResponse response) {
+        List<Client> clients = stream.waiting.remove(response.getID());
         if (clients != null) {
             LeaseKeepAliveResponse seen =
-                    answer.getTTL() > 0 ? answer : answer.toBuilder().setTTL(NO_LEASE).build();
+                    response.getTTL() > 0
+                            ? response
+                            : response.toBuilder().setTTL(NO_LEASE).build();
             clients.forEach(client -> client.answer(seen));
         }
     }
@@ -146,8 +148,8 @@ final class RenewalProxy extends LeaseGrpc.LeaseImplBase {
             call.start(
                     new ClientCall.Listener<>() {
                         @Override
-                        public void onMessage(LeaseKeepAliveResponse answer) {
-                            onAnswer(ClusterStream.this, answer);
+                        public void onMessage(LeaseKeepAliveResponse response) {
+                            onResponse(ClusterStream.this, response);
                             call.request(1);
                         }
 
@@ -163,7 +165,7 @@ final class RenewalProxy extends LeaseGrpc.LeaseImplBase {
             call.request(1);
         }
 
-        /** Requests a renewal, unless an earlier request for the same lease has no answer yet. */
+        /** Requests a renewal, unless an earlier request for the same lease has no response yet. */
         void renew(long lease, List<Client> requesters) {
             List<Client> others = waiting.get(lease);
             if (others != null) {
@@ -199,7 +201,7 @@ final class RenewalProxy extends LeaseGrpc.LeaseImplBase {
             responses.request(1);
         }
 
-        /** Reads another request if the client keeps up with its answers. */
+        /** Reads another request if the client keeps up with its responses. */
         void readNextRequest() {
             if (!isReading && !hasEnded && responses.isReady() && unanswered < UNANSWERED_MAX) {
                 isReading = true;
@@ -207,11 +209,11 @@ final class RenewalProxy extends LeaseGrpc.LeaseImplBase {
             }
         }
 
-        void answer(LeaseKeepAliveResponse answer) {
+        void answer(LeaseKeepAliveResponse response) {
             if (hasEnded) {
                 return;
             }
-            responses.onNext(answer);
+            responses.onNext(response);
             unanswered--;
             readNextRequest();
             if (hasSentAll && unanswered == 0) {

@@ -26,7 +26,7 @@ final class SharedWatch {
     private long createdAt;
 
     /** How many of the next answers to progress requests may be older than this watch. */
-    private int olderProgressAnswers;
+    private int olderProgressResponses;
 
     /**
      * @param interest the request to create it, without the start revision and the id
@@ -55,12 +55,12 @@ final class SharedWatch {
     /**
      * Assigns the watch to a stream, just before it is requested there.
      *
-     * @param openProgressRequests progress requests on that stream that have no answer yet
+     * @param openProgressRequests progress requests on that stream that have no response yet
      */
     void placeOn(WatchUpstream newUpstream, long newId, int openProgressRequests) {
         upstream = newUpstream;
         id = newId;
-        olderProgressAnswers = openProgressRequests;
+        olderProgressResponses = openProgressRequests;
     }
 
     /** The member has created the watch at this revision of its store. */
@@ -70,15 +70,15 @@ final class SharedWatch {
     }
 
     /**
-     * Whether an answer to a progress request also speaks for this watch. The member may have
-     * answered before it created the watch, so the answer must not hide history that is still to
-     * come. Call this once for each answer.
+     * Whether a response to a progress request also speaks for this watch. The member may have
+     * answered before it created the watch, so the response must not hide history that is still to
+     * come. Call this once for each response.
      */
     boolean isCoveredByProgress(long storeRevision) {
-        if (isCreated && (isCurrent || olderProgressAnswers == 0 || storeRevision > createdAt)) {
+        if (isCreated && (isCurrent || olderProgressResponses == 0 || storeRevision > createdAt)) {
             return true;
         }
-        olderProgressAnswers = Math.max(0, olderProgressAnswers - 1);
+        olderProgressResponses = Math.max(0, olderProgressResponses - 1);
         return false;
     }
 

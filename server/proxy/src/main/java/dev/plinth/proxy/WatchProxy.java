@@ -55,7 +55,7 @@ final class WatchProxy extends WatchGrpc.WatchImplBase implements WatchUpstream.
     /** The newest header from the cluster, for responses that the proxy itself creates. */
     private ResponseHeader latest = ResponseHeader.getDefaultInstance();
 
-    /** Streams that broke since the last answer. */
+    /** Streams that broke since the last response. */
     private int failures;
 
     WatchProxy(Channel cluster, KeySpace keys, ProxyMetrics metrics, Scheduler scheduler) {
@@ -250,22 +250,22 @@ final class WatchProxy extends WatchGrpc.WatchImplBase implements WatchUpstream.
     // ---------------------------------------------------------------- answers
 
     @Override
-    public synchronized void onAnswer(WatchUpstream upstream, WatchResponse answer) {
+    public synchronized void onResponse(WatchUpstream upstream, WatchResponse response) {
         failures = 0;
-        if (answer.getHeader().getRevision() >= latest.getRevision()) {
-            latest = answer.getHeader();
+        if (response.getHeader().getRevision() >= latest.getRevision()) {
+            latest = response.getHeader();
         }
-        if (answer.getCreated()) {
+        if (response.getCreated()) {
             SharedWatch watch = upstream.nextCreated();
             if (watch != null && !watch.receivers().isEmpty()) {
-                onCreated(watch, answer);
+                onCreated(watch, response);
             }
-        } else if (answer.getWatchId() == NO_ID) {
-            onProgress(upstream, answer.getHeader());
+        } else if (response.getWatchId() == NO_ID) {
+            onProgress(upstream, response.getHeader());
         } else {
-            SharedWatch watch = upstream.watch(answer.getWatchId());
+            SharedWatch watch = upstream.watch(response.getWatchId());
             if (watch != null) {
-                onEvents(watch, answer);
+                onEvents(watch, response);
             }
         }
         if (upstream.isPaced()) {
@@ -275,18 +275,18 @@ final class WatchProxy extends WatchGrpc.WatchImplBase implements WatchUpstream.
         }
     }
 
-    private void onCreated(SharedWatch watch, WatchResponse answer) {
-        if (answer.getCanceled()) {
-            onCancelled(watch, answer);
+    private void onCreated(SharedWatch watch, WatchResponse response) {
+        if (response.getCanceled()) {
+            onCancelled(watch, response);
             return;
         }
-        watch.created(answer.getHeader().getRevision());
+        watch.created(response.getHeader().getRevision());
         for (ClientWatch receiver : List.copyOf(watch.receivers())) {
             if (!receiver.isAnnounced()) {
-                receiver.announce(answer);
+                receiver.announce(response);
                 receiver.stream().creationAnswered();
             }
-            watch.advance(receiver.next(), answer.getHeader().getRevision());
+            watch.advance(receiver.next(), response.getHeader().getRevision());
             if (receiver.isAbandoned()) {
                 cancel(receiver);
             }
@@ -296,22 +296,23 @@ final class WatchProxy extends WatchGrpc.WatchImplBase implements WatchUpstream.
         }
     }
 
-    private void onEvents(SharedWatch watch, WatchResponse answer) {
-        if (answer.getCanceled()) {
-            onCancelled(watch, answer);
+    private void onEvents(SharedWatch watch, WatchResponse response) {
+        if (response.getCanceled()) {
+            onCancelled(watch, response);
             return;
         }
-        long revision = answer.getHeader().getRevision();
+        long revision = response.getHeader().getRevision();
         metrics.coalescedEvents().add(watch.receivers().size() - 1);
-        if (answer.getEventsCount() == 0) {
+        if (response.getEventsCount() == 0) {
             watch.advance(revision + 1, revision);
-            watch.receivers().forEach(receiver -> receiver.deliverProgress(answer));
+            watch.receivers().forEach(receiver -> receiver.deliverProgress(response));
         } else {
-            long next = answer.getEvents(answer.getEventsCount() - 1).getKv().getModRevision() + 1;
+            long next =
+                    response.getEvents(response.getEventsCount() - 1).getKv().getModRevision() + 1;
             watch.advance(next, revision);
             for (ClientWatch receiver : List.copyOf(watch.receivers())) {
                 if (watch.upstream().isPaced() || receiver.stream().isReady()) {
-                    receiver.deliver(answer, next);
+                    receiver.deliver(response, next);
                 } else {
                     detach(receiver);
                     watchAlone(
@@ -327,8 +328,8 @@ final class WatchProxy extends WatchGrpc.WatchImplBase implements WatchUpstream.
     }
 
     /**
-     * The cluster has answered a progress request. The answer may be older than some watches. If a
-     * client waits for the progress of one of these, the proxy asks again.
+     * The cluster has answered a progress request. The response may be older than some watches. If
+     * a client waits for the progress of one of these, the proxy asks again.
      */
     private static void onProgress(WatchUpstream upstream, ResponseHeader header) {
         upstream.progressAnswered();
@@ -357,10 +358,10 @@ final class WatchProxy extends WatchGrpc.WatchImplBase implements WatchUpstream.
     }
 
     /** The cluster has rejected or cancelled a watch. Passes the reason on to the clients. */
-    private void onCancelled(SharedWatch watch, WatchResponse answer) {
+    private void onCancelled(SharedWatch watch, WatchResponse response) {
         WatchUpstream upstream = watch.upstream();
         leaveGroup(watch);
-        if (answer.getCompactRevision() == 0) {
+        if (response.getCompactRevision() == 0) {
             upstream.forget(watch);
         } else {
             // The member keeps such a watch, and would not answer progress requests any more.
@@ -372,9 +373,9 @@ final class WatchProxy extends WatchGrpc.WatchImplBase implements WatchUpstream.
             receiver.setSource(null);
             stream.remove(receiver);
             // As from a member: a refused watch has no id, and the first response says "created".
-            boolean isRefused = !receiver.isAnnounced() && answer.getWatchId() == NO_ID;
+            boolean isRefused = !receiver.isAnnounced() && response.getWatchId() == NO_ID;
             stream.send(
-                    answer.toBuilder()
+                    response.toBuilder()
                             .setCreated(!receiver.isAnnounced())
                             .setWatchId(isRefused ? NO_ID : receiver.id())
                             .build());

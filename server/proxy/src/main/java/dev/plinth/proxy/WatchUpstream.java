@@ -29,7 +29,7 @@ import org.jspecify.annotations.Nullable;
 final class WatchUpstream {
     /** Receives the cluster's responses, on a thread of the connection. */
     interface Owner {
-        void onAnswer(WatchUpstream upstream, WatchResponse answer);
+        void onResponse(WatchUpstream upstream, WatchResponse response);
 
         void onClose(WatchUpstream upstream, Status status);
     }
@@ -45,7 +45,7 @@ final class WatchUpstream {
 
     private long lastId;
 
-    /** Requests without an answer so far. The member never answers some of them. */
+    /** Requests without a response so far. The member never answers some of them. */
     private int openProgressRequests;
 
     private boolean isEnded;
@@ -68,8 +68,8 @@ final class WatchUpstream {
         call.start(
                 new ClientCall.Listener<>() {
                     @Override
-                    public void onMessage(WatchResponse answer) {
-                        owner.onAnswer(WatchUpstream.this, keys.out(answer));
+                    public void onMessage(WatchResponse response) {
+                        owner.onResponse(WatchUpstream.this, keys.out(response));
                         if (!isPaced) {
                             call.request(1);
                         }
@@ -153,7 +153,7 @@ final class WatchUpstream {
         }
     }
 
-    /** Call this for each answer to {@link #requestProgress}. */
+    /** Call this for each response to {@link #requestProgress}. */
     void progressAnswered() {
         openProgressRequests = Math.max(0, openProgressRequests - 1);
     }

@@ -19,7 +19,7 @@ import java.util.stream.Collectors;
 
 /**
  * Writes through a proxy and directly to a member, and records what serializable reads return. An
- * old value shows that the answer came from the proxy's cache. All ranges have an end, because
+ * old value shows that the response came from the proxy's cache. All ranges have an end, because
  * etcd's proxy does not notice writes in others.
  */
 final class CachedReads implements AutoCloseable {
@@ -55,7 +55,7 @@ final class CachedReads implements AutoCloseable {
         return ByteString.copyFromUtf8(text);
     }
 
-    /** Runs all steps. Returns one line for each read, with the answer. */
+    /** Runs all steps. Returns one line for each read, with the response. */
     List<String> all() {
         ofOneKey();
         ofRanges();
@@ -170,24 +170,25 @@ final class CachedReads implements AutoCloseable {
     }
 
     private void note(String kind, RangeRequest request) {
-        String answer;
+        String response;
         try {
-            answer = text(proxy.range(request));
+            response = text(proxy.range(request));
         } catch (StatusRuntimeException e) {
-            answer = String.valueOf(e.getMessage());
+            response = String.valueOf(e.getMessage());
         }
         seen.add(
                 "%d. %s %s: %s"
-                        .formatted(seen.size() + 1, kind, request.getKey().toStringUtf8(), answer));
+                        .formatted(
+                                seen.size() + 1, kind, request.getKey().toStringUtf8(), response));
     }
 
-    /** Formats an answer. Revisions count from the first step. */
-    private String text(RangeResponse answer) {
-        return answer.getKvsList().stream()
+    /** Formats a response. Revisions count from the first step. */
+    private String text(RangeResponse response) {
+        return response.getKvsList().stream()
                 .map(entry -> entry.getKey().toStringUtf8() + "=" + entry.getValue().toStringUtf8())
                 .collect(
                         Collectors.joining(
-                                " ", "", " at " + (answer.getHeader().getRevision() - base)));
+                                " ", "", " at " + (response.getHeader().getRevision() - base)));
     }
 
     @Override

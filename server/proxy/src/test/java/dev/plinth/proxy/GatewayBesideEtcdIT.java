@@ -101,7 +101,7 @@ class GatewayBesideEtcdIT {
         }
     }
 
-    /** The server gets everything, and the client no answer. */
+    /** The server gets everything, and the client no response. */
     private String endedByTheClient() throws IOException, InterruptedException {
         try (Socket client = dial()) {
             int name = client.getInputStream().read();

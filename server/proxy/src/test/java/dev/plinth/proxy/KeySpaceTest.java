@@ -58,11 +58,11 @@ class KeySpaceTest {
 
     @Test
     void answersHideThePrefixAndOtherKeys() {
-        RangeResponse answer =
+        RangeResponse response =
                 RangeResponse.newBuilder()
                         .addKvs(KeyValue.newBuilder().setKey(bytes("app/a")))
                         .build();
-        assertThat(keys.out(answer).getKvs(0).getKey()).isEqualTo(bytes("a"));
+        assertThat(keys.out(response).getKvs(0).getKey()).isEqualTo(bytes("a"));
         LeaseTimeToLiveResponse lease =
                 LeaseTimeToLiveResponse.newBuilder()
                         .addKeys(bytes("app/a"))

@@ -17,7 +17,8 @@ import java.util.List;
  */
 final class PlayedWatches extends WatchGrpc.WatchImplBase {
     /** A stream and all requests on it. */
-    record Line(String token, StreamObserver<WatchResponse> answers, List<WatchRequest> requests) {
+    record Line(
+            String token, StreamObserver<WatchResponse> responses, List<WatchRequest> requests) {
         private static WatchResponse.Builder answer(long revision, long id) {
             return WatchResponse.newBuilder()
                     .setHeader(ResponseHeader.newBuilder().setRevision(revision))
@@ -25,11 +26,11 @@ final class PlayedWatches extends WatchGrpc.WatchImplBase {
         }
 
         void created(long revision, long id) {
-            answers.onNext(answer(revision, id).setCreated(true).build());
+            responses.onNext(answer(revision, id).setCreated(true).build());
         }
 
         void refused(long revision, String reason) {
-            answers.onNext(
+            responses.onNext(
                     answer(revision, -1)
                             .setCreated(true)
                             .setCanceled(true)
@@ -38,26 +39,26 @@ final class PlayedWatches extends WatchGrpc.WatchImplBase {
         }
 
         void compacted(long revision, long id, long oldest) {
-            answers.onNext(
+            responses.onNext(
                     answer(revision, id).setCanceled(true).setCompactRevision(oldest).build());
         }
 
         /** Sends changes of a key at these revisions. */
         void changed(long revision, long id, long... revisions) {
-            WatchResponse.Builder answer = answer(revision, id);
+            WatchResponse.Builder response = answer(revision, id);
             for (long changed : revisions) {
-                answer.addEvents(
+                response.addEvents(
                         Event.newBuilder()
                                 .setKv(
                                         KeyValue.newBuilder()
                                                 .setKey(ByteString.copyFromUtf8("k"))
                                                 .setModRevision(changed)));
             }
-            answers.onNext(answer.build());
+            responses.onNext(response.build());
         }
 
         void upToDate(long revision, long id) {
-            answers.onNext(answer(revision, id).build());
+            responses.onNext(answer(revision, id).build());
         }
     }
 
@@ -72,8 +73,8 @@ final class PlayedWatches extends WatchGrpc.WatchImplBase {
     }
 
     @Override
-    public StreamObserver<WatchRequest> watch(StreamObserver<WatchResponse> answers) {
-        Line line = new Line(Caller.current().token(), answers, new ArrayList<>());
+    public StreamObserver<WatchRequest> watch(StreamObserver<WatchResponse> responses) {
+        Line line = new Line(Caller.current().token(), responses, new ArrayList<>());
         lines.add(line);
         return new StreamObserver<>() {
             @Override

@@ -122,7 +122,7 @@ class ProxyTlsBesideEtcdIT {
         return PlinthClient.builder("https://" + address).tls(tls).checksHealth(false).build();
     }
 
-    /** Whether a client with this certificate and version of TLS gets any answer. */
+    /** Whether a client with this certificate and version of TLS gets any response. */
     private static boolean isServed(
             String address, Path trusted, @Nullable Identity identity, String version)
             throws Exception {

@@ -27,8 +27,8 @@ class RenewalProxyTest {
 
         @Override
         public StreamObserver<LeaseKeepAliveRequest> leaseKeepAlive(
-                StreamObserver<LeaseKeepAliveResponse> answers) {
-            streams.add(answers);
+                StreamObserver<LeaseKeepAliveResponse> responses) {
+            streams.add(responses);
             return new StreamObserver<>() {
                 @Override
                 public void onNext(LeaseKeepAliveRequest request) {
@@ -37,7 +37,7 @@ class RenewalProxyTest {
 
                 @Override
                 public void onError(Throwable failure) {
-                    streams.remove(answers);
+                    streams.remove(responses);
                 }
 
                 @Override
@@ -56,8 +56,8 @@ class RenewalProxyTest {
         private String end = "";
 
         @Override
-        public void onNext(LeaseKeepAliveResponse answer) {
-            renewed.add(answer.getID());
+        public void onNext(LeaseKeepAliveResponse response) {
+            renewed.add(response.getID());
         }
 
         @Override

@@ -15,7 +15,7 @@ import java.util.concurrent.BlockingQueue;
 import java.util.concurrent.LinkedBlockingQueue;
 import java.util.concurrent.TimeUnit;
 
-/** Several clients that renew leases through a proxy at the same time. Records the answers. */
+/** Several clients that renew leases through a proxy at the same time. Records the responses. */
 final class RenewedLeases implements AutoCloseable {
     private static final int CLIENTS = 3;
     private static final long TTL_SECONDS = 3;
@@ -34,7 +34,7 @@ final class RenewedLeases implements AutoCloseable {
 
     /** A client's stream of renewals. */
     private final class Client implements StreamObserver<LeaseKeepAliveResponse> {
-        private final BlockingQueue<String> answers = new LinkedBlockingQueue<>();
+        private final BlockingQueue<String> responses = new LinkedBlockingQueue<>();
         private final StreamObserver<LeaseKeepAliveRequest> requests = calls.leaseKeepAlive(this);
 
         void ask(long lease) {
@@ -42,22 +42,22 @@ final class RenewedLeases implements AutoCloseable {
         }
 
         String answer() throws InterruptedException {
-            return String.valueOf(answers.poll(LIMIT_SECONDS, TimeUnit.SECONDS));
+            return String.valueOf(responses.poll(LIMIT_SECONDS, TimeUnit.SECONDS));
         }
 
         @Override
-        public void onNext(LeaseKeepAliveResponse answer) {
-            answers.add("lives for " + answer.getTTL());
+        public void onNext(LeaseKeepAliveResponse response) {
+            responses.add("lives for " + response.getTTL());
         }
 
         @Override
         public void onError(Throwable failure) {
-            answers.add(Status.fromThrowable(failure).toString());
+            responses.add(Status.fromThrowable(failure).toString());
         }
 
         @Override
         public void onCompleted() {
-            answers.add("completed");
+            responses.add("completed");
         }
     }
 

@@ -157,7 +157,7 @@ class WatchProxyTest {
         cluster.line().changed(6, 1, 6);
         wires.settle();
         assertThat(client.heard()).containsExactly("0@6 6");
-        cluster.line().answers().onError(Status.UNAVAILABLE.asRuntimeException());
+        cluster.line().responses().onError(Status.UNAVAILABLE.asRuntimeException());
         wires.settle();
         assertThat(cluster.lines()).hasSize(2);
         Line other = cluster.line();
@@ -171,7 +171,7 @@ class WatchProxyTest {
     @Test
     void compactedHistoryEndsTheWatch() {
         WatchingClient client = watching("ann", 0, 5);
-        cluster.line().answers().onError(Status.UNAVAILABLE.asRuntimeException());
+        cluster.line().responses().onError(Status.UNAVAILABLE.asRuntimeException());
         wires.settle();
         cluster.line().created(20, 1);
         cluster.line().compacted(20, 1, 15);
@@ -188,7 +188,7 @@ class WatchProxyTest {
         WatchingClient second = watching("bob", 0, 5);
         cluster.lines()
                 .getFirst()
-                .answers()
+                .responses()
                 .onError(Status.UNAUTHENTICATED.withDescription("old token").asRuntimeException());
         wires.settle();
         assertThat(first.end()).extracting(Status::getDescription).isEqualTo("old token");

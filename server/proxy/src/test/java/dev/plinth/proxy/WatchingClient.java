@@ -30,8 +30,8 @@ final class WatchingClient {
         call.start(
                 new ClientCall.Listener<>() {
                     @Override
-                    public void onMessage(WatchResponse answer) {
-                        heard.add(text(answer));
+                    public void onMessage(WatchResponse response) {
+                        heard.add(text(response));
                     }
 
                     @Override
@@ -43,22 +43,22 @@ final class WatchingClient {
         call.request(messages);
     }
 
-    private static String text(WatchResponse answer) {
+    private static String text(WatchResponse response) {
         StringBuilder text = new StringBuilder();
-        text.append(answer.getWatchId()).append('@').append(answer.getHeader().getRevision());
-        if (answer.getCreated()) {
+        text.append(response.getWatchId()).append('@').append(response.getHeader().getRevision());
+        if (response.getCreated()) {
             text.append(" created");
         }
-        if (answer.getCanceled()) {
+        if (response.getCanceled()) {
             text.append(" canceled");
         }
-        if (!answer.getCancelReason().isEmpty()) {
-            text.append(": ").append(answer.getCancelReason());
+        if (!response.getCancelReason().isEmpty()) {
+            text.append(": ").append(response.getCancelReason());
         }
-        if (answer.getCompactRevision() > 0) {
-            text.append(" compacted ").append(answer.getCompactRevision());
+        if (response.getCompactRevision() > 0) {
+            text.append(" compacted ").append(response.getCompactRevision());
         }
-        answer.getEventsList()
+        response.getEventsList()
                 .forEach(event -> text.append(' ').append(event.getKv().getModRevision()));
         return text.toString();
     }

@@ -65,8 +65,8 @@ abstract class JetcdExpectations {
         return ByteSequence.from(text, StandardCharsets.UTF_8);
     }
 
-    /** The answer, or what the server refused with. */
-    static <T> T answer(CompletableFuture<T> call) {
+    /** The response, or what the server refused with. */
+    static <T> T responseOf(CompletableFuture<T> call) {
         return call.orTimeout(20, TimeUnit.SECONDS).join();
     }
 
@@ -81,11 +81,11 @@ abstract class JetcdExpectations {
     @Test
     void putsGetsAndDeletes() {
         KV kv = client.getKVClient();
-        answer(kv.put(bytes("a/1"), bytes("one")));
-        answer(kv.put(bytes("a/2"), bytes("two")));
-        long before = answer(kv.put(bytes("b"), bytes("other"))).getHeader().getRevision();
+        responseOf(kv.put(bytes("a/1"), bytes("one")));
+        responseOf(kv.put(bytes("a/2"), bytes("two")));
+        long before = responseOf(kv.put(bytes("b"), bytes("other"))).getHeader().getRevision();
         assertThat(
-                        answer(
+                        responseOf(
                                         kv.put(
                                                 bytes("a/1"),
                                                 bytes("uno"),
@@ -95,7 +95,7 @@ abstract class JetcdExpectations {
                 .isEqualTo(bytes("one"));
 
         GetResponse now =
-                answer(
+                responseOf(
                         kv.get(
                                 bytes("a/"),
                                 GetOption.builder().isPrefix(true).withLimit(1).build()));
@@ -103,7 +103,7 @@ abstract class JetcdExpectations {
         assertThat(now.isMore()).isTrue();
         assertThat(now.getKvs().getFirst().getVersion()).isEqualTo(2);
         assertThat(
-                        answer(
+                        responseOf(
                                         kv.get(
                                                 bytes("a/1"),
                                                 GetOption.builder().withRevision(before).build()))
@@ -113,14 +113,14 @@ abstract class JetcdExpectations {
                 .isEqualTo(bytes("one"));
 
         assertThat(
-                        answer(
+                        responseOf(
                                         kv.delete(
                                                 bytes("a/"),
                                                 DeleteOption.builder().isPrefix(true).build()))
                                 .getDeleted())
                 .isEqualTo(2);
         assertThatThrownBy(() ->
-                        answer(
+                        responseOf(
                                 kv.get(
                                         bytes("b"),
                                         GetOption.builder().withRevision(before + 1000).build())))
@@ -131,9 +131,9 @@ abstract class JetcdExpectations {
     @Test
     void transactionsChooseTheirBranch() {
         KV kv = client.getKVClient();
-        answer(kv.put(bytes("k"), bytes("v")));
+        responseOf(kv.put(bytes("k"), bytes("v")));
         TxnResponse first =
-                answer(
+                responseOf(
                         kv.txn()
                                 .If(new Cmp(bytes("k"), Cmp.Op.EQUAL, CmpTarget.value(bytes("v"))))
                                 .Then(
@@ -145,7 +145,7 @@ abstract class JetcdExpectations {
         assertThat(first.getGetResponses().getFirst().getKvs().getFirst().getValue())
                 .isEqualTo(bytes("w"));
         TxnResponse second =
-                answer(
+                responseOf(
                         kv.txn()
                                 .If(new Cmp(bytes("k"), Cmp.Op.LESS, CmpTarget.version(2)))
                                 .Then(Op.put(bytes("k"), bytes("x"), PutOption.DEFAULT))
@@ -158,7 +158,7 @@ abstract class JetcdExpectations {
     @Test
     void watchesTellThePastThePresentAndWhatIsGone() throws InterruptedException {
         KV kv = client.getKVClient();
-        long first = answer(kv.put(bytes("w/1"), bytes("one"))).getHeader().getRevision();
+        long first = responseOf(kv.put(bytes("w/1"), bytes("one"))).getHeader().getRevision();
         BlockingQueue<WatchEvent> events = new LinkedBlockingQueue<>();
         WatchOption prefix =
                 WatchOption.builder().isPrefix(true).withRevision(first).withPrevKV(true).build();
@@ -169,20 +169,20 @@ abstract class JetcdExpectations {
                                 prefix,
                                 response -> response.getEvents().forEach(events::add))) {
             assertThat(next(events).getKeyValue().getModRevision()).isEqualTo(first);
-            answer(kv.put(bytes("w/1"), bytes("two")));
+            responseOf(kv.put(bytes("w/1"), bytes("two")));
             assertThat(next(events).getPrevKV().getValue()).isEqualTo(bytes("one"));
-            answer(kv.delete(bytes("w/1")));
+            responseOf(kv.delete(bytes("w/1")));
             WatchEvent gone = next(events);
             assertThat(gone.getEventType()).isEqualTo(WatchEvent.EventType.DELETE);
             assertThat(gone.getPrevKV().getValue()).isEqualTo(bytes("two"));
             assertThat(watcher.isClosed()).isFalse();
         }
 
-        answer(kv.compact(first + 1));
+        responseOf(kv.compact(first + 1));
         CompletableFuture<Throwable> refusal = new CompletableFuture<>();
         try (Watch.Watcher _ =
                 client.getWatchClient().watch(bytes("w/"), prefix, _ -> {}, refusal::complete)) {
-            assertThat(answer(refusal))
+            assertThat(responseOf(refusal))
                     .isInstanceOfSatisfying(
                             CompactedException.class,
                             compacted ->
@@ -194,11 +194,11 @@ abstract class JetcdExpectations {
     @Test
     void leasesAreKeptAndTakeTheirKeysAlong() throws InterruptedException {
         KV kv = client.getKVClient();
-        long lease = answer(client.getLeaseClient().grant(60)).getID();
-        answer(kv.put(bytes("l"), bytes("v"), PutOption.builder().withLeaseId(lease).build()));
-        assertThat(answer(client.getLeaseClient().keepAliveOnce(lease)).getTTL()).isEqualTo(60);
+        long lease = responseOf(client.getLeaseClient().grant(60)).getID();
+        responseOf(kv.put(bytes("l"), bytes("v"), PutOption.builder().withLeaseId(lease).build()));
+        assertThat(responseOf(client.getLeaseClient().keepAliveOnce(lease)).getTTL()).isEqualTo(60);
         LeaseTimeToLiveResponse left =
-                answer(
+                responseOf(
                         client.getLeaseClient()
                                 .timeToLive(
                                         lease, LeaseOption.builder().withAttachedKeys().build()));
@@ -209,9 +209,9 @@ abstract class JetcdExpectations {
         try (var _ = client.getLeaseClient().keepAlive(lease, intoQueue(renewals))) {
             assertThat(next(renewals).getTTL()).isEqualTo(60);
         }
-        answer(client.getLeaseClient().revoke(lease));
-        assertThat(answer(kv.get(bytes("l"))).getKvs()).isEmpty();
-        assertThatThrownBy(() -> answer(client.getLeaseClient().revoke(lease)))
+        responseOf(client.getLeaseClient().revoke(lease));
+        assertThat(responseOf(kv.get(bytes("l"))).getKvs()).isEmpty();
+        assertThatThrownBy(() -> responseOf(client.getLeaseClient().revoke(lease)))
                 .cause()
                 .hasMessageContaining("etcdserver: requested lease not found");
     }
@@ -223,16 +223,16 @@ abstract class JetcdExpectations {
         BlockingQueue<String> leaders = new LinkedBlockingQueue<>();
         election.observe(name, listening(leaders));
 
-        long one = answer(client.getLeaseClient().grant(60)).getID();
-        long two = answer(client.getLeaseClient().grant(60)).getID();
-        LeaderKey first = answer(election.campaign(name, one, bytes("first"))).getLeader();
+        long one = responseOf(client.getLeaseClient().grant(60)).getID();
+        long two = responseOf(client.getLeaseClient().grant(60)).getID();
+        LeaderKey first = responseOf(election.campaign(name, one, bytes("first"))).getLeader();
         CompletableFuture<CampaignResponse> second = election.campaign(name, two, bytes("second"));
-        answer(election.proclaim(first, bytes("still first")));
-        assertThat(answer(election.leader(name)).getKv().getValue())
+        responseOf(election.proclaim(first, bytes("still first")));
+        assertThat(responseOf(election.leader(name)).getKv().getValue())
                 .isEqualTo(bytes("still first"));
         assertThat(second).isNotDone();
-        answer(election.resign(first));
-        LeaderKey successor = answer(second).getLeader();
+        responseOf(election.resign(first));
+        LeaderKey successor = responseOf(second).getLeader();
         assertThat(successor.getLease()).isEqualTo(two);
         // What came before the stream was there is not told.
         String seen = next(leaders);
@@ -240,39 +240,39 @@ abstract class JetcdExpectations {
             assertThat(seen).isIn("first", "still first");
             seen = next(leaders);
         }
-        assertThatThrownBy(() -> answer(election.proclaim(first, bytes("too late"))))
+        assertThatThrownBy(() -> responseOf(election.proclaim(first, bytes("too late"))))
                 .hasCauseInstanceOf(NotLeaderException.class);
-        answer(election.resign(successor));
+        responseOf(election.resign(successor));
     }
 
     @Test
     void theSecondWaitsForTheLock() {
-        long one = answer(client.getLeaseClient().grant(60)).getID();
-        long two = answer(client.getLeaseClient().grant(60)).getID();
-        LockResponse held = answer(client.getLockClient().lock(bytes("mutex"), one));
+        long one = responseOf(client.getLeaseClient().grant(60)).getID();
+        long two = responseOf(client.getLeaseClient().grant(60)).getID();
+        LockResponse held = responseOf(client.getLockClient().lock(bytes("mutex"), one));
         assertThat(held.getKey()).isEqualTo(bytes("mutex/" + Long.toHexString(one)));
         CompletableFuture<LockResponse> waiting = client.getLockClient().lock(bytes("mutex"), two);
-        assertThat(answer(client.getLockClient().lock(bytes("mutex"), one)).getKey())
+        assertThat(responseOf(client.getLockClient().lock(bytes("mutex"), one)).getKey())
                 .isEqualTo(held.getKey());
         assertThat(waiting).isNotDone();
-        answer(client.getLockClient().unlock(held.getKey()));
-        assertThat(answer(waiting).getKey()).isEqualTo(bytes("mutex/" + Long.toHexString(two)));
+        responseOf(client.getLockClient().unlock(held.getKey()));
+        assertThat(responseOf(waiting).getKey()).isEqualTo(bytes("mutex/" + Long.toHexString(two)));
     }
 
     @Test
     void theMemberTellsOfItself() {
-        StatusResponse status = answer(client.getMaintenanceClient().statusMember(endpoint));
+        StatusResponse status = responseOf(client.getMaintenanceClient().statusMember(endpoint));
         assertThat(status.getVersion()).startsWith("3.7.");
         assertThat(status.getLeader()).isEqualTo(status.getHeader().getMemberId());
-        assertThat(answer(client.getClusterClient().listMember()).getMembers())
+        assertThat(responseOf(client.getClusterClient().listMember()).getMembers())
                 .singleElement()
                 .satisfies(member ->
                         assertThat(member.getClientURIs()).singleElement().hasToString(endpoint));
         ByteArrayOutputStream file = new ByteArrayOutputStream();
-        assertThat(answer(client.getMaintenanceClient().snapshot(file)))
+        assertThat(responseOf(client.getMaintenanceClient().snapshot(file)))
                 .isEqualTo((long) file.size());
         assertThat(file.size() % 512).isEqualTo(32);
-        assertThat(answer(client.getMaintenanceClient().listAlarms()).getAlarms()).isEmpty();
+        assertThat(responseOf(client.getMaintenanceClient().listAlarms()).getAlarms()).isEmpty();
     }
 
     private static <T> StreamObserver<T> intoQueue(BlockingQueue<T> queue) {

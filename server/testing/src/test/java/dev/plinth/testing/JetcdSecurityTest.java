@@ -1,7 +1,7 @@
 package dev.plinth.testing;
 
-import static dev.plinth.testing.JetcdExpectations.answer;
 import static dev.plinth.testing.JetcdExpectations.bytes;
+import static dev.plinth.testing.JetcdExpectations.responseOf;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
@@ -37,42 +37,43 @@ class JetcdSecurityTest {
                 Client before = to(server).build()) {
             Auth auth = before.getAuthClient();
             for (String user : List.of("root", "alice")) {
-                answer(auth.userAdd(bytes(user), bytes("secret of " + user)));
-                answer(auth.roleAdd(bytes(user)));
-                answer(auth.userGrantRole(bytes(user), bytes(user)));
+                responseOf(auth.userAdd(bytes(user), bytes("secret of " + user)));
+                responseOf(auth.roleAdd(bytes(user)));
+                responseOf(auth.userGrantRole(bytes(user), bytes(user)));
             }
-            answer(
+            responseOf(
                     auth.roleGrantPermission(
                             bytes("alice"), bytes("a/"), bytes("a0"), Permission.Type.READWRITE));
-            answer(auth.authEnable());
+            responseOf(auth.authEnable());
             try (Client root = as("root", server);
                     Client alice = as("alice", server);
                     Client mallory =
                             to(server).user(bytes("alice")).password(bytes("guessed")).build()) {
-                answer(alice.getKVClient().put(bytes("a/1"), bytes("v")));
-                assertThatThrownBy(() -> answer(alice.getKVClient().put(bytes("b"), bytes("v"))))
+                responseOf(alice.getKVClient().put(bytes("a/1"), bytes("v")));
+                assertThatThrownBy(
+                                () -> responseOf(alice.getKVClient().put(bytes("b"), bytes("v"))))
                         .cause()
                         .hasMessageContaining("etcdserver: permission denied");
-                assertThatThrownBy(() -> answer(alice.getAuthClient().userList()))
+                assertThatThrownBy(() -> responseOf(alice.getAuthClient().userList()))
                         .cause()
                         .hasMessageContaining("etcdserver: permission denied");
-                assertThatThrownBy(() -> answer(before.getKVClient().get(bytes("a/1"))))
+                assertThatThrownBy(() -> responseOf(before.getKVClient().get(bytes("a/1"))))
                         .cause()
                         .hasMessageContaining("etcdserver: user name is empty");
-                assertThatThrownBy(() -> answer(mallory.getKVClient().get(bytes("a/1"))))
+                assertThatThrownBy(() -> responseOf(mallory.getKVClient().get(bytes("a/1"))))
                         .rootCause()
                         .hasMessageContaining("invalid user ID or password");
-                assertThat(answer(root.getAuthClient().userList()).getUsers())
+                assertThat(responseOf(root.getAuthClient().userList()).getUsers())
                         .containsExactlyInAnyOrder("root", "alice");
-                answer(
+                responseOf(
                         root.getAuthClient()
                                 .roleRevokePermission(bytes("alice"), bytes("a/"), bytes("a0")));
                 // The token is of the older rules: the client logs in anew by itself, then is
                 // refused.
-                assertThatThrownBy(() -> answer(alice.getKVClient().get(bytes("a/1"))))
+                assertThatThrownBy(() -> responseOf(alice.getKVClient().get(bytes("a/1"))))
                         .cause()
                         .hasMessageContaining("etcdserver: permission denied");
-                answer(root.getAuthClient().authDisable());
+                responseOf(root.getAuthClient().authDisable());
             }
         }
     }
@@ -108,15 +109,16 @@ class JetcdSecurityTest {
                         () -> {})) {
             member.awaitServing(Duration.ofSeconds(30));
             try (Client trusted = over(address, authority, client)) {
-                answer(trusted.getKVClient().put(bytes("k"), bytes("v")));
-                assertThat(answer(trusted.getKVClient().get(bytes("k"))).getCount()).isEqualTo(1);
+                responseOf(trusted.getKVClient().put(bytes("k"), bytes("v")));
+                assertThat(responseOf(trusted.getKVClient().get(bytes("k"))).getCount())
+                        .isEqualTo(1);
             }
             try (Client unknown = over(address, authority, stranger.issue("x", "x"));
                     Client doubting = over(address, stranger, client)) {
-                assertThatThrownBy(() -> answer(unknown.getKVClient().get(bytes("k"))))
+                assertThatThrownBy(() -> responseOf(unknown.getKVClient().get(bytes("k"))))
                         .rootCause()
                         .isInstanceOf(SSLException.class);
-                assertThatThrownBy(() -> answer(doubting.getKVClient().get(bytes("k"))))
+                assertThatThrownBy(() -> responseOf(doubting.getKVClient().get(bytes("k"))))
                         .rootCause()
                         .isInstanceOf(CertPathBuilderException.class);
             }

@@ -18,9 +18,9 @@ import org.openjdk.jcstress.annotations.State;
 import org.openjdk.jcstress.infra.results.JJ_Result;
 
 /**
- * A call ends while its request arrives and its answer is charged. Nothing may stay charged, and
+ * A call ends while its request arrives and its response is charged. Nothing may stay charged, and
  * nothing may be released twice. The numbers are the bytes still charged for requests and for
- * answers.
+ * responses.
  */
 @JCStressTest
 @Outcome(id = "0, 0", expect = Expect.ACCEPTABLE)

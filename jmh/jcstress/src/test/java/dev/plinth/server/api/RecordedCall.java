@@ -1,13 +1,13 @@
 package dev.plinth.server.api;
 
-import dev.plinth.server.call.Reply;
+import dev.plinth.server.call.EncodedResponse;
 import io.grpc.Metadata;
 import io.grpc.MethodDescriptor;
 import io.grpc.ServerCall;
 import io.grpc.Status;
 
 /** A call whose client accepts everything and counts what it received. Not thread-safe. */
-public final class RecordedCall extends ServerCall<Object, Reply> {
+public final class RecordedCall extends ServerCall<Object, EncodedResponse> {
     public int messages;
     public int ends;
 
@@ -18,7 +18,7 @@ public final class RecordedCall extends ServerCall<Object, Reply> {
     public void sendHeaders(Metadata headers) {}
 
     @Override
-    public void sendMessage(Reply message) {
+    public void sendMessage(EncodedResponse message) {
         messages++;
     }
 
@@ -33,7 +33,7 @@ public final class RecordedCall extends ServerCall<Object, Reply> {
     }
 
     @Override
-    public MethodDescriptor<Object, Reply> getMethodDescriptor() {
+    public MethodDescriptor<Object, EncodedResponse> getMethodDescriptor() {
         throw new UnsupportedOperationException();
     }
 }

@@ -22,7 +22,7 @@ import org.openjdk.jcstress.infra.results.I_Result;
 @Outcome(expect = Expect.FORBIDDEN, desc = "a message waits for ever, or two threads send at once")
 @State
 public class WatchOutboxStress {
-    /** The outbox only asks the member for numbers that go into the header of an answer. */
+    /** The outbox only asks the member for numbers that go into the header of a response. */
     private static final LocalMember MEMBER =
             (LocalMember)
                     Proxy.newProxyInstance(

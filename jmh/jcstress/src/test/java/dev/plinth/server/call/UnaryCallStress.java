@@ -12,7 +12,7 @@ import org.openjdk.jcstress.annotations.State;
 import org.openjdk.jcstress.infra.results.II_Result;
 
 /**
- * The answer and the deadline of a call arrive at the same time. Exactly one of them must end the
+ * The response and the deadline of a call arrive at the same time. Exactly one of them must end the
  * call. The numbers count messages and ends.
  */
 @JCStressTest
@@ -31,10 +31,10 @@ public class UnaryCallStress {
                     new SlowCalls(() -> 0, () -> 0, Long.MAX_VALUE, null),
                     MemoryBudget.unbounded());
 
-    /** The answer. */
+    /** The response. */
     @Actor
     public void answer() {
-        call.reply(null);
+        call.respond(null);
     }
 
     /** The deadline. */

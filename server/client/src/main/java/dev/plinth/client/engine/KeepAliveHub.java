@@ -35,7 +35,7 @@ public final class KeepAliveHub {
     private static final long REOPEN_NANOS = SECOND / 2;
     private static final long RESEND_NANOS = SECOND;
 
-    /** After this time without an answer, the hub tries another server. */
+    /** After this time without a response, the hub tries another server. */
     private static final long SILENT_NANOS = 3 * SECOND;
 
     private static final int RENEWALS_PER_TTL = 3;
@@ -48,7 +48,7 @@ public final class KeepAliveHub {
         long lostAt;
 
         /**
-         * When the requests without an answer were sent on the current stream, the oldest first.
+         * When the requests without a response were sent on the current stream, the oldest first.
          * The server answers them in this order.
          */
         final Deque<Long> sentAt = new ArrayDeque<>(1);
@@ -101,7 +101,7 @@ public final class KeepAliveHub {
     /**
      * Starts renewing a lease immediately.
      *
-     * @param firstNanos time limit for the first answer
+     * @param firstNanos time limit for the first response
      */
     public void join(long lease, long firstNanos, LeaseListener listener) {
         lock.lock();
@@ -333,7 +333,7 @@ public final class KeepAliveHub {
     /** One stream to one server. Only the hub's thread sends on it. */
     private final class Stream extends ClientCall.Listener<LeaseKeepAliveResponse> {
         /**
-         * The leases of the requests without an answer. The server answers them in this order; the
+         * The leases of the requests without a response. The server answers them in this order; the
          * proxy may answer several requests for one lease at once.
          */
         private final Deque<Long> unanswered = new ArrayDeque<>();

@@ -155,7 +155,7 @@ public final class RpcClient implements AutoCloseable {
      * Makes a call. Cancelling the future cancels the call.
      *
      * @param deadline for the call with all its retries; null for no time limit
-     * @param reading converts the answer into the result
+     * @param reading converts the response into the result
      */
     public <Q, A, R> CompletableFuture<R> call(
             MethodDescriptor<Q, A> method,
@@ -340,9 +340,9 @@ public final class RpcClient implements AutoCloseable {
             }
         }
 
-        private void read(A answer) {
+        private void read(A response) {
             try {
-                result.complete(reading.apply(answer));
+                result.complete(reading.apply(response));
             } catch (RuntimeException e) {
                 result.completeExceptionally(e);
             }
@@ -388,7 +388,7 @@ public final class RpcClient implements AutoCloseable {
         private final class Listener extends ClientCall.Listener<A> {
             private final String token;
             private final SendTracer tracer;
-            private @Nullable A answer;
+            private @Nullable A response;
 
             Listener(String token, SendTracer tracer) {
                 this.token = token;
@@ -397,12 +397,12 @@ public final class RpcClient implements AutoCloseable {
 
             @Override
             public void onMessage(A message) {
-                answer = message;
+                response = message;
             }
 
             @Override
             public void onClose(Status status, Metadata trailers) {
-                A got = answer;
+                A got = response;
                 if (status.isOk() && got != null) {
                     read(got);
                 } else {

@@ -63,7 +63,7 @@ public final class WatchHub {
     private @Nullable Throwable closed;
     private long lastId;
 
-    /** Progress requests on the current stream that have no answer yet. */
+    /** Progress requests on the current stream that have no response yet. */
     private int unansweredProgress;
 
     /** How many of these requests were sent before the watch that is being created. */
@@ -273,7 +273,7 @@ public final class WatchHub {
         } else if (response.getCanceled()) {
             cancelled(from, response);
         } else if (response.getWatchId() < 0) {
-            // The answer to a progress request concerns all watches.
+            // The response to a progress request concerns all watches.
             unansweredProgress = Math.max(0, unansweredProgress - 1);
             olderProgress = Math.max(0, olderProgress - 1);
             for (Watching watch : watches.values()) {

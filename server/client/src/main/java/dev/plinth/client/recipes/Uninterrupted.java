@@ -9,7 +9,7 @@ final class Uninterrupted {
     private Uninterrupted() {}
 
     /**
-     * Makes a call, and repeats it if an interrupt cancels it, or if the answer is lost, for
+     * Makes a call, and repeats it if an interrupt cancels it, or if the response is lost, for
      * example while the leader changes. The server may have carried it out already, so doing it
      * twice must do no harm. The thread stays interrupted.
      */

@@ -20,7 +20,7 @@ import org.junit.jupiter.api.Test;
 class ContenderQueueTest {
     private static final ContenderKeys KEYS = new ContenderKeys(ByteString.copyFromUtf8("q"));
 
-    /** Thrown when the store has no answer left. */
+    /** Thrown when the store has no response left. */
     private static final class Ended extends Exception {
         private static final long serialVersionUID = 1L;
     }
@@ -108,7 +108,7 @@ class ContenderQueueTest {
                 .build();
     }
 
-    /** The values of all leaders, until the store has no answer left. */
+    /** The values of all leaders, until the store has no response left. */
     private static List<String> observedValues(Recorded store) {
         List<String> values = new ArrayList<>();
         assertThatThrownBy(() ->

@@ -169,11 +169,11 @@ final class AuthService {
         @Override
         public void applied(ApplyResult result) {
             if (!(result instanceof ApplyResult.Done(long storeRevision, ResponseBody body))) {
-                new Proposer.Answer(call).applied(result);
+                new Proposer.Response(call).applied(result);
             } else if (auth.revision() != revision) {
                 slowly(call, () -> checkThenPropose(request, call));
             } else {
-                slowly(call, () -> reply(storeRevision, body));
+                slowly(call, () -> respond(storeRevision, body));
             }
         }
 
@@ -186,7 +186,7 @@ final class AuthService {
          * A simple token was created when the entry was applied, on all members. A JWT is only
          * signed here, which uses a lot of CPU time.
          */
-        private void reply(long storeRevision, ResponseBody body) throws RefusedException {
+        private void respond(long storeRevision, ResponseBody body) throws RefusedException {
             String assigned =
                     body instanceof ResponseBody.MessageBody(AuthenticateResponse response)
                             ? response.getToken()
@@ -194,7 +194,7 @@ final class AuthService {
             String token = auth.tokens().complete(assigned, request.getName(), revision);
             AuthenticateResponse response =
                     AuthenticateResponse.newBuilder().setToken(token).build();
-            call.reply(storeRevision, ResponseBody.of(response));
+            call.respond(storeRevision, ResponseBody.of(response));
         }
 
         @Override

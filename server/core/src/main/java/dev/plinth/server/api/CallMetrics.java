@@ -249,7 +249,7 @@ public final class CallMetrics extends ServerStreamTracer.Factory {
      * its alerts treat {@code Unavailable} as a server problem.
      */
     private static Status.Code outcome(Status status) {
-        return status.getCode() == Status.Code.UNAVAILABLE && !ErrorMapping.isAnswer(status)
+        return status.getCode() == Status.Code.UNAVAILABLE && !ErrorMapping.isResponse(status)
                 ? Status.Code.CANCELLED
                 : status.getCode();
     }
@@ -261,7 +261,7 @@ public final class CallMetrics extends ServerStreamTracer.Factory {
     private static boolean isStreamFailure(Status status) {
         return switch (outcome(status)) {
             case OK, CANCELLED, DEADLINE_EXCEEDED, RESOURCE_EXHAUSTED -> false;
-            default -> !ErrorMapping.isAnswer(status);
+            default -> !ErrorMapping.isResponse(status);
         };
     }
 

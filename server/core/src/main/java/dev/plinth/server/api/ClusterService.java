@@ -47,7 +47,7 @@ final class ClusterService {
 
     void memberList(MemberListRequest request, UnaryCall call) {
         if (request.getLinearizable()) {
-            member.readBarrier(new AnsweringBarrier(call, () -> answer(call)));
+            member.readBarrier(new CallBarrier(call, () -> answer(call)));
         } else {
             answer(call);
         }
@@ -58,14 +58,14 @@ final class ClusterService {
                 call,
                 caller -> {
                     auth.checkUser(caller);
-                    replyMembers(call);
+                    respondMembers(call);
                 });
     }
 
-    private void replyMembers(UnaryCall call) {
+    private void respondMembers(UnaryCall call) {
         MemberListResponse.Builder response = MemberListResponse.newBuilder();
         response.addAllMembers(messages(member.members()));
-        call.reply(0, ResponseBody.of(response.build()));
+        call.respond(0, ResponseBody.of(response.build()));
     }
 
     void memberAdd(MemberAddRequest request, UnaryCall call) throws RefusedException {
@@ -141,7 +141,7 @@ final class ClusterService {
                                         if (failure != null) {
                                             call.refuse(RefusedException.of(failure));
                                         } else {
-                                            call.reply(0, ResponseBody.of(answer.apply(outcome)));
+                                            call.respond(0, ResponseBody.of(answer.apply(outcome)));
                                         }
                                     });
                 });

@@ -118,7 +118,7 @@ final class KvService {
         space.check(BackendQuota.charge(request.message()));
         validator.check(request.message());
         if (request.message().getPrevKv()) {
-            // The answer contains a value. So this put waits while the client has many unread
+            // The response contains a value. So this put waits while the client has many unread
             // answers.
             start(true, call, () -> checkedPut(request, call));
         } else {
@@ -130,7 +130,7 @@ final class KvService {
             throws RefusedException {
         PutRequest put = request.message();
         if (put.getPrevKv()) {
-            charge(view -> AnswerSizes.answer(put, view), call);
+            charge(view -> ResponseSizes.answer(put, view), call);
         }
         callers.identify(
                 call,
@@ -150,10 +150,11 @@ final class KvService {
         validator.check(delete);
         Step write =
                 () -> {
-                    charge(view -> AnswerSizes.answer(delete, view), call);
+                    charge(view -> ResponseSizes.answer(delete, view), call);
                     callers.identify(call, caller -> proposer.write(request.entry(), caller, call));
                 };
-        // With a budget, this first estimates the size of the answer. That is slow for an interval.
+        // With a budget, this first estimates the size of the response. That is slow for an
+        // interval.
         start(!memory.isBounded() || delete.getRangeEnd().isEmpty(), call, write);
     }
 
@@ -196,7 +197,7 @@ final class KvService {
                     () -> callers.identify(call, caller -> readTxn(txn, caller, call)));
         } else {
             start(
-                    !memory.isBounded() || !AnswerSizes.isLong(txn),
+                    !memory.isBounded() || !ResponseSizes.isLong(txn),
                     call,
                     () -> writeTxn(request, call));
         }
@@ -205,7 +206,7 @@ final class KvService {
     private void writeTxn(EncodedRequest<TxnRequest> request, UnaryCall call)
             throws RefusedException {
         TxnRequest txn = request.message();
-        charge(view -> AnswerSizes.answer(txn, view), call);
+        charge(view -> ResponseSizes.answer(txn, view), call);
         callers.identify(
                 call,
                 caller ->
@@ -241,24 +242,24 @@ final class KvService {
         // Before the loop: etcd also counts ranges that fail, but a retry must not count again.
         recorder.operations().range();
         long startNanos = nanoClock.getAsLong();
-        while (!answerRange(request, caller, startNanos, call)) {
+        while (!responseRange(request, caller, startNanos, call)) {
             // The revision was compacted before the response could begin. If the request names this
             // revision, the next attempt fails.
         }
     }
 
     /** Returns false if the range must be read again. */
-    private boolean answerRange(
+    private boolean responseRange(
             RangeRequest request, Caller caller, long startNanos, UnaryCall call)
             throws RefusedException {
         try (ReadView view = store.read()) {
             RangeQuery query = RangeQueries.of(request);
-            long foundBytes = memory.isBounded() ? AnswerSizes.found(query, view) : 0;
+            long foundBytes = memory.isBounded() ? ResponseSizes.found(query, view) : 0;
             memory.charge(Use.READS, foundBytes);
             try {
                 RangeResult result = view.range(query);
                 auth.checkUnchanged(caller);
-                return reply(request, result, startNanos, call);
+                return respond(request, result, startNanos, call);
             } finally {
                 memory.release(Use.READS, foundBytes);
             }
@@ -271,7 +272,8 @@ final class KvService {
      *
      * @return false if the revision was compacted already
      */
-    private boolean reply(RangeRequest request, RangeResult result, long startNanos, UnaryCall call)
+    private boolean respond(
+            RangeRequest request, RangeResult result, long startNanos, UnaryCall call)
             throws RefusedException {
         RangeBody body = RangeBody.of(result);
         if (call.refusesSize(result.revision(), body.bytes())) {
@@ -296,14 +298,14 @@ final class KvService {
                 /* isSuccess= */ true);
         if (held == null) {
             call.charge(body.size());
-            call.reply(result.revision(), body);
+            call.respond(result.revision(), body);
         } else {
-            replyPaced(request, held, result, body, call);
+            respondPaced(request, held, result, body, call);
         }
         return true;
     }
 
-    private void replyPaced(
+    private void respondPaced(
             RangeRequest request,
             HeldRevision held,
             RangeResult result,
@@ -316,11 +318,11 @@ final class KvService {
             held.close();
             throw e;
         }
-        // These bytes also count as part of the client's unread answers.
+        // These bytes also count as part of the client's unread responses.
         call.holds(PacedRange.HELD_BYTES);
         long revision = result.revision();
         PacedRange paced = new PacedRange(context, request, held, result, body, call::awaitRoom);
-        background.execute(() -> call.reply(revision, paced));
+        background.execute(() -> call.respond(revision, paced));
     }
 
     private void readTxn(TxnRequest request, Caller caller, UnaryCall call)
@@ -329,7 +331,7 @@ final class KvService {
         long startNanos = nanoClock.getAsLong();
         try (ReadView view = store.read()) {
             if (memory.isBounded()) {
-                call.charge(AnswerSizes.answer(request, view));
+                call.charge(ResponseSizes.answer(request, view));
             }
             ApplyResult.Done done = executor.read(request, view);
             auth.checkUnchanged(caller);
@@ -342,7 +344,7 @@ final class KvService {
                     done.body().size(),
                     doneNanos - startNanos,
                     /* isSuccess= */ true);
-            call.reply(done.revision(), done.body());
+            call.respond(done.revision(), done.body());
         }
     }
 
@@ -456,14 +458,14 @@ final class KvService {
         public void applied(ApplyResult result) {
             switch (result) {
                 case ApplyResult.Compacted(long revision, CompletionStage<Void> done) ->
-                        after(done, () -> call.reply(revision, ResponseBody.EMPTY));
+                        after(done, () -> call.respond(revision, ResponseBody.EMPTY));
                 case ApplyResult.Refused(RefusedException reason)
                         when reason.error() == EtcdError.COMPACTED ->
                         // The earlier compaction may still be freeing its space.
                         after(store.compactionBarrier(), () -> call.refuse(reason));
                 case ApplyResult.Refused(RefusedException reason) -> call.refuse(reason);
                 case ApplyResult.Done(long revision, ResponseBody body) ->
-                        call.reply(revision, body);
+                        call.respond(revision, body);
             }
         }
 
@@ -472,18 +474,18 @@ final class KvService {
             return call.isAwaited();
         }
 
-        private void after(CompletionStage<Void> stage, Runnable answer) {
+        private void after(CompletionStage<Void> stage, Runnable response) {
             if (physical) {
-                stage.whenCompleteAsync((_, _) -> commitThen(answer), computations);
+                stage.whenCompleteAsync((_, _) -> commitThen(response), computations);
             } else {
-                answer.run();
+                response.run();
             }
         }
 
         /**
          * Makes the end of the compaction durable, so that it does not start again after a crash.
          */
-        private void commitThen(Runnable answer) {
+        private void commitThen(Runnable response) {
             try {
                 backend.get().forceCommit();
             } catch (RuntimeException | Error fault) {
@@ -491,7 +493,7 @@ final class KvService {
                 call.failUnexpectedly(fault);
                 return;
             }
-            answer.run();
+            response.run();
         }
 
         @Override

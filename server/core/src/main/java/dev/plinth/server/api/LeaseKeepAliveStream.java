@@ -7,10 +7,10 @@ import dev.plinth.server.auth.AuthStore;
 import dev.plinth.server.auth.RequestRights;
 import dev.plinth.server.call.CallGuard;
 import dev.plinth.server.call.Callers;
+import dev.plinth.server.call.EncodedResponse;
 import dev.plinth.server.call.ErrorMapping;
 import dev.plinth.server.call.LeaderWatch;
 import dev.plinth.server.call.ReceivedMessage;
-import dev.plinth.server.call.Reply;
 import dev.plinth.server.call.ServiceContext;
 import dev.plinth.server.error.EtcdError;
 import dev.plinth.server.member.LeaseCalls;
@@ -31,7 +31,7 @@ import io.grpc.Status;
  * client that sends too many.
  */
 final class LeaseKeepAliveStream
-        implements ServerCallHandler<ReceivedMessage<LeaseKeepAliveRequest>, Reply> {
+        implements ServerCallHandler<ReceivedMessage<LeaseKeepAliveRequest>, EncodedResponse> {
     private final LocalMember member;
     private final KeyValueStore store;
     private final LeaseCalls leases;
@@ -62,7 +62,8 @@ final class LeaseKeepAliveStream
 
     @Override
     public ServerCall.Listener<ReceivedMessage<LeaseKeepAliveRequest>> startCall(
-            ServerCall<ReceivedMessage<LeaseKeepAliveRequest>, Reply> call, Metadata headers) {
+            ServerCall<ReceivedMessage<LeaseKeepAliveRequest>, EncodedResponse> call,
+            Metadata headers) {
         if (!guard.admits(call, headers)) {
             return new ServerCall.Listener<>() {};
         }
@@ -77,7 +78,7 @@ final class LeaseKeepAliveStream
 
     private final class Receiver
             extends ServerCall.Listener<ReceivedMessage<LeaseKeepAliveRequest>> {
-        private final ServerCall<ReceivedMessage<LeaseKeepAliveRequest>, Reply> call;
+        private final ServerCall<ReceivedMessage<LeaseKeepAliveRequest>, EncodedResponse> call;
         private final Metadata headers;
         private Runnable leave = () -> {};
         private boolean busy;
@@ -88,7 +89,9 @@ final class LeaseKeepAliveStream
         private boolean halfClosed;
         private boolean closed;
 
-        Receiver(ServerCall<ReceivedMessage<LeaseKeepAliveRequest>, Reply> call, Metadata headers) {
+        Receiver(
+                ServerCall<ReceivedMessage<LeaseKeepAliveRequest>, EncodedResponse> call,
+                Metadata headers) {
             this.call = call;
             this.headers = headers;
         }
@@ -138,7 +141,7 @@ final class LeaseKeepAliveStream
             LeaseKeepAliveResponse response =
                     LeaseKeepAliveResponse.newBuilder().setID(id).setTTL(ttlSeconds).build();
             call.sendMessage(
-                    Reply.of(
+                    EncodedResponse.of(
                             member.clusterId(),
                             member.memberId(),
                             revision,

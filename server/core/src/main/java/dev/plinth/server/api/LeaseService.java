@@ -91,14 +91,14 @@ final class LeaseService {
         member.awaitApplied(
                 member.committedIndex(),
                 LeaseRenewal.APPLIED_WAIT_NANOS,
-                new AnsweringBarrier(
+                new CallBarrier(
                         call,
                         () ->
                                 callers.identify(
-                                        call, caller -> replyTimeToLive(request, caller, call))));
+                                        call, caller -> respondTimeToLive(request, caller, call))));
     }
 
-    private void replyTimeToLive(LeaseTimeToLiveRequest request, Caller caller, UnaryCall call)
+    private void respondTimeToLive(LeaseTimeToLiveRequest request, Caller caller, UnaryCall call)
             throws RefusedException {
         auth.checkUser(caller);
         if (request.getKeys()) {
@@ -108,7 +108,7 @@ final class LeaseService {
             LeaseTimeToLive found =
                     lessor.timeToLive(request.getID(), request.getKeys(), nanoClock.getAsLong());
             auth.checkUnchanged(caller);
-            reply(request.getID(), found, call);
+            respond(request.getID(), found, call);
             return;
         }
         var _ =
@@ -119,7 +119,7 @@ final class LeaseService {
                                     && reason.error() != EtcdError.LEASE_NOT_FOUND) {
                                 call.refuse(reason);
                             } else {
-                                reply(request.getID(), found, call);
+                                respond(request.getID(), found, call);
                             }
                         });
     }
@@ -127,7 +127,7 @@ final class LeaseService {
     /**
      * @param found null if there is no such lease, which clients recognize by the time -1
      */
-    private void reply(long id, @Nullable LeaseTimeToLive found, UnaryCall call) {
+    private void respond(long id, @Nullable LeaseTimeToLive found, UnaryCall call) {
         LeaseTimeToLiveResponse.Builder response = LeaseTimeToLiveResponse.newBuilder().setID(id);
         if (found == null) {
             response.setTTL(-1);
@@ -137,7 +137,7 @@ final class LeaseService {
                 response.addKeys(UnsafeByteOperations.unsafeWrap(key));
             }
         }
-        call.reply(store.currentRevision(), ResponseBody.of(response.build()));
+        call.respond(store.currentRevision(), ResponseBody.of(response.build()));
     }
 
     void leases(LeaseLeasesRequest request, UnaryCall call) {
@@ -145,16 +145,16 @@ final class LeaseService {
                 && call.putOff(() -> reads.execute(() -> leases(request, call)))) {
             return;
         }
-        callers.identify(call, caller -> replyLeases(caller, call));
+        callers.identify(call, caller -> respondLeases(caller, call));
     }
 
-    private void replyLeases(Caller caller, UnaryCall call) throws RefusedException {
+    private void respondLeases(Caller caller, UnaryCall call) throws RefusedException {
         auth.checkUser(caller);
         LeaseLeasesResponse.Builder response = LeaseLeasesResponse.newBuilder();
         for (long id : lessor.leases()) {
             rights.checkLeaseRead(id, caller);
             response.addLeases(LeaseStatus.newBuilder().setID(id));
         }
-        call.reply(store.currentRevision(), ResponseBody.of(response.build()));
+        call.respond(store.currentRevision(), ResponseBody.of(response.build()));
     }
 }

@@ -24,7 +24,7 @@ import dev.plinth.server.apply.BackendQuota;
 import dev.plinth.server.apply.MvccRefusals;
 import dev.plinth.server.auth.AuthStore;
 import dev.plinth.server.call.Callers;
-import dev.plinth.server.call.Reply;
+import dev.plinth.server.call.EncodedResponse;
 import dev.plinth.server.call.ServiceContext;
 import dev.plinth.server.call.UnaryCall;
 import dev.plinth.server.error.EtcdError;
@@ -145,11 +145,11 @@ final class MaintenanceService {
                 call,
                 caller -> {
                     auth.checkUser(caller);
-                    replyStatus(call);
+                    respondStatus(call);
                 });
     }
 
-    private void replyStatus(UnaryCall call) {
+    private void respondStatus(UnaryCall call) {
         Backend database = backend.get();
         StatusResponse.Builder response =
                 StatusResponse.newBuilder()
@@ -170,7 +170,7 @@ final class MaintenanceService {
         for (AlarmMember alarm : alarms.active()) {
             response.addErrors(text(alarm));
         }
-        call.reply(store.currentRevision(), ResponseBody.of(response.build()));
+        call.respond(store.currentRevision(), ResponseBody.of(response.build()));
     }
 
     private DowngradeInfo downgradeInfo() {
@@ -195,16 +195,16 @@ final class MaintenanceService {
                 call,
                 caller -> {
                     auth.checkAdmin(caller);
-                    replyHash(call);
+                    respondHash(call);
                 });
     }
 
-    private void replyHash(UnaryCall call) {
+    private void respondHash(UnaryCall call) {
         long startNanos = nanoClock.getAsLong();
         long hash = backend.get().hash();
         hashSeconds.observeNanos(nanoClock.getAsLong() - startNanos);
         HashResponse response = HashResponse.newBuilder().setHash((int) hash).build();
-        call.reply(store.currentRevision(), ResponseBody.of(response));
+        call.respond(store.currentRevision(), ResponseBody.of(response));
     }
 
     void hashKv(HashKVRequest request, UnaryCall call) {
@@ -212,11 +212,11 @@ final class MaintenanceService {
                 call,
                 caller -> {
                     auth.checkAdmin(caller);
-                    replyHashKv(request, call);
+                    respondHashKv(request, call);
                 });
     }
 
-    private void replyHashKv(HashKVRequest request, UnaryCall call) throws RefusedException {
+    private void respondHashKv(HashKVRequest request, UnaryCall call) throws RefusedException {
         try {
             long startNanos = nanoClock.getAsLong();
             HashResult hash = store.hashKv(request.getRevision());
@@ -227,7 +227,7 @@ final class MaintenanceService {
                             .setCompactRevision(hash.compactRevision())
                             .setHashRevision(hash.revision())
                             .build();
-            call.reply(hash.currentRevision(), ResponseBody.of(response));
+            call.respond(hash.currentRevision(), ResponseBody.of(response));
         } catch (MvccException refused) {
             throw MvccRefusals.refusal(refused);
         }
@@ -254,7 +254,7 @@ final class MaintenanceService {
             defragsInFlight.add(-1);
             defragSeconds.observeNanos(nanoClock.getAsLong() - startNanos);
         }
-        call.reply(Reply.withoutHeader(ResponseBody.EMPTY));
+        call.respond(EncodedResponse.withoutHeader(ResponseBody.EMPTY));
     }
 
     /**
@@ -301,7 +301,7 @@ final class MaintenanceService {
                 done.whenComplete((_, failure) -> {
                     context.removeListener(givenUp);
                     if (failure == null) {
-                        call.reply(Reply.withoutHeader(ResponseBody.EMPTY));
+                        call.respond(EncodedResponse.withoutHeader(ResponseBody.EMPTY));
                     } else {
                         call.refuse(RefusedException.of(failure));
                     }
@@ -324,7 +324,7 @@ final class MaintenanceService {
                                                 DowngradeResponse.newBuilder()
                                                         .setVersion(version)
                                                         .build();
-                                        call.reply(
+                                        call.respond(
                                                 store.currentRevision(), ResponseBody.of(response));
                                     });
                 });

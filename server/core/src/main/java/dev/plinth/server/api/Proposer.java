@@ -62,7 +62,7 @@ final class Proposer {
     void write(EntryWriter entry, Caller caller, UnaryCall call) throws RefusedException {
         long id = member.nextRequestId();
         entry.finish(id, caller.user(), caller.authRevision());
-        propose(id, entry.array(), entry.length(), new Answer(call));
+        propose(id, entry.array(), entry.length(), new Response(call));
     }
 
     /**
@@ -73,7 +73,7 @@ final class Proposer {
      */
     void write(int field, MessageLite request, Caller caller, UnaryCall call)
             throws RefusedException {
-        write(field, request, caller, new Answer(call));
+        write(field, request, caller, new Response(call));
     }
 
     /** Like the method above, but passes the result to {@code outcome}. */
@@ -100,13 +100,13 @@ final class Proposer {
     }
 
     /** Answers a call with the result of its request. */
-    record Answer(UnaryCall call) implements Outcome {
+    record Response(UnaryCall call) implements Outcome {
         @Override
         public void applied(ApplyResult result) {
             switch (result) {
-                case ApplyResult.Done(var revision, var body) -> call.reply(revision, body);
+                case ApplyResult.Done(var revision, var body) -> call.respond(revision, body);
                 case ApplyResult.Compacted(var revision, _) ->
-                        call.reply(revision, ResponseBody.EMPTY);
+                        call.respond(revision, ResponseBody.EMPTY);
                 case ApplyResult.Refused(var reason) -> call.refuse(reason);
             }
         }

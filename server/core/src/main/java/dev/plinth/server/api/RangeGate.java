@@ -50,7 +50,7 @@ final class RangeGate {
             return;
         }
         member.readBarrier(
-                new AnsweringBarrier(
+                new CallBarrier(
                         call,
                         () -> {
                             try {

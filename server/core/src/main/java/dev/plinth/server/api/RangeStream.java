@@ -15,9 +15,9 @@ import dev.plinth.server.apply.RangeQueries;
 import dev.plinth.server.apply.RequestValidator;
 import dev.plinth.server.auth.AuthStore;
 import dev.plinth.server.auth.Caller;
+import dev.plinth.server.call.EncodedResponse;
 import dev.plinth.server.call.MemoryBudget;
 import dev.plinth.server.call.MemoryBudget.Use;
-import dev.plinth.server.call.Reply;
 import dev.plinth.server.call.ServerStreamHandler;
 import dev.plinth.server.call.ServiceContext;
 import dev.plinth.server.call.StreamSender;
@@ -186,7 +186,7 @@ final class RangeStream implements ServerStreamHandler.Method<RangeRequest> {
                     return;
                 }
                 RangeBody body = RangeBody.pairs(result);
-                sender.send(Reply.withoutHeader(wrapped(body)));
+                sender.send(EncodedResponse.withoutHeader(wrapped(body)));
                 delivered += size;
                 key = UnsafeByteOperations.unsafeWrap(result.key(size - 1)).concat(KeyBytes.ZERO);
                 keys = nextKeys(size, body.size());
@@ -228,10 +228,11 @@ final class RangeStream implements ServerStreamHandler.Method<RangeRequest> {
     }
 
     /** A message whose range response has a header. */
-    private Reply chunk(long revision, ResponseBody body) {
-        Reply range =
-                Reply.of(member.clusterId(), member.memberId(), revision, member.raftTerm(), body);
-        return Reply.withoutHeader(
+    private EncodedResponse chunk(long revision, ResponseBody body) {
+        EncodedResponse range =
+                EncodedResponse.of(
+                        member.clusterId(), member.memberId(), revision, member.raftTerm(), body);
+        return EncodedResponse.withoutHeader(
                 new Nested(range.size()) {
                     @Override
                     void writeNested(CodedOutputStream out) throws IOException {

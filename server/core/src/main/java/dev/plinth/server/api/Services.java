@@ -53,11 +53,11 @@ import dev.plinth.api.etcdserverpb.WatchRequest;
 import dev.plinth.server.call.CallGuard;
 import dev.plinth.server.call.Callers;
 import dev.plinth.server.call.EncodedRequest;
+import dev.plinth.server.call.EncodedResponse;
 import dev.plinth.server.call.LeaderWatch;
 import dev.plinth.server.call.ReceivedMessage;
-import dev.plinth.server.call.Reply;
-import dev.plinth.server.call.ReplyMarshaller;
 import dev.plinth.server.call.RequestMarshaller;
+import dev.plinth.server.call.ResponseMarshaller;
 import dev.plinth.server.call.ServerStreamHandler;
 import dev.plinth.server.call.ServiceContext;
 import dev.plinth.server.call.UnaryHandler;
@@ -446,7 +446,7 @@ public final class Services {
                 CallGuard.LearnerRule<? super Q> learnerRule,
                 UnaryHandler.Method<Q> start) {
             service.addMethod(
-                    method.toBuilder(requests, ReplyMarshaller.INSTANCE).build(),
+                    method.toBuilder(requests, ResponseMarshaller.INSTANCE).build(),
                     new UnaryHandler<>(
                             context.state().member(),
                             context.measurements().slowCalls(),
@@ -463,7 +463,7 @@ public final class Services {
                 boolean allowedOnLearner,
                 ServerStreamHandler.Method<Q> run) {
             service.addMethod(
-                    method.toBuilder(requests, ReplyMarshaller.INSTANCE).build(),
+                    method.toBuilder(requests, ResponseMarshaller.INSTANCE).build(),
                     new ServerStreamHandler<>(
                             guard, allowedOnLearner, callers, context.threads().background(), run));
             return this;
@@ -472,9 +472,9 @@ public final class Services {
         <Q> Binder stream(
                 MethodDescriptor<?, ?> method,
                 RequestMarshaller<Q> requests,
-                ServerCallHandler<ReceivedMessage<Q>, Reply> handler) {
+                ServerCallHandler<ReceivedMessage<Q>, EncodedResponse> handler) {
             service.addMethod(
-                    method.toBuilder(requests, ReplyMarshaller.INSTANCE).build(), handler);
+                    method.toBuilder(requests, ResponseMarshaller.INSTANCE).build(), handler);
             return this;
         }
 

@@ -8,9 +8,9 @@ import dev.plinth.mvcc.backend.Backend;
 import dev.plinth.mvcc.backend.BackendSnapshot;
 import dev.plinth.server.auth.AuthStore;
 import dev.plinth.server.auth.Caller;
+import dev.plinth.server.call.EncodedResponse;
 import dev.plinth.server.call.Measurements;
 import dev.plinth.server.call.MemberState;
-import dev.plinth.server.call.Reply;
 import dev.plinth.server.call.ServerStreamHandler;
 import dev.plinth.server.call.StreamSender;
 import dev.plinth.server.member.LocalMember;
@@ -139,7 +139,7 @@ final class SnapshotStream implements ServerStreamHandler.Method<SnapshotRequest
                             .setVersion(version)
                             .build();
             try {
-                if (!sender.send(Reply.withoutHeader(ResponseBody.of(response)))) {
+                if (!sender.send(EncodedResponse.withoutHeader(ResponseBody.of(response)))) {
                     throw new ClosedChannelException();
                 }
                 pace.sent(bytes.size());

@@ -12,11 +12,11 @@ import dev.plinth.mvcc.watch.WatchStream;
 import dev.plinth.server.apply.RangeQueries;
 import dev.plinth.server.call.CallGuard;
 import dev.plinth.server.call.Callers;
+import dev.plinth.server.call.EncodedResponse;
 import dev.plinth.server.call.ErrorMapping;
 import dev.plinth.server.call.LeaderWatch;
 import dev.plinth.server.call.MemoryBudget.Use;
 import dev.plinth.server.call.ReceivedMessage;
-import dev.plinth.server.call.Reply;
 import dev.plinth.server.call.ServiceContext;
 import dev.plinth.server.error.EtcdError;
 import dev.plinth.server.key.KeyBytes;
@@ -42,7 +42,8 @@ import org.jspecify.annotations.Nullable;
  * {@link WatchOutbox} on its own threads. A client that half-closes the call sends no more
  * requests, but still gets events.
  */
-final class WatchHandler implements ServerCallHandler<ReceivedMessage<WatchRequest>, Reply> {
+final class WatchHandler
+        implements ServerCallHandler<ReceivedMessage<WatchRequest>, EncodedResponse> {
     /** The watch id in the response to a failed create request. */
     private static final long NO_WATCHER = -1;
 
@@ -82,7 +83,7 @@ final class WatchHandler implements ServerCallHandler<ReceivedMessage<WatchReque
 
     @Override
     public ServerCall.Listener<ReceivedMessage<WatchRequest>> startCall(
-            ServerCall<ReceivedMessage<WatchRequest>, Reply> call, Metadata headers) {
+            ServerCall<ReceivedMessage<WatchRequest>, EncodedResponse> call, Metadata headers) {
         if (!guard.admits(call, headers)) {
             return new ServerCall.Listener<>() {};
         }
@@ -127,7 +128,8 @@ final class WatchHandler implements ServerCallHandler<ReceivedMessage<WatchReque
          */
         private @Nullable WatchCreateRequest creating;
 
-        Receiver(ServerCall<ReceivedMessage<WatchRequest>, Reply> call, Metadata headers) {
+        Receiver(
+                ServerCall<ReceivedMessage<WatchRequest>, EncodedResponse> call, Metadata headers) {
             this.headers = headers;
             this.stream = context.state().store().watchHub().open(this);
             this.outbox = new WatchOutbox(call, context, sendTimes, stream::resume, this::abort);
@@ -191,7 +193,7 @@ final class WatchHandler implements ServerCallHandler<ReceivedMessage<WatchReque
          */
         private void create(WatchCreateRequest request) {
             if (request.getStartRevision() < 0) {
-                // etcd gives the same answer.
+                // etcd gives the same response.
                 refuse(EtcdError.COMPACTED.text());
                 sendAndReadOn();
                 return;

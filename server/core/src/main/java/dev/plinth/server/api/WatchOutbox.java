@@ -4,9 +4,9 @@ import dev.plinth.api.etcdserverpb.WatchResponse;
 import dev.plinth.mvcc.KeyValueStore;
 import dev.plinth.mvcc.watch.WatchEvents;
 import dev.plinth.server.call.CallGuard;
+import dev.plinth.server.call.EncodedResponse;
 import dev.plinth.server.call.MemoryBudget;
 import dev.plinth.server.call.MemoryBudget.Use;
-import dev.plinth.server.call.Reply;
 import dev.plinth.server.call.ServiceContext;
 import dev.plinth.server.call.WatchBody;
 import dev.plinth.server.member.LocalMember;
@@ -38,7 +38,7 @@ final class WatchOutbox {
     private static final long EVENT_BYTES_MAX = 4L << 20;
 
     /** How many responses may wait before we stop reading the client's requests. */
-    private static final int ANSWERS_MAX = 256;
+    private static final int RESPONSES_MAX = 256;
 
     /** Memory that a waiting message needs in addition to its events. */
     private static final int MESSAGE_BYTES = 64;
@@ -48,12 +48,12 @@ final class WatchOutbox {
 
     private sealed interface Message {}
 
-    private record Answer(Reply reply, WatchSendTimes.Kind kind) implements Message {}
+    private record Response(EncodedResponse reply, WatchSendTimes.Kind kind) implements Message {}
 
     private record Events(long watchId, Delivery delivery, WatchEvents events, long revision)
             implements Message {}
 
-    private final ServerCall<?, Reply> call;
+    private final ServerCall<?, EncodedResponse> call;
     private final LocalMember member;
     private final KeyValueStore store;
     private final int messageBytesMax;
@@ -68,7 +68,7 @@ final class WatchOutbox {
     // Guarded by the messages.
     private long eventBytes;
     private int eventCount;
-    private int answerCount;
+    private int responseCount;
     private boolean isRequestOwed;
     private boolean refused;
     private boolean isDiscarded;
@@ -82,7 +82,7 @@ final class WatchOutbox {
      * @param abort called after an unexpected error; must call {@link #end} with this status
      */
     WatchOutbox(
-            ServerCall<?, Reply> call,
+            ServerCall<?, EncodedResponse> call,
             ServiceContext context,
             WatchSendTimes times,
             Runnable room,
@@ -100,7 +100,7 @@ final class WatchOutbox {
     }
 
     WatchOutbox(
-            ServerCall<?, Reply> call,
+            ServerCall<?, EncodedResponse> call,
             LocalMember member,
             KeyValueStore store,
             int messageBytesMax,
@@ -131,17 +131,17 @@ final class WatchOutbox {
     }
 
     private void add(WatchSendTimes.Kind kind, long revision, WatchResponse body) {
-        Reply reply = reply(revision, ResponseBody.of(body));
+        EncodedResponse reply = respond(revision, ResponseBody.of(body));
         synchronized (messages) {
-            messages.add(new Answer(reply, kind));
-            answerCount++;
+            messages.add(new Response(reply, kind));
+            responseCount++;
         }
     }
 
     /** Reads the client's next request, now or when the client has received enough responses. */
     void readNextRequest() {
         synchronized (messages) {
-            if (answerCount >= ANSWERS_MAX) {
+            if (responseCount >= RESPONSES_MAX) {
                 isRequestOwed = true;
                 return;
             }
@@ -151,8 +151,8 @@ final class WatchOutbox {
 
     private void answered() {
         synchronized (messages) {
-            answerCount--;
-            if (!isRequestOwed || answerCount > ANSWERS_MAX / 2) {
+            responseCount--;
+            if (!isRequestOwed || responseCount > RESPONSES_MAX / 2) {
                 return;
             }
             isRequestOwed = false;
@@ -193,7 +193,7 @@ final class WatchOutbox {
         synchronized (messages) {
             return eventCount < EVENTS_MAX
                     && eventBytes < EVENT_BYTES_MAX
-                    && answerCount < ANSWERS_MAX;
+                    && responseCount < RESPONSES_MAX;
         }
     }
 
@@ -271,7 +271,7 @@ final class WatchOutbox {
             }
             long begun = times.now();
             switch (next) {
-                case Answer(Reply reply, WatchSendTimes.Kind kind) -> {
+                case Response(EncodedResponse reply, WatchSendTimes.Kind kind) -> {
                     call.sendMessage(reply);
                     times.sent(kind, 0, begun);
                     answered();
@@ -317,7 +317,7 @@ final class WatchOutbox {
                 && whole.size() >= messageBytesMax) {
             sendFragments(message, encoded);
         } else {
-            call.sendMessage(reply(message.revision(), whole));
+            call.sendMessage(respond(message.revision(), whole));
         }
     }
 
@@ -338,10 +338,12 @@ final class WatchOutbox {
     }
 
     private void sendFragment(Events message, boolean more, List<byte[]> events) {
-        call.sendMessage(reply(message.revision(), WatchBody.of(message.watchId(), more, events)));
+        call.sendMessage(
+                respond(message.revision(), WatchBody.of(message.watchId(), more, events)));
     }
 
-    private Reply reply(long revision, ResponseBody body) {
-        return Reply.of(member.clusterId(), member.memberId(), revision, member.raftTerm(), body);
+    private EncodedResponse respond(long revision, ResponseBody body) {
+        return EncodedResponse.of(
+                member.clusterId(), member.memberId(), revision, member.raftTerm(), body);
     }
 }

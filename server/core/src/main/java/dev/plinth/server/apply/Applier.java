@@ -88,7 +88,7 @@ public final class Applier {
      * Creates the applier.
      *
      * @param state what entries change
-     * @param quota only affects the answers of this member
+     * @param quota only affects the responses of this member
      * @param waiters this member's requests
      * @param raiseNoSpace proposes an alarm that this member is out of space, without waiting for
      *     it
@@ -286,8 +286,8 @@ public final class Applier {
     }
 
     /**
-     * Whether a client of this member waits for the answer. If not, the key-value pairs for the
-     * answer are not collected. They might not fit into the heap.
+     * Whether a client of this member waits for the response. If not, the key-value pairs for the
+     * response are not collected. They might not fit into the heap.
      */
     private boolean isAwaited() {
         return waiters.isWaiting(entry.requestId());

@@ -146,7 +146,7 @@ public final class RequestValidator {
                 case REQUEST_DELETE_RANGE -> check(op.getRequestDeleteRange());
                 case REQUEST_TXN ->
                         operations += checkOperations(op.getRequestTxn(), nestedAllowed);
-                // etcd gives the same answer.
+                // etcd gives the same response.
                 case REQUEST_NOT_SET -> throw RefusedException.of(EtcdError.KEY_NOT_FOUND);
             }
         }

@@ -197,7 +197,7 @@ public final class TxnExecutor {
             TxnRequest request, WriteView view, TxnPath path, boolean withPairs) {
         boolean succeeded = path.take();
         TxnResponse.Builder response = TxnResponse.newBuilder().setSucceeded(succeeded);
-        // All writes of a transaction have the same revision, so plain puts share one answer.
+        // All writes of a transaction have the same revision, so plain puts share one response.
         ResponseOp plainPut = null;
         for (RequestOp op : TxnPath.branch(request, succeeded)) {
             if (!op.hasRequestPut()) {
@@ -249,7 +249,7 @@ public final class TxnExecutor {
         return response.setHeader(header(view)).build();
     }
 
-    /** Returns the previous pair, if there is one and the answer needs it. */
+    /** Returns the previous pair, if there is one and the response needs it. */
     private static @Nullable KeyValue executePut(
             PutRequest request, WriteView view, boolean withPairs) {
         boolean withPrevious = withPairs && request.getPrevKv();

@@ -3,7 +3,7 @@
  * only on the state and the entry.
  *
  * <p>Only the apply loop calls {@link dev.plinth.server.apply.Applier}. A member's clock and
- * configuration may affect its answers and when it considers leases expired, but never the state.
+ * configuration may affect its responses and when it considers leases expired, but never the state.
  */
 @NullMarked
 package dev.plinth.server.apply;

@@ -244,7 +244,7 @@ public final class AuthApplier {
 
     /**
      * Any user may ask for their own data. etcd only compares names, so if a caller without a name
-     * asks for an empty name, the answer is that this user does not exist.
+     * asks for an empty name, the response is that this user does not exist.
      */
     private AuthUserGetResponse getUser(String name, Caller caller) throws RefusedException {
         if (!caller.user().equals(name)) {

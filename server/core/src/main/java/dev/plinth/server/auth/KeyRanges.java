@@ -7,10 +7,10 @@ import java.util.List;
 /**
  * The key intervals that a user may read or write, from all their permissions.
  *
- * <p>Every member must give the same answer to every question, even about an interval that ends
+ * <p>Every member must give the same response to every question, even about an interval that ends
  * before it begins. Such an interval contains no keys, but it may be in a transaction with puts,
- * which one member would then execute and another reject. In these cases, etcd's answer depends on
- * which nodes the search in its interval tree visits. So we use the same tree: a red-black tree
+ * which one member would then execute and another reject. In these cases, etcd's response depends
+ * on which nodes the search in its interval tree visits. So we use the same tree: a red-black tree
  * sorted by the start of the intervals, filled in the order of the permissions, in which each node
  * stores the highest end below it.
  *

@@ -141,7 +141,7 @@ final class ClientPort implements AutoCloseable {
     synchronized void serveMetrics(Endpoints endpoints) throws StartException {
         for (ListenUrl url : config.listeners().metrics()) {
             if (!isClosed) {
-                // Probes must get an answer even while clients use up their connections.
+                // Probes must get a response even while clients use up their connections.
                 addHttp(url, security.ofMetrics(url), new MetricsHttp(endpoints), null);
                 log.info("serving metrics", "address", url.text());
             }

@@ -103,7 +103,7 @@ final class ScratchMember implements AutoCloseable {
         MemberCore core =
                 MemberCore.wire(around, engine, random, passwords, pools.transfers(), () -> {});
         CallThreads threads = pools.calls();
-        // If a loop fails, calls get no answer, and the warm-up ends at its time limit.
+        // If a loop fails, calls get no response, and the warm-up ends at its time limit.
         new Loops(clock, metrics, new Lifecycle(log, () -> {}, _ -> {}), parts, 1)
                 .start(engine, core.consensus(), PeerTransport.NONE, List.of());
         parts.onClose("proposals", core.consensus());

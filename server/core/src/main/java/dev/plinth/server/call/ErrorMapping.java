@@ -38,7 +38,7 @@ public final class ErrorMapping {
      * Whether a service has returned this status, as opposed to the transport after a lost
      * connection.
      */
-    public static boolean isAnswer(Status status) {
+    public static boolean isResponse(Status status) {
         return EtcdError.isServerText(status.getDescription());
     }
 }

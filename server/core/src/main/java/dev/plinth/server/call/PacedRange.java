@@ -48,7 +48,7 @@ public final class PacedRange implements ResponseBody, AutoCloseable {
     /**
      * Size of the parts for clients of the gateway; shorter responses are built in memory. The
      * parts are small, because many of these responses may wait for slow clients at the same time.
-     * For gRPC, {@link UntakenAnswers} limits that.
+     * For gRPC, {@link UnreadResponses} limits that.
      */
     private static final int GATEWAY_PIECE_BYTES = 128 << 10;
 

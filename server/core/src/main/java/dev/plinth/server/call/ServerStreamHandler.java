@@ -15,11 +15,12 @@ import org.jspecify.annotations.Nullable;
 /**
  * Receives the request of a server-streaming call and runs its method on a thread that may block.
  */
-public final class ServerStreamHandler<Q> implements ServerCallHandler<ReceivedMessage<Q>, Reply> {
+public final class ServerStreamHandler<Q>
+        implements ServerCallHandler<ReceivedMessage<Q>, EncodedResponse> {
     /** Produces the whole stream. */
     public interface Method<Q> {
         /**
-         * Waits, if necessary, until this member knows what the answer and the rights depend on.
+         * Waits, if necessary, until this member knows what the response and the rights depend on.
          */
         default void prepare(Q request) throws RefusedException, InterruptedException {}
 
@@ -48,7 +49,7 @@ public final class ServerStreamHandler<Q> implements ServerCallHandler<ReceivedM
 
     @Override
     public ServerCall.Listener<ReceivedMessage<Q>> startCall(
-            ServerCall<ReceivedMessage<Q>, Reply> call, Metadata headers) {
+            ServerCall<ReceivedMessage<Q>, EncodedResponse> call, Metadata headers) {
         // Request two messages, to notice a client that violates the protocol by sending a second
         // one.
         call.request(2);
@@ -95,7 +96,7 @@ public final class ServerStreamHandler<Q> implements ServerCallHandler<ReceivedM
     }
 
     private void run(
-            ServerCall<ReceivedMessage<Q>, Reply> call,
+            ServerCall<ReceivedMessage<Q>, EncodedResponse> call,
             Metadata headers,
             Q request,
             StreamSender sender) {

@@ -26,11 +26,11 @@ public final class SharedEvents extends InputStream implements KnownLength {
                             new Unwrapping(WatchGrpc.getWatchMethod().getResponseMarshaller()))
                     .build();
 
-    private final Reply reply;
+    private final EncodedResponse reply;
     private final WatchBody body;
     private @Nullable InputStream copy;
 
-    SharedEvents(Reply reply, WatchBody body) {
+    SharedEvents(EncodedResponse reply, WatchBody body) {
         this.reply = reply;
         this.body = body;
     }

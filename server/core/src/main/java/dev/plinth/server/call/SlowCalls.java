@@ -77,9 +77,9 @@ public final class SlowCalls {
     }
 
     void answered(
-            ServerCall<?, Reply> call,
+            ServerCall<?, EncodedResponse> call,
             @Nullable Object request,
-            @Nullable Reply response,
+            @Nullable EncodedResponse response,
             CallTimes times) {
         long now = nanoClock.getAsLong();
         long nanos = now - times.start();

@@ -13,10 +13,10 @@ import java.util.concurrent.TimeUnit;
  * call {@link #awaitRoom} first.
  */
 public final class StreamSender {
-    private final ServerCall<?, Reply> call;
+    private final ServerCall<?, EncodedResponse> call;
     private final Semaphore ready = new Semaphore(0);
 
-    StreamSender(ServerCall<?, Reply> call) {
+    StreamSender(ServerCall<?, EncodedResponse> call) {
         this.call = call;
     }
 
@@ -30,11 +30,11 @@ public final class StreamSender {
      *
      * @return false if the receiver has disconnected
      */
-    public boolean send(Reply reply) throws InterruptedException {
+    public boolean send(EncodedResponse response) throws InterruptedException {
         if (!awaitRoom()) {
             return false;
         }
-        call.sendMessage(reply);
+        call.sendMessage(response);
         return true;
     }
 

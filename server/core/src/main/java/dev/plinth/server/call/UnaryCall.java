@@ -32,7 +32,7 @@ public final class UnaryCall {
 
     private static final long ENDED = -1;
 
-    private final ServerCall<?, Reply> call;
+    private final ServerCall<?, EncodedResponse> call;
     private final Metadata headers;
     private final LocalMember member;
     private final SlowCalls slowCalls;
@@ -57,7 +57,7 @@ public final class UnaryCall {
      * The responses that the client has not read yet, on this call's connection. Null for calls of
      * the gateway, which takes one response at a time.
      */
-    private final @Nullable UntakenAnswers untaken;
+    private final @Nullable UnreadResponses untaken;
 
     /** Whether to tell {@link #untaken} when the call ends. Set before the call uses it. */
     private volatile boolean isCounted;
@@ -69,13 +69,13 @@ public final class UnaryCall {
     private volatile @Nullable Semaphore room;
 
     public UnaryCall(
-            ServerCall<?, Reply> call,
+            ServerCall<?, EncodedResponse> call,
             Metadata headers,
             LocalMember member,
             SlowCalls slowCalls,
             MemoryBudget memory) {
         this.memory = memory;
-        this.untaken = call.getAttributes().get(UntakenAnswers.KEY);
+        this.untaken = call.getAttributes().get(UnreadResponses.KEY);
         this.call = call;
         this.headers = headers;
         this.member = member;
@@ -144,7 +144,7 @@ public final class UnaryCall {
 
     /** Whether the client has so many unread responses that the server should not produce more. */
     public boolean isClientBehind() {
-        UntakenAnswers others = untaken;
+        UnreadResponses others = untaken;
         return others != null && others.isFull();
     }
 
@@ -155,7 +155,7 @@ public final class UnaryCall {
      * @return false if the call may continue at once
      */
     public boolean putOff(Runnable rest) {
-        UntakenAnswers others = untaken;
+        UnreadResponses others = untaken;
         isCounted = true;
         return others != null && others.putOff(this, rest);
     }
@@ -165,8 +165,8 @@ public final class UnaryCall {
      * before it waits for a thread.
      */
     public void holds(int bytes) {
-        UntakenAnswers others = untaken;
-        if (others != null && bytes >= UntakenAnswers.COUNTED_BYTES_MIN) {
+        UnreadResponses others = untaken;
+        if (others != null && bytes >= UnreadResponses.COUNTED_BYTES_MIN) {
             isCounted = true;
             others.add(this, bytes);
         }
@@ -177,7 +177,7 @@ public final class UnaryCall {
      * error has ended the call.
      */
     private void letGo() {
-        UntakenAnswers others = untaken;
+        UnreadResponses others = untaken;
         if (others != null && isCounted) {
             others.ended(this);
         }
@@ -225,31 +225,32 @@ public final class UnaryCall {
     }
 
     /** Sends a response with a header. */
-    public void reply(long revision, ResponseBody body) {
-        reply(message(revision, body));
+    public void respond(long revision, ResponseBody body) {
+        respond(message(revision, body));
     }
 
-    private Reply message(long revision, ResponseBody body) {
-        return Reply.of(member.clusterId(), member.memberId(), revision, member.raftTerm(), body);
+    private EncodedResponse message(long revision, ResponseBody body) {
+        return EncodedResponse.of(
+                member.clusterId(), member.memberId(), revision, member.raftTerm(), body);
     }
 
     /** Sends a response. */
-    public void reply(Reply reply) {
+    public void respond(EncodedResponse response) {
         if (!ANSWERED.compareAndSet(this, false, true)) {
-            reply.release();
+            response.release();
             letGo();
             return;
         }
-        if (!reply.isPaced()) {
-            holds(reply.size());
+        if (!response.isPaced()) {
+            holds(response.size());
         }
         call.sendHeaders(new Metadata());
-        call.sendMessage(reply);
+        call.sendMessage(response);
         call.close(Status.OK, new Metadata());
-        logIfSlow(reply);
+        logIfSlow(response);
         if (call.isCancelled()) {
-            // A closed transport does not read the reply.
-            reply.release();
+            // A closed transport does not read the response.
+            response.release();
         }
     }
 
@@ -265,7 +266,7 @@ public final class UnaryCall {
      * @return whether it is too large
      */
     public boolean refusesSize(long revision, long bodyBytes) {
-        if (bodyBytes <= Integer.MAX_VALUE - Reply.HEADER_BYTES_MAX) {
+        if (bodyBytes <= Integer.MAX_VALUE - EncodedResponse.HEADER_BYTES_MAX) {
             return false;
         }
         long bytes = bodyBytes + message(revision, ResponseBody.EMPTY).size();
@@ -295,8 +296,8 @@ public final class UnaryCall {
         }
     }
 
-    private void logIfSlow(@Nullable Reply reply) {
+    private void logIfSlow(@Nullable EncodedResponse response) {
         slowCalls.answered(
-                call, request, reply, new CallTimes(startNanos, readableNanos, foundNanos));
+                call, request, response, new CallTimes(startNanos, readableNanos, foundNanos));
     }
 }

@@ -13,7 +13,8 @@ import org.jspecify.annotations.Nullable;
  * Receives the request of a unary call, does the checks at the start of every call, and starts the
  * method.
  */
-public final class UnaryHandler<Q> implements ContextFreeHandler<ReceivedMessage<Q>, Reply> {
+public final class UnaryHandler<Q>
+        implements ContextFreeHandler<ReceivedMessage<Q>, EncodedResponse> {
     /** Starts a method. It may respond immediately or later. */
     public interface Method<Q> {
         void start(Q request, UnaryCall call) throws RefusedException;
@@ -43,16 +44,16 @@ public final class UnaryHandler<Q> implements ContextFreeHandler<ReceivedMessage
 
     @Override
     public ServerCall.Listener<ReceivedMessage<Q>> startCall(
-            ServerCall<ReceivedMessage<Q>, Reply> call, Metadata headers) {
-        UnaryCall answer = new UnaryCall(call, headers, member, slowCalls, memory);
+            ServerCall<ReceivedMessage<Q>, EncodedResponse> call, Metadata headers) {
+        UnaryCall response = new UnaryCall(call, headers, member, slowCalls, memory);
         if (memory.isBounded()) {
             // Applies to the call that this thread is starting.
-            ReceivedBytes.onExcess(answer::refuse);
+            ReceivedBytes.onExcess(response::refuse);
         }
         // Request two messages, to notice a client that violates the protocol by sending a second
         // one.
         call.request(2);
-        return new Receiver(answer);
+        return new Receiver(response);
     }
 
     private final class Receiver extends ServerCall.Listener<ReceivedMessage<Q>> {

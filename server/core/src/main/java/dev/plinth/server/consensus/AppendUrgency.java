@@ -7,15 +7,16 @@ import java.util.List;
 
 /**
  * Finds raft's storage messages that nobody waits for: those that only raise the commit index. It
- * needs no sync, and a follower's answer to it repeats the previous one. So the log writer can take
- * such a message with the next one, which saves a thread switch, and on a follower also a packet.
+ * needs no sync, and a follower's response to it repeats the previous one. So the log writer can
+ * take such a message with the next one, which saves a thread switch, and on a follower also a
+ * packet.
  *
  * <p>Only the raft loop uses this.
  */
 final class AppendUrgency {
     private HardState handedOver = HardState.EMPTY;
 
-    /** What the last answer to the leader of this term has confirmed. */
+    /** What the last response to the leader of this term has confirmed. */
     private long confirmedIndex;
 
     /** Whether the log writer must be woken for a message. Pass all messages, in their order. */

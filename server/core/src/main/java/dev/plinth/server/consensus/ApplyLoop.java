@@ -98,7 +98,7 @@ public final class ApplyLoop implements Agent {
     private final MpscQueue<Work> queue = new MpscQueue<>(QUEUE_MAX);
     private final Map<Long, WaitingChange> changes = new ConcurrentHashMap<>();
 
-    /** Membership changes in the current message, whose clients get an answer after its end. */
+    /** Membership changes in the current message, whose clients get a response after its end. */
     private final List<AppliedChange> appliedChanges = new ArrayList<>();
 
     private record AppliedChange(ConfChangeType type, Runnable done) {}

@@ -130,7 +130,7 @@ public final class Consensus implements AutoCloseable {
     private final Parts parts;
     private final AppliedIndex applied = new AppliedIndex();
     private final WaitRegistry waiters = new WaitRegistry();
-    private final HeldAnswers answers = new HeldAnswers(waiters);
+    private final HeldResponses responses = new HeldResponses(waiters);
     private final ReadIndexer reads;
     private final WalWriter wal;
     private final ApplyLoop apply;
@@ -382,7 +382,7 @@ public final class Consensus implements AutoCloseable {
 
     /** Sets what executes committed entries. It completes the requests in {@link #waiters}. */
     public void applyWith(ApplyLoop.EntryApplier applier) {
-        apply.applyWith(applier, answers::release);
+        apply.applyWith(applier, responses::release);
     }
 
     /**
@@ -435,7 +435,7 @@ public final class Consensus implements AutoCloseable {
 
     /** This member's requests that wait for their entry to be applied. */
     public Waiters waiters() {
-        return answers;
+        return responses;
     }
 
     /** The loop that owns the raft node. */

@@ -634,7 +634,7 @@ public final class RaftLoop implements Agent, MessageReceiver {
             boolean isTaken =
                     switch (message.type()) {
                         case PROP -> mayPropose(receivedNanos);
-                        // Even an empty append needs an answer from the log writer. raft repeats
+                        // Even an empty append needs a response from the log writer. raft repeats
                         // appends.
                         case APP -> !wal.isBehind();
                         default -> true;

@@ -19,12 +19,12 @@ import org.jspecify.annotations.Nullable;
 /**
  * Confirms the index for linearizable reads. All reads that arrived before a request was sent share
  * it as a round. Reads that arrive later wait for the next round. If a request is not answered, we
- * repeat it with a new id, and any answer confirms the round.
+ * repeat it with a new id, and any response confirms the round.
  *
- * <p>An answer contains what was committed at some time after its request was sent. So it can only
+ * <p>A response contains what was committed at some time after its request was sent. So it can only
  * confirm reads that were already waiting then. Therefore, ids belong to a round and expire with
  * it, when its last reader was confirmed, rejected or timed out. A delayed or duplicated answer
- * then no longer matches any round. We also ignore an answer from another term than its request,
+ * then no longer matches any round. We also ignore a response from another term than its request,
  * and one with an index lower than what this member knew to be committed when the round began.
  *
  * <p>Only the raft loop uses this, except for {@link #add}.
@@ -35,7 +35,7 @@ final class ReadIndexer {
 
     private record Reader(Barrier barrier, long deadlineNanos) {}
 
-    /** Reads that wait for the same answer. Once the round has an id, no more reads can join. */
+    /** Reads that wait for the same response. Once the round has an id, no more reads can join. */
     private static final class Round {
         final List<Reader> readers = new ArrayList<>();
         final Set<Long> ids = new HashSet<>();
@@ -68,7 +68,7 @@ final class ReadIndexer {
         return slowRounds.sum();
     }
 
-    /** How many reads timed out without an answer. Any thread. */
+    /** How many reads timed out without a response. Any thread. */
     long failedReaders() {
         return failedReaders.sum();
     }
@@ -143,7 +143,7 @@ final class ReadIndexer {
         }
     }
 
-    /** The id in an answer; 0 if it is not one of ours. */
+    /** The id in a response; 0 if it is not one of ours. */
     private static long idOf(ReadState state) {
         return state.context().length() == Long.BYTES
                 ? ByteBuffer.wrap(state.context().toArray()).getLong()

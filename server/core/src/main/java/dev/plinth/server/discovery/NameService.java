@@ -22,7 +22,7 @@ public interface NameService {
     }
 
     /**
-     * The SRV records of a name, in the order of the answer.
+     * The SRV records of a name, in the order of the response.
      *
      * @throws IOException if there are none or no server answers
      */

@@ -134,10 +134,10 @@ public final class Founders {
                                     ChannelOption.CONNECT_TIMEOUT_MILLIS,
                                     connectMillis(flags.nanos("discovery-dial-timeout")));
             long pingNanos = flags.nanos("discovery-keepalive-time");
-            long answerNanos = flags.nanos("discovery-keepalive-timeout");
-            if (pingNanos > 0 && answerNanos > 0) {
+            long responseNanos = flags.nanos("discovery-keepalive-timeout");
+            if (pingNanos > 0 && responseNanos > 0) {
                 builder.keepAliveTime(pingNanos, TimeUnit.NANOSECONDS)
-                        .keepAliveTimeout(answerNanos, TimeUnit.NANOSECONDS);
+                        .keepAliveTimeout(responseNanos, TimeUnit.NANOSECONDS);
             }
             if (flags.bool("discovery-insecure-transport")) {
                 builder.usePlaintext();

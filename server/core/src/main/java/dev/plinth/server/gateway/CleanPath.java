@@ -19,7 +19,7 @@ final class CleanPath {
     private CleanPath() {}
 
     /** Responds with a redirect and returns true, unless the path is already clean. */
-    static boolean redirects(HttpMethod method, QueryStringDecoder uri, HttpAnswer answer) {
+    static boolean redirects(HttpMethod method, QueryStringDecoder uri, HttpResponder response) {
         String path = uri.path();
         if (!path.startsWith("/")) {
             return false;
@@ -30,15 +30,15 @@ final class CleanPath {
         }
         String query = uri.rawQuery();
         String target = escaped(clean) + (query.isEmpty() ? "" : "?" + query);
-        answer.header("Location", target);
+        response.header("Location", target);
         if (method.equals(HttpMethod.GET) || method.equals(HttpMethod.HEAD)) {
-            answer.reply(
+            response.respond(
                     HttpResponseStatus.TEMPORARY_REDIRECT,
                     "text/html; charset=utf-8",
                     ("<a href=\"" + html(target) + "\">Temporary Redirect</a>.\n\n")
                             .getBytes(UTF_8));
         } else {
-            answer.reply(HttpResponseStatus.TEMPORARY_REDIRECT, "", new byte[0]);
+            response.respond(HttpResponseStatus.TEMPORARY_REDIRECT, "", new byte[0]);
         }
         return true;
     }

@@ -9,14 +9,14 @@ import java.util.concurrent.Semaphore;
  * data. Only one thread may wait at a time. Everything else runs on the connection's event loop.
  */
 final class ConnectionRoom implements Pace {
-    private final HttpAnswer answer;
+    private final HttpResponder response;
     private final Executor loop;
     private final Semaphore room = new Semaphore(0);
     private boolean isAwaited;
     private volatile boolean isOver;
 
-    ConnectionRoom(HttpAnswer answer, Executor loop) {
-        this.answer = answer;
+    ConnectionRoom(HttpResponder response, Executor loop) {
+        this.response = response;
         this.loop = loop;
     }
 
@@ -27,7 +27,7 @@ final class ConnectionRoom implements Pace {
     @Override
     public boolean awaitRoom() throws InterruptedException {
         loop.execute(() -> {
-            if (isOver || answer.isWritable()) {
+            if (isOver || response.isWritable()) {
                 room.release();
             } else {
                 isAwaited = true;

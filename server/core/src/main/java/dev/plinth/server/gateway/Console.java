@@ -54,7 +54,7 @@ public final class Console implements Site {
 
     /** Responds and returns true if the path belongs to this page. */
     @Override
-    public boolean handle(HttpMethod method, String path, HttpAnswer answer) {
+    public boolean handle(HttpMethod method, String path, HttpResponder response) {
         if (HttpRoute.of(path) != HttpRoute.CONSOLE) {
             return false;
         }
@@ -62,11 +62,11 @@ public final class Console implements Site {
         if (asset == null || !method.equals(HttpMethod.GET)) {
             return false;
         }
-        answer.header("Content-Security-Policy", POLICY);
-        answer.header("X-Content-Type-Options", "nosniff");
-        answer.header("Referrer-Policy", "no-referrer");
-        answer.header("Cache-Control", "no-store");
-        answer.reply(HttpResponseStatus.OK, asset.type(), asset.content());
+        response.header("Content-Security-Policy", POLICY);
+        response.header("X-Content-Type-Options", "nosniff");
+        response.header("Referrer-Policy", "no-referrer");
+        response.header("Cache-Control", "no-store");
+        response.respond(HttpResponseStatus.OK, asset.type(), asset.content());
         return true;
     }
 }

@@ -77,25 +77,26 @@ public final class DebugEndpoints implements Site {
 
     /** Responds and returns true if the path is one of these. */
     @Override
-    public boolean handle(HttpMethod method, String path, HttpAnswer answer) {
+    public boolean handle(HttpMethod method, String path, HttpResponder response) {
         HttpRoute route = HttpRoute.of(path);
         if (route == HttpRoute.VARIABLES) {
-            reply(answer, JSON, variables());
+            respond(response, JSON, variables());
             return true;
         }
         if (!isProfiling) {
             return false;
         }
         switch (route) {
-            case PROFILES -> reply(answer, HttpGateway.TEXT, INDEX);
-            case THREADS -> inBackground(answer, () -> reply(answer, HttpGateway.TEXT, threads()));
-            case HEAP -> inBackground(answer, () -> reply(answer, HttpGateway.TEXT, heap()));
+            case PROFILES -> respond(response, HttpGateway.TEXT, INDEX);
+            case THREADS ->
+                    inBackground(response, () -> respond(response, HttpGateway.TEXT, threads()));
+            case HEAP -> inBackground(response, () -> respond(response, HttpGateway.TEXT, heap()));
             case RECORDER_START, RECORDER_STOP, RECORDER_DOWNLOAD -> {
                 boolean isDownload = route == HttpRoute.RECORDER_DOWNLOAD;
                 if (method.equals(isDownload ? HttpMethod.GET : HttpMethod.POST)) {
-                    inBackground(answer, () -> record(route, answer));
+                    inBackground(response, () -> record(route, response));
                 } else {
-                    fail(answer, HttpResponseStatus.METHOD_NOT_ALLOWED, "Method Not Allowed");
+                    fail(response, HttpResponseStatus.METHOD_NOT_ALLOWED, "Method Not Allowed");
                 }
             }
             case null, default -> {
@@ -106,22 +107,22 @@ public final class DebugEndpoints implements Site {
     }
 
     /** Also answers after an unexpected error, for example if there is no place for a recording. */
-    private void inBackground(HttpAnswer answer, Runnable task) {
+    private void inBackground(HttpResponder response, Runnable task) {
         background.execute(() -> {
             try {
                 task.run();
             } catch (RuntimeException | Error e) {
-                fail(answer, HttpResponseStatus.INTERNAL_SERVER_ERROR, String.valueOf(e));
+                fail(response, HttpResponseStatus.INTERNAL_SERVER_ERROR, String.valueOf(e));
             }
         });
     }
 
-    private static void reply(HttpAnswer answer, String type, String text) {
-        answer.reply(HttpResponseStatus.OK, type, JsonMapping.utf8(text));
+    private static void respond(HttpResponder response, String type, String text) {
+        response.respond(HttpResponseStatus.OK, type, JsonMapping.utf8(text));
     }
 
-    private static void fail(HttpAnswer answer, HttpResponseStatus status, String text) {
-        answer.reply(status, HttpGateway.TEXT, JsonMapping.utf8(text + "\n"));
+    private static void fail(HttpResponder response, HttpResponseStatus status, String text) {
+        response.respond(status, HttpGateway.TEXT, JsonMapping.utf8(text + "\n"));
     }
 
     private String variables() {
@@ -237,13 +238,13 @@ public final class DebugEndpoints implements Site {
                     "jdk.SystemProcess",
                     "jdk.ProcessStart");
 
-    private synchronized void record(HttpRoute route, HttpAnswer answer) {
+    private synchronized void record(HttpRoute route, HttpResponder response) {
         Recording current = recording;
         try {
             switch (route) {
                 case RECORDER_START -> {
                     if (current != null && current.getState() == jdk.jfr.RecordingState.RUNNING) {
-                        fail(answer, HttpResponseStatus.CONFLICT, "a recording runs");
+                        fail(response, HttpResponseStatus.CONFLICT, "a recording runs");
                         return;
                     }
                     if (current != null) {
@@ -254,34 +255,37 @@ public final class DebugEndpoints implements Site {
                     EVENTS_WITH_SECRETS.forEach(started::disable);
                     started.start();
                     recording = started;
-                    reply(answer, HttpGateway.TEXT, "recording\n");
+                    respond(response, HttpGateway.TEXT, "recording\n");
                 }
                 case RECORDER_STOP -> {
                     if (current == null || current.getState() != jdk.jfr.RecordingState.RUNNING) {
-                        fail(answer, HttpResponseStatus.CONFLICT, "no recording runs");
+                        fail(response, HttpResponseStatus.CONFLICT, "no recording runs");
                         return;
                     }
                     current.stop();
-                    reply(answer, HttpGateway.TEXT, "stopped\n");
+                    respond(response, HttpGateway.TEXT, "stopped\n");
                 }
-                default -> download(current, answer);
+                default -> download(current, response);
             }
         } catch (IOException | ParseException e) {
-            fail(answer, HttpResponseStatus.INTERNAL_SERVER_ERROR, String.valueOf(e.getMessage()));
+            fail(
+                    response,
+                    HttpResponseStatus.INTERNAL_SERVER_ERROR,
+                    String.valueOf(e.getMessage()));
         }
     }
 
-    private static void download(@Nullable Recording current, HttpAnswer answer)
+    private static void download(@Nullable Recording current, HttpResponder response)
             throws IOException {
         if (current == null) {
-            fail(answer, HttpResponseStatus.NOT_FOUND, "nothing has been recorded");
+            fail(response, HttpResponseStatus.NOT_FOUND, "nothing has been recorded");
             return;
         }
         Path file = Files.createTempFile("plinth", ".jfr");
         try {
             current.dump(file);
-            answer.header("Content-Disposition", "attachment; filename=\"plinth.jfr\"");
-            answer.reply(
+            response.header("Content-Disposition", "attachment; filename=\"plinth.jfr\"");
+            response.respond(
                     HttpResponseStatus.OK, "application/octet-stream", Files.readAllBytes(file));
         } finally {
             Files.deleteIfExists(file);

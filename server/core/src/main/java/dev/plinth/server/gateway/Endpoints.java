@@ -48,7 +48,7 @@ public final class Endpoints {
     private static final List<String> READY_CHECKS =
             List.of("data_corruption", "serializable_read", "linearizable_read", "non_learner");
 
-    /** Any key will do: we only check that there is an answer. */
+    /** Any key will do: we only check that there is a response. */
     private static final RangeQuery PROBE =
             new RangeQuery(
                     new byte[0],
@@ -84,20 +84,23 @@ public final class Endpoints {
 
     /** Responds and returns true if the path is one of these. */
     boolean handle(
-            HttpMethod method, QueryStringDecoder uri, HttpHeaders headers, HttpAnswer answer) {
+            HttpMethod method,
+            QueryStringDecoder uri,
+            HttpHeaders headers,
+            HttpResponder response) {
         String path = uri.path();
         HttpRoute route = HttpRoute.of(path);
         switch (route) {
-            case HEALTH -> onlyGet(method, answer, () -> health(uri.parameters(), answer));
-            case VERSION -> onlyGet(method, answer, () -> version(answer));
-            case METRICS -> metrics(uri.parameters(), headers, answer);
+            case HEALTH -> onlyGet(method, response, () -> health(uri.parameters(), response));
+            case VERSION -> onlyGet(method, response, () -> version(response));
+            case METRICS -> metrics(uri.parameters(), headers, response);
             case LIVEZ, READYZ -> {
                 List<String> checks = checks(path);
                 if (checks == null) {
                     return false;
                 }
                 String type = route == HttpRoute.LIVEZ ? "livez" : "readyz";
-                onlyGet(method, answer, () -> run(type, checks, uri.parameters(), answer));
+                onlyGet(method, response, () -> run(type, checks, uri.parameters(), response));
             }
             case null, default -> {
                 return false;
@@ -106,28 +109,28 @@ public final class Endpoints {
         return true;
     }
 
-    private static void onlyGet(HttpMethod method, HttpAnswer answer, Runnable action) {
+    private static void onlyGet(HttpMethod method, HttpResponder response, Runnable action) {
         if (method.equals(HttpMethod.GET)) {
             action.run();
             return;
         }
-        answer.header("Allow", "GET");
+        response.header("Allow", "GET");
         HttpConnection.refuse(
-                answer, HttpResponseStatus.METHOD_NOT_ALLOWED, "Method Not Allowed\n");
+                response, HttpResponseStatus.METHOD_NOT_ALLOWED, "Method Not Allowed\n");
     }
 
-    private void health(Map<String, List<String>> parameters, HttpAnswer answer) {
+    private void health(Map<String, List<String>> parameters, HttpResponder response) {
         List<String> excluded = parameters.getOrDefault("exclude", List.of());
         boolean serializable = parameters.getOrDefault("serializable", List.of()).contains("true");
         for (AlarmMember alarm : state.alarms().active()) {
             String name = alarm.getAlarm().name();
             if (!excluded.contains(name)) {
-                unhealthy(answer, "ALARM " + name);
+                unhealthy(response, "ALARM " + name);
                 return;
             }
         }
         if (!serializable && member.leaderId() == 0) {
-            unhealthy(answer, "RAFT NO LEADER");
+            unhealthy(response, "RAFT NO LEADER");
             return;
         }
         probe(
@@ -135,12 +138,12 @@ public final class Endpoints {
                 failure -> {
                     if (failure == null) {
                         health.success();
-                        answer.reply(
+                        response.respond(
                                 HttpResponseStatus.OK,
                                 HttpGateway.TEXT,
                                 JsonMapping.utf8("{\"health\":\"true\",\"reason\":\"\"}"));
                     } else {
-                        unhealthy(answer, "RANGE ERROR:" + failure);
+                        unhealthy(response, "RANGE ERROR:" + failure);
                     }
                 });
     }
@@ -148,9 +151,9 @@ public final class Endpoints {
     /**
      * Like in etcd, this response ends with a line break, and that of a healthy member does not.
      */
-    private void unhealthy(HttpAnswer answer, String reason) {
+    private void unhealthy(HttpResponder response, String reason) {
         health.failure();
-        answer.reply(
+        response.respond(
                 HttpResponseStatus.SERVICE_UNAVAILABLE,
                 HttpGateway.TEXT,
                 JsonMapping.utf8(
@@ -190,7 +193,7 @@ public final class Endpoints {
         }
     }
 
-    private void version(HttpAnswer answer) {
+    private void version(HttpResponder response) {
         String text =
                 "{\"etcdserver\":"
                         + JsonStrings.quote(member.serverVersion())
@@ -205,19 +208,19 @@ public final class Endpoints {
                         + ",\"commit\":"
                         + JsonStrings.quote(Build.OWN.commit())
                         + "}";
-        answer.reply(HttpResponseStatus.OK, "application/json", JsonMapping.utf8(text));
+        response.respond(HttpResponseStatus.OK, "application/json", JsonMapping.utf8(text));
     }
 
     private void metrics(
-            Map<String, List<String>> parameters, HttpHeaders headers, HttpAnswer answer) {
+            Map<String, List<String>> parameters, HttpHeaders headers, HttpResponder response) {
         health.scraped();
         TextForm form = TextForm.asked(parameters.getOrDefault("format", List.of()));
         byte[] text = JsonMapping.utf8(form.write(metrics));
         boolean isCompressed = GzipBody.isAccepted(headers);
         if (isCompressed) {
-            answer.header("Content-Encoding", "gzip");
+            response.header("Content-Encoding", "gzip");
         }
-        answer.reply(
+        response.respond(
                 HttpResponseStatus.OK, form.contentType(), isCompressed ? GzipBody.of(text) : text);
     }
 
@@ -248,11 +251,11 @@ public final class Endpoints {
             String type,
             List<String> checks,
             Map<String, List<String>> parameters,
-            HttpAnswer answer) {
+            HttpResponder response) {
         List<String> excluded = parameters.getOrDefault("exclude", List.of());
         List<String> wanted = checks.stream().filter(check -> !excluded.contains(check)).toList();
         boolean verbose = parameters.containsKey("verbose");
-        Report report = new Report(wanted, verbose, answer);
+        Report report = new Report(wanted, verbose, response);
         if (wanted.isEmpty()) {
             report.send();
         }
@@ -287,13 +290,13 @@ public final class Endpoints {
         private final List<String> lines = new ArrayList<>();
         private final AtomicInteger missing;
         private final boolean verbose;
-        private final HttpAnswer answer;
+        private final HttpResponder response;
         private boolean failed;
 
-        Report(List<String> checks, boolean verbose, HttpAnswer answer) {
+        Report(List<String> checks, boolean verbose, HttpResponder response) {
             this.missing = new AtomicInteger(checks.size());
             this.verbose = verbose;
-            this.answer = answer;
+            this.response = response;
         }
 
         void add(String check, @Nullable String failure) {
@@ -316,8 +319,8 @@ public final class Endpoints {
                 bad = failed;
                 text = bad || verbose ? String.join("", lines) : "";
             }
-            answer.header("X-Content-Type-Options", "nosniff");
-            answer.reply(
+            response.header("X-Content-Type-Options", "nosniff");
+            response.respond(
                     bad ? HttpResponseStatus.SERVICE_UNAVAILABLE : HttpResponseStatus.OK,
                     HttpGateway.TEXT,
                     JsonMapping.utf8(text + (bad ? "\n" : "ok\n")));

@@ -14,8 +14,8 @@ interface Exchange {
     boolean wantsMore();
 
     /**
-     * Whether it accepts more of the body now. If not, it calls {@link HttpAnswer#readOn} when it
-     * does.
+     * Whether it accepts more of the body now. If not, it calls {@link HttpResponder#readOn} when
+     * it does.
      */
     default boolean hasRoom() {
         return true;

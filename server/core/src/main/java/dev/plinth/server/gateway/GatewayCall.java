@@ -1,9 +1,9 @@
 package dev.plinth.server.gateway;
 
 import com.google.protobuf.Message;
-import dev.plinth.server.call.LongReply;
-import dev.plinth.server.gateway.json.JsonAnswers;
+import dev.plinth.server.call.LongResponse;
 import dev.plinth.server.gateway.json.JsonMapping;
+import dev.plinth.server.gateway.json.JsonResponses;
 import dev.plinth.server.gateway.json.JsonSplitter;
 import dev.plinth.server.gateway.json.JsonSyntaxException;
 import io.grpc.CallOptions;
@@ -46,8 +46,8 @@ final class GatewayCall implements Exchange {
     private final MethodDescriptor<Message, InputStream> method;
     private final CallOptions options;
     private final Metadata headers;
-    private final JsonAnswers json;
-    private final HttpAnswer answer;
+    private final JsonResponses json;
+    private final HttpResponder answer;
     private final Executor loop;
     private final Executor background;
     private final int messageBytesMax;
@@ -79,14 +79,14 @@ final class GatewayCall implements Exchange {
             MethodDescriptor<Message, Message> method,
             CallOptions options,
             Metadata headers,
-            JsonAnswers json,
-            HttpAnswer answer,
+            JsonResponses json,
+            HttpResponder answer,
             Executor loop,
             Executor background,
             int messageBytesMax) {
         this.channel = channel;
         this.method =
-                method.toBuilder(method.getRequestMarshaller(), JsonAnswers.Encoded.AS_IT_IS)
+                method.toBuilder(method.getRequestMarshaller(), JsonResponses.Encoded.AS_IT_IS)
                         .build();
         this.json = json;
         this.background = background;
@@ -284,7 +284,7 @@ final class GatewayCall implements Exchange {
         }
     }
 
-    private void startWriting(LongReply reply) {
+    private void startWriting(LongResponse reply) {
         if (over) {
             reply.close();
         } else {
@@ -387,7 +387,7 @@ final class GatewayCall implements Exchange {
         } else {
             over = true;
             answer.header("Grpc-Metadata-Content-Type", "application/grpc");
-            answer.reply(HttpStatus.of(Status.Code.OK), JSON, single);
+            answer.respond(HttpStatus.of(Status.Code.OK), JSON, single);
         }
     }
 
@@ -408,7 +408,7 @@ final class GatewayCall implements Exchange {
                 // Some HTTP clients reject such a response without this header.
                 answer.header("Www-Authenticate", String.valueOf(status.getDescription()));
             }
-            answer.reply(
+            answer.respond(
                     HttpStatus.of(status.getCode()),
                     JSON,
                     JsonMapping.utf8(JsonMapping.error(status)));
@@ -425,7 +425,7 @@ final class GatewayCall implements Exchange {
 
         @Override
         public void onMessage(InputStream message) {
-            if (message instanceof LongReply reply) {
+            if (message instanceof LongResponse reply) {
                 loop.execute(() -> startWriting(reply));
                 return;
             }

@@ -52,7 +52,7 @@ final class HttpConnection extends ChannelInboundHandlerAdapter {
          */
         Exchange dispatch(
                 HttpRequest request,
-                HttpAnswer answer,
+                HttpResponder answer,
                 Executor loop,
                 @Nullable RemoteIdentity identity);
 
@@ -75,7 +75,7 @@ final class HttpConnection extends ChannelInboundHandlerAdapter {
     private final ArrayDeque<Object> ahead = new ArrayDeque<>();
 
     private @Nullable Exchange exchange;
-    private @Nullable Answer answer;
+    private @Nullable Response answer;
     private boolean bodyEnded;
 
     /** Whether a read was requested and has not ended. */
@@ -204,7 +204,7 @@ final class HttpConnection extends ChannelInboundHandlerAdapter {
         request.setUri(withoutHost(request.uri()));
         boolean malformed = request.decoderResult().isFailure() || !isReadable(request.uri());
         boolean isOld = !malformed && request.protocolVersion().equals(HttpVersion.HTTP_1_0);
-        Answer next = new Answer(ctx, !malformed && HttpUtil.isKeepAlive(request), isOld);
+        Response next = new Response(ctx, !malformed && HttpUtil.isKeepAlive(request), isOld);
         answer = next;
         bodyEnded = false;
         if (malformed) {
@@ -244,17 +244,17 @@ final class HttpConnection extends ChannelInboundHandlerAdapter {
         return path < 0 ? "/" : uri.substring(path);
     }
 
-    static void refuseMalformed(HttpAnswer answer) {
-        answer.reply(
+    static void refuseMalformed(HttpResponder answer) {
+        answer.respond(
                 HttpResponseStatus.BAD_REQUEST,
                 HttpGateway.TEXT,
                 JsonMapping.utf8("400 Bad Request"));
     }
 
     /** Responds with plain text that a browser cannot interpret as anything else. */
-    static void refuse(HttpAnswer answer, HttpResponseStatus status, String words) {
+    static void refuse(HttpResponder answer, HttpResponseStatus status, String words) {
         answer.header("X-Content-Type-Options", "nosniff");
-        answer.reply(status, HttpGateway.TEXT, JsonMapping.utf8(words));
+        answer.respond(status, HttpGateway.TEXT, JsonMapping.utf8(words));
     }
 
     /** Whether the escape sequences in the URI are valid. */
@@ -269,7 +269,7 @@ final class HttpConnection extends ChannelInboundHandlerAdapter {
 
     /** Continues with the next request, if this one was read and answered completely. */
     private void finishIfAnswered(ChannelHandlerContext ctx) {
-        Answer current = answer;
+        Response current = answer;
         if (current == null || !current.answered || !bodyEnded) {
             return;
         }
@@ -323,7 +323,7 @@ final class HttpConnection extends ChannelInboundHandlerAdapter {
         return ctx.writeAndFlush(message).addListener(ChannelFutureListener.CLOSE_ON_FAILURE);
     }
 
-    private final class Answer implements HttpAnswer {
+    private final class Response implements HttpResponder {
         private final ChannelHandlerContext ctx;
 
         /** Responses to such a client have a length, or end with the connection. */
@@ -339,7 +339,7 @@ final class HttpConnection extends ChannelInboundHandlerAdapter {
         /**
          * @param isOld whether the client uses HTTP/1.0, which does not support chunks
          */
-        Answer(ChannelHandlerContext ctx, boolean keepAlive, boolean isOld) {
+        Response(ChannelHandlerContext ctx, boolean keepAlive, boolean isOld) {
             this.ctx = ctx;
             this.keepAlive = keepAlive;
             this.isOld = isOld;
@@ -352,7 +352,7 @@ final class HttpConnection extends ChannelInboundHandlerAdapter {
         }
 
         @Override
-        public void reply(HttpResponseStatus status, String contentType, byte[] body) {
+        public void respond(HttpResponseStatus status, String contentType, byte[] body) {
             onLoop(
                     ctx,
                     () -> {

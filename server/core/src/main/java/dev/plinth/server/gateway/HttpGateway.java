@@ -4,8 +4,8 @@ import com.google.protobuf.Descriptors.Descriptor;
 import com.google.protobuf.Message;
 import dev.plinth.api.etcdserverpb.RangeRequest;
 import dev.plinth.api.etcdserverpb.RangeResponse;
-import dev.plinth.server.gateway.json.JsonAnswers;
 import dev.plinth.server.gateway.json.JsonMapping;
+import dev.plinth.server.gateway.json.JsonResponses;
 import dev.plinth.server.gateway.json.JsonShape;
 import dev.plinth.server.gateway.json.JsonSyntaxException;
 import dev.plinth.server.json.JsonStrings;
@@ -74,52 +74,52 @@ public final class HttpGateway implements DispatchedHttp {
             throw new IOException(e);
         }
         var _ =
-                new JsonAnswers(RangeResponse.getDescriptor(), false, new JsonShape.Shapes())
+                new JsonResponses(RangeResponse.getDescriptor(), false, new JsonShape.Shapes())
                         .whole(RangeResponse.newBuilder().setCount(1).build().toByteArray());
     }
 
     @Override
     public Exchange dispatch(
             HttpRequest request,
-            HttpAnswer answer,
+            HttpResponder response,
             Executor loop,
             @Nullable RemoteIdentity identity) {
         String host = hostName(request.headers().get(HttpHeaderNames.HOST));
         if (identity == null && !options.allowsHost(host)) {
-            answer.reply(
+            response.respond(
                     HttpResponseStatus.MISDIRECTED_REQUEST,
                     TEXT,
                     JsonMapping.utf8(unknownHost(host)));
             return HttpConnection.IgnoredBody.INSTANCE;
         }
-        allowOrigin(request, answer);
+        allowOrigin(request, response);
         if (request.method().equals(HttpMethod.OPTIONS)) {
-            answer.reply(HttpResponseStatus.OK, "", new byte[0]);
+            response.respond(HttpResponseStatus.OK, "", new byte[0]);
             return HttpConnection.IgnoredBody.INSTANCE;
         }
         QueryStringDecoder uri = new QueryStringDecoder(request.uri());
-        if (CleanPath.redirects(request.method(), uri, answer)) {
+        if (CleanPath.redirects(request.method(), uri, response)) {
             return HttpConnection.IgnoredBody.INSTANCE;
         }
         String path = uri.path();
         if (options.gatewayEnabled() && Routes.isGatewayPath(path)) {
             if (identity != null && namesUser(identity)) {
                 HttpConnection.refuse(
-                        answer,
+                        response,
                         HttpResponseStatus.BAD_REQUEST,
                         "CommonName of client sending a request against gateway will be"
                                 + " ignored and not used as expected\n");
                 return HttpConnection.IgnoredBody.INSTANCE;
             }
-            return call(request, path, answer, loop);
+            return call(request, path, response, loop);
         }
         for (Site site : sites) {
-            if (site.handle(request.method(), path, answer)) {
+            if (site.handle(request.method(), path, response)) {
                 return HttpConnection.IgnoredBody.INSTANCE;
             }
         }
-        if (!endpoints.handle(request.method(), uri, request.headers(), answer)) {
-            HttpConnection.refuse(answer, HttpResponseStatus.NOT_FOUND, "404 page not found\n");
+        if (!endpoints.handle(request.method(), uri, request.headers(), response)) {
+            HttpConnection.refuse(response, HttpResponseStatus.NOT_FOUND, "404 page not found\n");
         }
         return HttpConnection.IgnoredBody.INSTANCE;
     }
@@ -151,18 +151,18 @@ public final class HttpGateway implements DispatchedHttp {
                 && isAuthEnabled.getAsBoolean();
     }
 
-    private Exchange call(HttpRequest request, String path, HttpAnswer answer, Executor loop) {
+    private Exchange call(HttpRequest request, String path, HttpResponder response, Executor loop) {
         MethodDescriptor<?, ?> method = Routes.method(path);
         if (method == null) {
             refuse(
-                    answer,
+                    response,
                     HttpResponseStatus.NOT_FOUND,
                     Status.NOT_FOUND.withDescription("Not Found"));
             return HttpConnection.IgnoredBody.INSTANCE;
         }
         if (!request.method().equals(HttpMethod.POST)) {
             refuse(
-                    answer,
+                    response,
                     HttpResponseStatus.NOT_IMPLEMENTED,
                     Status.UNIMPLEMENTED.withDescription("Method Not Allowed"));
             return HttpConnection.IgnoredBody.INSTANCE;
@@ -172,15 +172,15 @@ public final class HttpGateway implements DispatchedHttp {
                 ofMessages(method),
                 callOptions(request),
                 metadata(request),
-                new JsonAnswers(
-                        answerOf(method), !method.getType().serverSendsOneMessage(), shapes),
-                answer,
+                new JsonResponses(
+                        responseOf(method), !method.getType().serverSendsOneMessage(), shapes),
+                response,
                 loop,
                 background,
                 options.messageBytesMax());
     }
 
-    private static Descriptor answerOf(MethodDescriptor<?, ?> method) {
+    private static Descriptor responseOf(MethodDescriptor<?, ?> method) {
         var marshaller = (PrototypeMarshaller<?>) method.getResponseMarshaller();
         return ((Message) Objects.requireNonNull(marshaller.getMessagePrototype()))
                 .getDescriptorForType();
@@ -192,11 +192,12 @@ public final class HttpGateway implements DispatchedHttp {
         return (MethodDescriptor<Message, Message>) method;
     }
 
-    private static void refuse(HttpAnswer answer, HttpResponseStatus httpStatus, Status status) {
-        answer.reply(httpStatus, JSON, JsonMapping.utf8(JsonMapping.error(status)));
+    private static void refuse(
+            HttpResponder response, HttpResponseStatus httpStatus, Status status) {
+        response.respond(httpStatus, JSON, JsonMapping.utf8(JsonMapping.error(status)));
     }
 
-    private void allowOrigin(HttpRequest request, HttpAnswer answer) {
+    private void allowOrigin(HttpRequest request, HttpResponder response) {
         String allowed = null;
         if (options.corsOrigins().contains("*")) {
             allowed = "*";
@@ -207,9 +208,9 @@ public final class HttpGateway implements DispatchedHttp {
             }
         }
         if (allowed != null) {
-            answer.header("Access-Control-Allow-Methods", "POST, GET, OPTIONS, PUT, DELETE");
-            answer.header("Access-Control-Allow-Origin", allowed);
-            answer.header("Access-Control-Allow-Headers", "accept, content-type, authorization");
+            response.header("Access-Control-Allow-Methods", "POST, GET, OPTIONS, PUT, DELETE");
+            response.header("Access-Control-Allow-Origin", allowed);
+            response.header("Access-Control-Allow-Headers", "accept, content-type, authorization");
         }
     }
 

@@ -19,18 +19,18 @@ public final class MetricsHttp implements DispatchedHttp {
     @Override
     public Exchange dispatch(
             HttpRequest request,
-            HttpAnswer answer,
+            HttpResponder response,
             Executor loop,
             @Nullable RemoteIdentity identity) {
         QueryStringDecoder uri = new QueryStringDecoder(request.uri());
-        if (CleanPath.redirects(request.method(), uri, answer)) {
+        if (CleanPath.redirects(request.method(), uri, response)) {
             return HttpConnection.IgnoredBody.INSTANCE;
         }
         HttpRoute route = HttpRoute.of(uri.path());
         if (route == null
                 || !route.isOnMetricsPort()
-                || !endpoints.handle(request.method(), uri, request.headers(), answer)) {
-            HttpConnection.refuse(answer, HttpResponseStatus.NOT_FOUND, "404 page not found\n");
+                || !endpoints.handle(request.method(), uri, request.headers(), response)) {
+            HttpConnection.refuse(response, HttpResponseStatus.NOT_FOUND, "404 page not found\n");
         }
         return HttpConnection.IgnoredBody.INSTANCE;
     }

@@ -34,21 +34,21 @@ public final class Pages implements DispatchedHttp {
     @Override
     public Exchange dispatch(
             HttpRequest request,
-            HttpAnswer answer,
+            HttpResponder response,
             Executor loop,
             @Nullable RemoteIdentity identity) {
         Supplier<Page> maker = pages.get(new QueryStringDecoder(request.uri()).path());
         if (maker == null) {
-            HttpConnection.refuse(answer, HttpResponseStatus.NOT_FOUND, "404 page not found\n");
+            HttpConnection.refuse(response, HttpResponseStatus.NOT_FOUND, "404 page not found\n");
         } else {
-            background.execute(() -> reply(answer, maker));
+            background.execute(() -> respond(response, maker));
         }
         return HttpConnection.IgnoredBody.INSTANCE;
     }
 
-    private static void reply(HttpAnswer answer, Supplier<Page> maker) {
+    private static void respond(HttpResponder response, Supplier<Page> maker) {
         Page page = maker.get();
-        answer.reply(
+        response.respond(
                 HttpResponseStatus.valueOf(page.status()),
                 page.contentType(),
                 JsonMapping.utf8(page.text()));

@@ -29,13 +29,13 @@ import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A plain HTTP request and its answer, on an HTTP/2 connection that gRPC also uses.
+ * A plain HTTP request and its response, on an HTTP/2 connection that gRPC also uses.
  *
  * <p>If the request does not accept the body fast enough, HTTP/2's flow control stops the client.
- * If the client does not read the answer, {@link #isWritable} returns false. All state belongs to
+ * If the client does not read the response, {@link #isWritable} returns false. All state belongs to
  * the event loop.
  */
-final class SharedStream implements HttpAnswer, StreamListener {
+final class SharedStream implements HttpResponder, StreamListener {
     /** The exchange gets the body in parts of at most this size, so that it can stop in between. */
     private static final int PART_BYTES_MAX = 16 << 10;
 
@@ -210,7 +210,7 @@ final class SharedStream implements HttpAnswer, StreamListener {
     }
 
     @Override
-    public void reply(HttpResponseStatus status, String contentType, byte[] body) {
+    public void respond(HttpResponseStatus status, String contentType, byte[] body) {
         onLoop(() -> {
             HttpResponse head = head(status, contentType);
             HttpUtil.setContentLength(head, body.length);

@@ -5,5 +5,5 @@ import io.netty.handler.codec.http.HttpMethod;
 /** Paths of the client port outside the API. Any thread; does not block. */
 public sealed interface Site permits Console, DebugEndpoints {
     /** Responds, immediately or later, and returns true if the path belongs to this site. */
-    boolean handle(HttpMethod method, String path, HttpAnswer answer);
+    boolean handle(HttpMethod method, String path, HttpResponder response);
 }

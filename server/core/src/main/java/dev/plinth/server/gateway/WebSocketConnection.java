@@ -37,7 +37,7 @@ import org.jspecify.annotations.Nullable;
  *
  * <p>It reads one frame at a time. All state belongs to the event loop.
  */
-final class WebSocketConnection extends ChannelInboundHandlerAdapter implements HttpAnswer {
+final class WebSocketConnection extends ChannelInboundHandlerAdapter implements HttpResponder {
     private static final String TOKEN_PROTOCOL = "Bearer";
     private static final String VERSION = "13";
 
@@ -236,7 +236,7 @@ final class WebSocketConnection extends ChannelInboundHandlerAdapter implements 
     }
 
     @Override
-    public void reply(HttpResponseStatus status, String contentType, byte[] body) {
+    public void respond(HttpResponseStatus status, String contentType, byte[] body) {
         chunk(body, true);
         finish();
     }

@@ -21,9 +21,9 @@ final class FloodGuard {
 
     /**
      * Most frames besides responses that may wait while the client does not read from its socket.
-     * These are resets, window updates, and the answers to pings and settings.
+     * These are resets, window updates, and the responses to pings and settings.
      */
-    static final int UNREAD_ANSWERS_MAX = 10_000;
+    static final int UNREAD_RESPONSES_MAX = 10_000;
 
     /**
      * How much the server reads after it has ended a connection. If it read nothing, the kernel
@@ -41,7 +41,7 @@ final class FloodGuard {
     private int uselessFrames;
     private long periodStart;
     private long discardedBytes;
-    private int unreadAnswers;
+    private int unreadResponses;
 
     FloodGuard(Ticker clock) {
         this.clock = clock;
@@ -67,24 +67,24 @@ final class FloodGuard {
     }
 
     /** Counts a frame that the server writes even if the socket is full. */
-    void countAnswer(boolean isSocketWritable) {
+    void countResponse(boolean isSocketWritable) {
         if (!isSocketWritable) {
-            unreadAnswers++;
+            unreadResponses++;
         }
     }
 
     /** Call this when the socket accepts more, so the client has read what was waiting. */
-    void forgetAnswers() {
-        unreadAnswers = 0;
+    void forgetResponses() {
+        unreadResponses = 0;
     }
 
     /**
      * Call this after each read.
      *
-     * @throws Http2Exception if too many answers wait in memory
+     * @throws Http2Exception if too many responses wait in memory
      */
-    void checkAnswers() throws Http2Exception {
-        if (unreadAnswers > UNREAD_ANSWERS_MAX) {
+    void checkResponses() throws Http2Exception {
+        if (unreadResponses > UNREAD_RESPONSES_MAX) {
             throw flood();
         }
     }

@@ -52,7 +52,7 @@ final class Http2FrameReader {
          */
         void settings(boolean shrinksTable, int initialWindow) throws Http2Exception;
 
-        void ping(boolean isAnswer, long content) throws Http2Exception;
+        void ping(boolean isResponse, long content) throws Http2Exception;
 
         void windowUpdate(int streamId, int increment) throws Http2Exception;
 
@@ -207,7 +207,7 @@ final class Http2FrameReader {
 
     private void control(byte type, int flags, int streamId, ByteBuf in) throws Http2Exception {
         int length = in.readableBytes();
-        boolean isAnswer = (flags & Http2Flags.ACK) != 0;
+        boolean isResponse = (flags & Http2Flags.ACK) != 0;
         switch (type) {
             case Http2FrameTypes.WINDOW_UPDATE -> {
                 checkSize(length == Integer.BYTES);
@@ -220,13 +220,15 @@ final class Http2FrameReader {
             case Http2FrameTypes.PING -> {
                 check(streamId == 0, "PING on a stream");
                 checkSize(length == Long.BYTES);
-                listener.ping(isAnswer, in.readLong());
+                listener.ping(isResponse, in.readLong());
             }
             case Http2FrameTypes.SETTINGS -> {
                 check(streamId == 0, "SETTINGS on a stream");
                 checkSize(
-                        isAnswer ? length == 0 : length % Http2CodecUtil.SETTING_ENTRY_LENGTH == 0);
-                if (!isAnswer) {
+                        isResponse
+                                ? length == 0
+                                : length % Http2CodecUtil.SETTING_ENTRY_LENGTH == 0);
+                if (!isResponse) {
                     hasSettings = true;
                     settings(in);
                 }

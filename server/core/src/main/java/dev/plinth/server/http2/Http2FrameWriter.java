@@ -116,8 +116,8 @@ final class Http2FrameWriter {
         begin(Integer.BYTES, Http2FrameTypes.WINDOW_UPDATE, 0, streamId).writeInt(increment);
     }
 
-    void ping(boolean isAnswer, long content) {
-        begin(Long.BYTES, Http2FrameTypes.PING, isAnswer ? Http2Flags.ACK : 0, 0)
+    void ping(boolean isResponse, long content) {
+        begin(Long.BYTES, Http2FrameTypes.PING, isResponse ? Http2Flags.ACK : 0, 0)
                 .writeLong(content);
     }
 
@@ -131,7 +131,7 @@ final class Http2FrameWriter {
                 .writeInt(headerBytesMax);
     }
 
-    void settingsAnswer() {
+    void settingsResponse() {
         var _ = begin(0, Http2FrameTypes.SETTINGS, Http2Flags.ACK, 0);
     }
 

@@ -50,12 +50,12 @@ final class KeepAlive {
         this.ping = ping;
         this.giveUp = giveUp;
         heard();
-        if (settings.silenceNanos() > 0 && settings.pingAnswerNanos() > 0) {
+        if (settings.silenceNanos() > 0 && settings.pingResponseNanos() > 0) {
             check();
         }
     }
 
-    /** Call this when the client has sent anything. That also counts as the answer to a ping. */
+    /** Call this when the client has sent anything. That also counts as the response to a ping. */
     void heard() {
         heardNanos = clock.nanoTime();
         isAsking = false;
@@ -71,7 +71,7 @@ final class KeepAlive {
         if (nanos <= 0) {
             isAsking = true;
             ping.run();
-            nanos = settings.pingAnswerNanos();
+            nanos = settings.pingResponseNanos();
         }
         timer = loop.schedule(this::check, nanos, TimeUnit.NANOSECONDS);
     }

@@ -101,7 +101,7 @@ final class ServerConnection implements Http2FrameReader.Listener {
         keepAlive.heard();
         try {
             in.read(bytes);
-            floodGuard.checkAnswers();
+            floodGuard.checkResponses();
         } catch (Http2Exception e) {
             fail(e);
         }
@@ -109,7 +109,7 @@ final class ServerConnection implements Http2FrameReader.Listener {
 
     /** Call this when the socket accepts more. */
     void writable() {
-        floodGuard.forgetAnswers();
+        floodGuard.forgetResponses();
         sender.writable();
     }
 
@@ -227,7 +227,7 @@ final class ServerConnection implements Http2FrameReader.Listener {
 
     private void grant(int streamId, int bytes) {
         if (bytes > 0 && state != State.ENDED) {
-            floodGuard.countAnswer(channel().isWritable());
+            floodGuard.countResponse(channel().isWritable());
             out.windowUpdate(streamId, bytes);
             sender.flushSoon();
         }
@@ -243,7 +243,7 @@ final class ServerConnection implements Http2FrameReader.Listener {
 
     void reset(ServerStream stream, Http2Error reason) {
         if (!stream.isClosed) {
-            floodGuard.countAnswer(channel().isWritable());
+            floodGuard.countResponse(channel().isWritable());
             out.reset(stream.id, reason);
             sender.flushSoon();
             close(stream);
@@ -253,7 +253,7 @@ final class ServerConnection implements Http2FrameReader.Listener {
     /** Resets a stream because of what its client has sent. */
     private void refuse(int streamId, Http2Error reason, int weight) throws Http2Exception {
         floodGuard.count(weight);
-        floodGuard.countAnswer(channel().isWritable());
+        floodGuard.countResponse(channel().isWritable());
         out.reset(streamId, reason);
         reset(streamId);
     }
@@ -261,21 +261,21 @@ final class ServerConnection implements Http2FrameReader.Listener {
     @Override
     public void settings(boolean shrinksTable, int initialWindow) throws Http2Exception {
         useless();
-        floodGuard.countAnswer(channel().isWritable());
+        floodGuard.countResponse(channel().isWritable());
         if (shrinksTable) {
             out.giveUpTable();
         }
         if (initialWindow >= 0) {
             checkWindow(sender.setInitialWindow(initialWindow, streams.values()));
         }
-        out.settingsAnswer();
+        out.settingsResponse();
     }
 
     @Override
-    public void ping(boolean isAnswer, long content) throws Http2Exception {
-        if (!isAnswer) {
+    public void ping(boolean isResponse, long content) throws Http2Exception {
+        if (!isResponse) {
             keepAlive.pinged(!streams.isEmpty(), sender.turnsTaken());
-            floodGuard.countAnswer(channel().isWritable());
+            floodGuard.countResponse(channel().isWritable());
             out.ping(true, content);
         } else if (content == LAST_PING && state == State.WARNED) {
             state = State.DRAINING;
@@ -335,7 +335,7 @@ final class ServerConnection implements Http2FrameReader.Listener {
 
     /**
      * Tells the client to open no more streams, and closes the connection after the last one.
-     * Requests that are already on their way are still served. They all come before the answer to
+     * Requests that are already on their way are still served. They all come before the response to
      * the ping.
      */
     void shutDown() {

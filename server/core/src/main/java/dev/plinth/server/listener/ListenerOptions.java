@@ -13,7 +13,7 @@ import org.jspecify.annotations.Nullable;
  * @param keepAliveMinTimeNanos disconnect clients that send pings more often than this; 0 allows
  *     any rate
  * @param keepAliveIntervalNanos how long a connection may be idle before the server sends a ping
- * @param keepAliveTimeoutNanos how long to wait for the answer to a ping before closing the
+ * @param keepAliveTimeoutNanos how long to wait for the response to a ping before closing the
  *     connection
  * @param tracers observe each call
  * @param memory budget for requests that are being received

@@ -1,7 +1,7 @@
 package dev.plinth.server.listener;
 
 import dev.plinth.server.call.CertificateUser;
-import dev.plinth.server.call.UntakenAnswers;
+import dev.plinth.server.call.UnreadResponses;
 import dev.plinth.server.http2.ConnectionHandler;
 import dev.plinth.server.http2.ConnectionSettings;
 import dev.plinth.server.http2.RequestHandler;
@@ -86,7 +86,7 @@ final class ProtocolSniffer extends ByteToMessageDecoder {
         Attributes known =
                 Attributes.newBuilder()
                         .set(Grpc.TRANSPORT_ATTR_REMOTE_ADDR, connection.remoteAddress())
-                        .set(UntakenAnswers.KEY, new UntakenAnswers())
+                        .set(UnreadResponses.KEY, new UnreadResponses())
                         .build();
         RequestHandler others =
                 plainHttp == null || RemoteIdentity.of(connection) == null

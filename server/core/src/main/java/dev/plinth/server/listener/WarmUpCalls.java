@@ -75,7 +75,7 @@ public final class WarmUpCalls {
      * @param threads creates the thread of the connection
      * @param isWanted asked before each round
      * @return how many rounds were made
-     * @throws IOException if a call fails or gets no answer
+     * @throws IOException if a call fails or gets no response
      */
     public static int run(ServiceContext context, ThreadFactory threads, BooleanSupplier isWanted)
             throws IOException, InterruptedException {

@@ -119,7 +119,7 @@ public final class MemberReleases {
             }
             round = new Round(term, nanoClock.getAsLong(), List.copyOf(releases), isComplete);
         } catch (InterruptedException e) {
-            // The member is stopping, and no one needs the answer.
+            // The member is stopping, and no one needs the response.
             Thread.currentThread().interrupt();
         } finally {
             isAsking.set(false);

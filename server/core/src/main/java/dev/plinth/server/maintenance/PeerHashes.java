@@ -27,16 +27,16 @@ public final class PeerHashes {
         this.ask = ask;
     }
 
-    /** The answers of all members that answered. */
+    /** The responses of all members that answered. */
     List<MemberHash> at(long revision) throws InterruptedException {
         List<MemberHash> hashes = new ArrayList<>();
         for (ClusterMember other : member.members()) {
             if (other.id() == member.memberId()) {
                 continue;
             }
-            MemberHash answer = ask.hash(other, revision);
-            if (answer != null) {
-                hashes.add(answer);
+            MemberHash response = ask.hash(other, revision);
+            if (response != null) {
+                hashes.add(response);
             }
         }
         return hashes;

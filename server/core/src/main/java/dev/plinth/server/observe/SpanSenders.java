@@ -73,7 +73,7 @@ public final class SpanSenders implements GrpcSenderProvider {
                             method,
                             CallOptions.DEFAULT.withDeadlineAfter(
                                     timeout.toNanos(), TimeUnit.NANOSECONDS));
-            call.start(new Answer(answered), new Metadata());
+            call.start(new Response(answered), new Metadata());
             try {
                 call.sendMessage(batch);
                 call.halfClose();
@@ -128,11 +128,11 @@ public final class SpanSenders implements GrpcSenderProvider {
         return duration.toMillis() / 1000.0 + "s";
     }
 
-    private static final class Answer extends ClientCall.Listener<byte[]> {
+    private static final class Response extends ClientCall.Listener<byte[]> {
         private final Consumer<GrpcResponse> answered;
         private byte[] message = new byte[0];
 
-        Answer(Consumer<GrpcResponse> answered) {
+        Response(Consumer<GrpcResponse> answered) {
             this.answered = answered;
         }
 

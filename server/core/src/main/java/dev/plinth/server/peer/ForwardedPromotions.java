@@ -20,12 +20,12 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * Asks the leader over the network to promote a learner, and returns the members as they are after
- * that. Tries each of the leader's URLs until the request timeout. Some of the leader's answers are
- * final, such as that the learner is not ready; after other failures, it tries again.
+ * that. Tries each of the leader's URLs until the request timeout. Some of the leader's responses
+ * are final, such as that the learner is not ready; after other failures, it tries again.
  */
 public final class ForwardedPromotions implements ClusterOperations.LeaderPromotions {
     private static final long PAUSE_NANOS = 50_000_000L;
-    private static final int ANSWER_BYTES_MAX = 1 << 20;
+    private static final int RESPONSE_BYTES_MAX = 1 << 20;
 
     private final LocalMember member;
     private final PeerDialer dialer;
@@ -85,8 +85,8 @@ public final class ForwardedPromotions implements ClusterOperations.LeaderPromot
                                         }
                                     },
                                     left,
-                                    ANSWER_BYTES_MAX)
-                            .whenComplete((answer, _) -> answered(answer));
+                                    RESPONSE_BYTES_MAX)
+                            .whenComplete((response, _) -> answered(response));
         }
 
         private List<String> leaderUrls() {
@@ -98,18 +98,18 @@ public final class ForwardedPromotions implements ClusterOperations.LeaderPromot
                     .orElse(List.of());
         }
 
-        private void answered(PeerHttp.@Nullable Answer answer) {
-            if (answer == null) {
+        private void answered(PeerHttp.@Nullable Response response) {
+            if (response == null) {
                 again();
                 return;
             }
-            switch (answer.status()) {
-                case 200 -> takeMembers(answer.text());
+            switch (response.status()) {
+                case 200 -> takeMembers(response.text());
                 case 404 -> refused(EtcdError.MEMBER_NOT_FOUND);
                 case 408 -> refused(EtcdError.TIMEOUT);
                 case 412 ->
                         refused(
-                                answer.text().contains(PromotionEndpoint.NOT_READY)
+                                response.text().contains(PromotionEndpoint.NOT_READY)
                                         ? EtcdError.LEARNER_NOT_READY
                                         : EtcdError.MEMBER_NOT_LEARNER);
                 default -> again();

@@ -87,7 +87,7 @@ public final class HashEndpoint implements PeerRouter.Endpoint {
                     };
             exchange.refuse(400, reason);
         } catch (RuntimeException | Error e) {
-            // For example, a page is damaged. Without an answer, the other member would wait until
+            // For example, a page is damaged. Without a response, the other member would wait until
             // its timeout. The exception still shows up on this member's error stream.
             exchange.refuse(500, String.valueOf(e.getMessage()));
             throw e;

@@ -38,7 +38,7 @@ public final class LeaderLeases implements LeaseCalls {
 
     private static final long ATTEMPT_NANOS_MAX = 2_000_000_000L;
     private static final long PAUSE_NANOS = 50_000_000L;
-    private static final int ANSWER_BYTES_MAX = 100 << 20;
+    private static final int RESPONSE_BYTES_MAX = 100 << 20;
 
     /** Decodes the body of a response. */
     private interface Reader<T> {
@@ -154,8 +154,8 @@ public final class LeaderLeases implements LeaseCalls {
                                                     HttpHeaderNames.CONTENT_TYPE,
                                                     "application/protobuf"),
                                     limit,
-                                    ANSWER_BYTES_MAX)
-                            .whenComplete((answer, _) -> answered(answer));
+                                    RESPONSE_BYTES_MAX)
+                            .whenComplete((response, _) -> answered(response));
         }
 
         private void answeredHere(@Nullable T value, @Nullable Throwable failure) {
@@ -175,17 +175,17 @@ public final class LeaderLeases implements LeaseCalls {
             }
         }
 
-        private void answered(PeerHttp.@Nullable Answer answer) {
-            if (answer != null && answer.status() == 404) {
+        private void answered(PeerHttp.@Nullable Response response) {
+            if (response != null && response.status() == 404) {
                 result.completeExceptionally(RefusedException.of(EtcdError.LEASE_NOT_FOUND));
                 return;
             }
-            if (answer == null || answer.status() != 200) {
+            if (response == null || response.status() != 200) {
                 again();
                 return;
             }
             try {
-                result.complete(reader.read(answer.body()));
+                result.complete(reader.read(response.body()));
             } catch (InvalidProtocolBufferException e) {
                 again();
             }

@@ -18,7 +18,7 @@ final class Pipeline {
     private static final int UNDER_WAY_MAX = 4;
     private static final int WAITING_MAX = 64;
     private static final long TIMEOUT_NANOS = 10_000_000_000L;
-    private static final int ANSWER_BYTES_MAX = 64 << 10;
+    private static final int RESPONSE_BYTES_MAX = 64 << 10;
 
     private final long memberId;
     private final UrlPicker urls;
@@ -95,33 +95,36 @@ final class Pipeline {
                                     PeerHeaders.introduce(headers, surroundings.self());
                                 },
                                 TIMEOUT_NANOS,
-                                ANSWER_BYTES_MAX)
-                        .whenComplete((answer, failure) -> {
+                                RESPONSE_BYTES_MAX)
+                        .whenComplete((response, failure) -> {
                             synchronized (this) {
                                 underWay--;
                             }
-                            ended(url, body.length, answer, failure);
+                            ended(url, body.length, response, failure);
                             next();
                         });
     }
 
     private void ended(
-            PeerUrl url, int bytes, PeerHttp.@Nullable Answer answer, @Nullable Throwable failure) {
-        if (answer != null && answer.status() == 204) {
+            PeerUrl url,
+            int bytes,
+            PeerHttp.@Nullable Response response,
+            @Nullable Throwable failure) {
+        if (response != null && response.status() == 204) {
             status.activate();
             metrics.sent(bytes);
             return;
         }
         String reason =
-                answer == null
+                response == null
                         ? String.valueOf(failure)
                         : String.format(
                                 Locale.ROOT,
                                 "unexpected http status %d while posting to \"%s/raft\": %s",
-                                answer.status(),
+                                response.status(),
                                 url,
-                                answer.text());
-        if (answer != null && answer.status() == 403) {
+                                response.text());
+        if (response != null && response.status() == 403) {
             // With this status, the member says that this one was removed from the cluster.
             surroundings.receiver().removed(memberId);
         }

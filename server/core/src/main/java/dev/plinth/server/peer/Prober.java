@@ -21,7 +21,7 @@ import org.jspecify.annotations.Nullable;
 final class Prober {
     private static final long PERIOD_NANOS = 4_000_000_000L;
     private static final long WARNING_PAUSE_NANOS = 30_000_000_000L;
-    private static final int ANSWER_BYTES_MAX = 4096;
+    private static final int RESPONSE_BYTES_MAX = 4096;
     private static final Duration DRIFT_MAX = Duration.ofSeconds(1);
 
     private final long memberId;
@@ -71,12 +71,12 @@ final class Prober {
         var _ =
                 surroundings
                         .http()
-                        .get(url, "/raft/probing", _ -> {}, PERIOD_NANOS, ANSWER_BYTES_MAX)
-                        .whenComplete((answer, failure) -> {
-                            if (answer == null || answer.status() != 200) {
+                        .get(url, "/raft/probing", _ -> {}, PERIOD_NANOS, RESPONSE_BYTES_MAX)
+                        .whenComplete((response, failure) -> {
+                            if (response == null || response.status() != 200) {
                                 unhealthy(url, String.valueOf(failure));
                             } else {
-                                answered(url, start, answer.text());
+                                answered(url, start, response.text());
                             }
                         });
     }

@@ -22,7 +22,7 @@ import org.jspecify.annotations.Nullable;
  * Asks the members of a cluster about it. Blocks, so use it only at start or on background threads.
  */
 public final class RemoteCluster {
-    private static final int ANSWER_BYTES_MAX = 1 << 20;
+    private static final int RESPONSE_BYTES_MAX = 1 << 20;
 
     /**
      * A cluster, as described by one of its members.
@@ -53,13 +53,13 @@ public final class RemoteCluster {
     public @Nullable Described describe(List<String> urls, long timeoutNanos)
             throws InterruptedException {
         for (String url : urls) {
-            PeerHttp.Answer answer = get(url, "/members", timeoutNanos);
-            if (answer == null || answer.status() != 200) {
+            PeerHttp.Response response = get(url, "/members", timeoutNanos);
+            if (response == null || response.status() != 200) {
                 continue;
             }
             try {
-                long clusterId = MemberIds.parse(answer.headers().get(PeerHeaders.CLUSTER, ""));
-                List<ClusterMember> members = MemberJson.readList(answer.text());
+                long clusterId = MemberIds.parse(response.headers().get(PeerHeaders.CLUSTER, ""));
+                List<ClusterMember> members = MemberJson.readList(response.text());
                 if (!members.isEmpty()) {
                     return new Described(clusterId, members);
                 }
@@ -74,12 +74,12 @@ public final class RemoteCluster {
     public @Nullable MemberVersions versions(List<String> urls, long timeoutNanos)
             throws InterruptedException {
         for (String url : urls) {
-            PeerHttp.Answer answer = get(url, "/version", timeoutNanos);
-            if (answer == null || answer.status() != 200) {
+            PeerHttp.Response response = get(url, "/version", timeoutNanos);
+            if (response == null || response.status() != 200) {
                 continue;
             }
             try {
-                JsonObject json = JsonParser.parseString(answer.text()).getAsJsonObject();
+                JsonObject json = JsonParser.parseString(response.text()).getAsJsonObject();
                 if (!json.has("etcdserver") || !json.has("etcdcluster")) {
                     continue;
                 }
@@ -97,9 +97,9 @@ public final class RemoteCluster {
     public @Nullable Boolean isDowngradeEnabled(List<String> urls, long timeoutNanos)
             throws InterruptedException {
         for (String url : urls) {
-            PeerHttp.Answer answer = get(url, "/downgrade/enabled", timeoutNanos);
-            if (answer != null && answer.status() == 200) {
-                return answer.text().equals("true");
+            PeerHttp.Response response = get(url, "/downgrade/enabled", timeoutNanos);
+            if (response != null && response.status() == 200) {
+                return response.text().equals("true");
             }
         }
         return null;
@@ -112,7 +112,7 @@ public final class RemoteCluster {
         byte[] body = ("{\"revision\":" + revision + "}").getBytes(StandardCharsets.UTF_8);
         for (String url : member.peerUrls()) {
             try {
-                PeerHttp.Answer answer =
+                PeerHttp.Response response =
                         http.get(
                                         PeerUrl.of(url),
                                         HashEndpoint.PATH,
@@ -122,10 +122,10 @@ public final class RemoteCluster {
                                                         PeerHeaders.CLUSTER,
                                                         MemberIds.text(clusterId)),
                                         timeoutNanos,
-                                        ANSWER_BYTES_MAX)
+                                        RESPONSE_BYTES_MAX)
                                 .get(timeoutNanos, TimeUnit.NANOSECONDS);
-                if (answer.status() == 200) {
-                    JsonObject json = JsonParser.parseString(answer.text()).getAsJsonObject();
+                if (response.status() == 200) {
+                    JsonObject json = JsonParser.parseString(response.text()).getAsJsonObject();
                     return new MemberHash(
                             member.id(),
                             number(json.getAsJsonObject("header"), "revision"),
@@ -149,10 +149,10 @@ public final class RemoteCluster {
         return json == null || !json.has(name) ? 0 : json.get(name).getAsLong();
     }
 
-    private PeerHttp.@Nullable Answer get(String url, String path, long timeoutNanos)
+    private PeerHttp.@Nullable Response get(String url, String path, long timeoutNanos)
             throws InterruptedException {
         try {
-            return http.get(PeerUrl.of(url), path, _ -> {}, timeoutNanos, ANSWER_BYTES_MAX)
+            return http.get(PeerUrl.of(url), path, _ -> {}, timeoutNanos, RESPONSE_BYTES_MAX)
                     .get(timeoutNanos, TimeUnit.NANOSECONDS);
         } catch (ExecutionException | TimeoutException | IllegalArgumentException e) {
             return null;

@@ -32,7 +32,7 @@ public enum RepairWish {
     VOTE;
 
     public static final String PATH = "/plinth/members/repair";
-    private static final int ANSWER_BYTES_MAX = 1024;
+    private static final int RESPONSE_BYTES_MAX = 1024;
 
     private String text() {
         return name().toLowerCase(Locale.ROOT);
@@ -72,8 +72,10 @@ public enum RepairWish {
                         Unpooled.EMPTY_BUFFER,
                         _ -> {},
                         timeoutNanos,
-                        ANSWER_BYTES_MAX)
-                .handle((answer, _) ->
-                        answer != null && answer.status() == 200 && answer.text().equals(text()));
+                        RESPONSE_BYTES_MAX)
+                .handle((response, _) ->
+                        response != null
+                                && response.status() == 200
+                                && response.text().equals(text()));
     }
 }

@@ -29,8 +29,8 @@ final class SnapshotTransfer {
     private static final int QUESTIONS_MAX = 20;
 
     private static final long PAUSE_NANOS = TimeUnit.SECONDS.toNanos(1);
-    private static final long ANSWER_NANOS = TimeUnit.SECONDS.toNanos(5);
-    private static final int ANSWER_BYTES_MAX = 4096;
+    private static final long RESPONSE_NANOS = TimeUnit.SECONDS.toNanos(5);
+    private static final int RESPONSE_BYTES_MAX = 4096;
     private static final int FOUND = 204;
     private static final int BUSY = 503;
 
@@ -129,16 +129,16 @@ final class SnapshotTransfer {
     /** Asks the receiver how much of the database it has. */
     private long askForPart(IOException failure) throws IOException {
         for (int question = 0; question < QUESTIONS_MAX; question++) {
-            PeerHttp.Answer answer = ask();
-            if (answer != null && answer.status() == FOUND) {
+            PeerHttp.Response response = ask();
+            if (response != null && response.status() == FOUND) {
                 try {
-                    return PeerHeaders.offset(answer.headers());
+                    return PeerHeaders.offset(response.headers());
                 } catch (NumberFormatException e) {
                     failure.addSuppressed(e);
                     throw failure;
                 }
             }
-            if (answer != null && answer.status() != BUSY) {
+            if (response != null && response.status() != BUSY) {
                 throw failure;
             }
             pause();
@@ -146,7 +146,7 @@ final class SnapshotTransfer {
         throw failure;
     }
 
-    private PeerHttp.@Nullable Answer ask() throws IOException {
+    private PeerHttp.@Nullable Response ask() throws IOException {
         PeerUrl url = urls.pick();
         try {
             return surroundings
@@ -158,8 +158,8 @@ final class SnapshotTransfer {
                                 PeerHeaders.introduce(headers, surroundings.self());
                                 headers.set(PeerHeaders.TRANSFER, name);
                             },
-                            ANSWER_NANOS,
-                            ANSWER_BYTES_MAX)
+                            RESPONSE_NANOS,
+                            RESPONSE_BYTES_MAX)
                     .get();
         } catch (ExecutionException _) {
             urls.failed(url);

@@ -45,7 +45,7 @@ final class SnapshotUpload implements WritableByteChannel {
      * Give up if the response takes longer than this. The receiver syncs the whole file before it
      * responds.
      */
-    private static final long ANSWER_NANOS = 60 * NANOS_PER_SECOND;
+    private static final long RESPONSE_NANOS = 60 * NANOS_PER_SECOND;
 
     /** The receiver has rejected the snapshot. */
     static final class RefusedException extends IOException {
@@ -67,7 +67,7 @@ final class SnapshotUpload implements WritableByteChannel {
     private boolean isWritable = true;
     private boolean isClosed;
     private int status;
-    private boolean isAnswerOwed;
+    private boolean isResponseOwed;
     private boolean isAnswered;
     private String failure = "connection closed";
     private final StringBuilder answer = new StringBuilder();
@@ -192,9 +192,9 @@ final class SnapshotUpload implements WritableByteChannel {
     void finish() throws IOException {
         lock.lock();
         try {
-            isAnswerOwed = true;
+            isResponseOwed = true;
             var _ = channel.writeAndFlush(LastHttpContent.EMPTY_LAST_CONTENT);
-            long left = ANSWER_NANOS;
+            long left = RESPONSE_NANOS;
             while (!isAnswered && !isClosed) {
                 if (left <= 0) {
                     throw new IOException("no response to the snapshot");
@@ -223,7 +223,7 @@ final class SnapshotUpload implements WritableByteChannel {
     void receiverReturned() {
         lock.lock();
         try {
-            if (isAnswerOwed && !isClosed) {
+            if (isResponseOwed && !isClosed) {
                 isClosed = true;
                 failure = "the receiver has reconnected";
                 changed.signalAll();

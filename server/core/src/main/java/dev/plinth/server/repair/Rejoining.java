@@ -26,7 +26,7 @@ import org.jspecify.annotations.Nullable;
  */
 public final class Rejoining {
     private static final long PAUSE_NANOS = 200_000_000L;
-    private static final int ANSWER_BYTES_MAX = 1 << 20;
+    private static final int RESPONSE_BYTES_MAX = 1 << 20;
 
     private final PeerDialer dialer;
     private final PeerHttp http;
@@ -72,14 +72,14 @@ public final class Rejoining {
     /** Asks each of the other members once to make this learner a voter. Only the leader can. */
     public void askForVote(List<String> others, long ownId, long timeoutNanos) {
         for (String url : others) {
-            CompletionStage<PeerHttp.Answer> _ =
+            CompletionStage<PeerHttp.Response> _ =
                     http.post(
                             PeerUrl.of(url),
                             RejoinEndpoint.VOTE + Long.toUnsignedString(ownId),
                             Unpooled.EMPTY_BUFFER,
                             _ -> {},
                             timeoutNanos,
-                            ANSWER_BYTES_MAX);
+                            RESPONSE_BYTES_MAX);
         }
     }
 
@@ -113,27 +113,27 @@ public final class Rejoining {
                                     Unpooled.wrappedBuffer(body.getBytes(StandardCharsets.UTF_8)),
                                     _ -> {},
                                     left,
-                                    ANSWER_BYTES_MAX)
-                            .whenComplete((answer, _) -> answered(url, answer));
+                                    RESPONSE_BYTES_MAX)
+                            .whenComplete((response, _) -> answered(url, response));
         }
 
-        private void answered(String url, PeerHttp.@Nullable Answer answer) {
-            if (answer != null && answer.status() == 200) {
+        private void answered(String url, PeerHttp.@Nullable Response response) {
+            if (response != null && response.status() == 200) {
                 try {
-                    List<ClusterMember> members = MemberJson.readList(answer.text());
-                    String clusterId = answer.headers().get(PeerHeaders.CLUSTER, "");
+                    List<ClusterMember> members = MemberJson.readList(response.text());
+                    String clusterId = response.headers().get(PeerHeaders.CLUSTER, "");
                     result.complete(
                             new RemoteCluster.Described(MemberIds.parse(clusterId), members));
                     return;
                 } catch (IllegalArgumentException e) {
                     lastReason = url + ": " + e.getMessage();
                 }
-            } else if (answer != null && answer.status() == 404) {
+            } else if (response != null && response.status() == 404) {
                 lastReason = url + " does not run with --auto-repair";
-            } else if (answer != null
-                    && !(hasDecision && answer.text().equals(RepairListener.REFUSAL))) {
-                hasDecision = !answer.text().equals(RepairListener.REFUSAL);
-                lastReason = url + ": " + answer.text();
+            } else if (response != null
+                    && !(hasDecision && response.text().equals(RepairListener.REFUSAL))) {
+                hasDecision = !response.text().equals(RepairListener.REFUSAL);
+                lastReason = url + ": " + response.text();
             }
             if (deadlineNanos - nanoClock.getAsLong() <= PAUSE_NANOS) {
                 result.completeExceptionally(new RefusedByAll(lastReason));

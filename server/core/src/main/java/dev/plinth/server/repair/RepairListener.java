@@ -11,7 +11,7 @@ import dev.plinth.server.peer.http.RequestBody;
  * rejoin.
  */
 public final class RepairListener implements PeerRequests {
-    /** The answer to all other requests that this member cannot handle now. */
+    /** The response to all other requests that this member cannot handle now. */
     static final String REFUSAL = "this member is being repaired";
 
     private final Log log;

@@ -258,8 +258,8 @@ public final class GrpcCall<Q, R> extends ServerCall<Q, R> {
             if (end != null) {
                 return;
             }
-            boolean lacksAnswer = status.isOk() && sendsOneMessage && sentMessages == 0;
-            if (lacksAnswer || isWithinMessage) {
+            boolean lacksResponse = status.isOk() && sendsOneMessage && sentMessages == 0;
+            if (lacksResponse || isWithinMessage) {
                 abort(Status.INTERNAL.withDescription("Completed without a response"));
                 return;
             }

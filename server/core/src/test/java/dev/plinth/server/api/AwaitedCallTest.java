@@ -2,8 +2,8 @@ package dev.plinth.server.api;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import dev.plinth.server.call.EncodedResponse;
 import dev.plinth.server.call.MemoryBudget;
-import dev.plinth.server.call.Reply;
 import dev.plinth.server.call.SlowCalls;
 import dev.plinth.server.call.UnaryCall;
 import dev.plinth.server.testing.FakeMember;
@@ -19,7 +19,7 @@ import java.util.concurrent.ScheduledExecutorService;
 import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.Test;
 
-/** A write is proposed only while its caller still waits for the answer. */
+/** A write is proposed only while its caller still waits for the response. */
 final class AwaitedCallTest {
     private boolean isCancelled;
 
@@ -57,7 +57,7 @@ final class AwaitedCallTest {
         }
     }
 
-    private final class Call extends ServerCall<Object, Reply> {
+    private final class Call extends ServerCall<Object, EncodedResponse> {
         @Override
         public void request(int count) {}
 
@@ -65,7 +65,7 @@ final class AwaitedCallTest {
         public void sendHeaders(Metadata headers) {}
 
         @Override
-        public void sendMessage(Reply message) {}
+        public void sendMessage(EncodedResponse message) {}
 
         @Override
         public void close(Status status, Metadata trailers) {}
@@ -76,7 +76,7 @@ final class AwaitedCallTest {
         }
 
         @Override
-        public MethodDescriptor<Object, Reply> getMethodDescriptor() {
+        public MethodDescriptor<Object, EncodedResponse> getMethodDescriptor() {
             throw new AssertionError("asked for by nobody");
         }
     }

@@ -40,8 +40,8 @@ final class ClientPortStreamsTest extends OpenClientPort {
         int watchers = 300;
         ByteString key = ByteString.copyFromUtf8("watched");
         byte[] value = new byte[1000];
-        WatchAnswers answers = new WatchAnswers();
-        StreamObserver<WatchRequest> requests = WatchGrpc.newStub(channel).watch(answers);
+        WatchResponses responses = new WatchResponses();
+        StreamObserver<WatchRequest> requests = WatchGrpc.newStub(channel).watch(responses);
         for (int i = 0; i < watchers; i++) {
             requests.onNext(
                     WatchRequest.newBuilder()
@@ -49,7 +49,7 @@ final class ClientPortStreamsTest extends OpenClientPort {
                             .build());
         }
         for (int i = 0; i < watchers; i++) {
-            assertThat(answers.next().getCreated()).isTrue();
+            assertThat(responses.next().getCreated()).isTrue();
         }
         for (int put = 0; put < 3; put++) {
             value[0] = (byte) put;
@@ -62,7 +62,7 @@ final class ClientPortStreamsTest extends OpenClientPort {
             }
             Set<Long> told = new HashSet<>();
             for (int i = 0; i < watchers; i++) {
-                WatchResponse response = answers.next();
+                WatchResponse response = responses.next();
                 assertThat(response.getEventsCount()).isEqualTo(1);
                 assertThat(response.getEvents(0).getKv().getValue().toByteArray()).isEqualTo(value);
                 assertThat(response.getHeader().getRevision()).isEqualTo(put + 2);
@@ -78,25 +78,25 @@ final class ClientPortStreamsTest extends OpenClientPort {
      */
     @Test
     void watchOfAStoppedServerEndsAsUnavailable() throws Exception {
-        WatchAnswers answers = new WatchAnswers();
-        StreamObserver<WatchRequest> requests = WatchGrpc.newStub(channel).watch(answers);
+        WatchResponses responses = new WatchResponses();
+        StreamObserver<WatchRequest> requests = WatchGrpc.newStub(channel).watch(responses);
         requests.onNext(
                 WatchRequest.newBuilder()
                         .setCreateRequest(
                                 WatchCreateRequest.newBuilder()
                                         .setKey(ByteString.copyFromUtf8("k")))
                         .build());
-        assertThat(answers.next().getCreated()).isTrue();
+        assertThat(responses.next().getCreated()).isTrue();
         listener.acceptNoMore();
         listener.closeAfter(0);
-        assertThat(answers.end.get())
+        assertThat(responses.end.get())
                 .extracting(Status::getCode)
                 .isEqualTo(Status.Code.UNAVAILABLE);
     }
 
-    /** A client may send all its requests before it reads the first answer. */
+    /** A client may send all its requests before it reads the first response. */
     @Test
-    void answersWaitForASlowReader() throws Exception {
+    void responsesWaitForASlowReader() throws Exception {
         LateReader<WatchRequest, WatchResponse> watches =
                 new LateReader<>(channel, WatchGrpc.getWatchMethod());
         LateReader<LeaseKeepAliveRequest, LeaseKeepAliveResponse> renewals =
@@ -130,7 +130,7 @@ final class ClientPortStreamsTest extends OpenClientPort {
         }
     }
 
-    private static final class WatchAnswers implements StreamObserver<WatchResponse> {
+    private static final class WatchResponses implements StreamObserver<WatchResponse> {
         final CompletableFuture<Status> end = new CompletableFuture<>();
         private final BlockingQueue<WatchResponse> received = new LinkedBlockingQueue<>();
 

@@ -52,7 +52,7 @@ final class ConfirmedReadTest {
     }
 
     @Test
-    void callerAnswersIfItNeedNotWait() throws Exception {
+    void callerResponsesIfItNeedNotWait() throws Exception {
         get();
         assertThat(call.end().isOk()).isTrue();
         assertThat(pool).isEmpty();

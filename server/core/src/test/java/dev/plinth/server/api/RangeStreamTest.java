@@ -12,10 +12,10 @@ import dev.plinth.api.etcdserverpb.RangeResponse;
 import dev.plinth.api.etcdserverpb.RangeStreamResponse;
 import dev.plinth.mvcc.WriteView;
 import dev.plinth.server.call.CallGuard;
+import dev.plinth.server.call.EncodedResponse;
 import dev.plinth.server.call.FakeCall;
 import dev.plinth.server.call.MemoryBudget;
 import dev.plinth.server.call.ReceivedMessage;
-import dev.plinth.server.call.Reply;
 import dev.plinth.server.call.ServerStreamHandler;
 import dev.plinth.server.call.ServiceLimits;
 import io.grpc.Metadata;
@@ -98,7 +98,8 @@ final class RangeStreamTest {
                     around,
                     new Metadata());
             int target = ServiceLimits.DEFAULT.requestBytesMax();
-            assertThat(sizes).allMatch(size -> size <= 2 * target + Reply.HEADER_BYTES_MAX + 20);
+            assertThat(sizes)
+                    .allMatch(size -> size <= 2 * target + EncodedResponse.HEADER_BYTES_MAX + 20);
             assertThat(all.getCount()).isEqualTo(small + large);
             assertThat(all.getMore()).isEqualTo(limit != 0);
             assertThat(all.getKvsList())
@@ -109,7 +110,7 @@ final class RangeStreamTest {
         }
     }
 
-    private static RangeStreamResponse decoded(Reply part) {
+    private static RangeStreamResponse decoded(EncodedResponse part) {
         ByteString.Output bytes = ByteString.newOutput();
         try {
             part.writeTo(bytes);

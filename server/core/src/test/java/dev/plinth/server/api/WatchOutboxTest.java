@@ -3,8 +3,8 @@ package dev.plinth.server.api;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.plinth.api.etcdserverpb.WatchResponse;
+import dev.plinth.server.call.EncodedResponse;
 import dev.plinth.server.call.MemoryBudget;
-import dev.plinth.server.call.Reply;
 import dev.plinth.server.observe.Metrics;
 import dev.plinth.server.testing.FakeMember;
 import io.grpc.Metadata;
@@ -13,7 +13,7 @@ import io.grpc.ServerCall;
 import io.grpc.Status;
 import org.junit.jupiter.api.Test;
 
-/** Tests a watch stream whose client sends requests but does not read the answers. */
+/** Tests a watch stream whose client sends requests but does not read the responses. */
 @SuppressWarnings("NullAway") // answers do not use the store
 class WatchOutboxTest {
     private static final int FLOOD = 100_000;
@@ -34,7 +34,7 @@ class WatchOutboxTest {
                     });
 
     /** A fake transport, which reads a request only when the server asks for it. */
-    private static final class Call extends ServerCall<Object, Reply> {
+    private static final class Call extends ServerCall<Object, EncodedResponse> {
         boolean isReady;
         int asked = 1;
         int sent;
@@ -53,7 +53,7 @@ class WatchOutboxTest {
         public void sendHeaders(Metadata headers) {}
 
         @Override
-        public void sendMessage(Reply message) {
+        public void sendMessage(EncodedResponse message) {
             sent++;
         }
 
@@ -66,13 +66,13 @@ class WatchOutboxTest {
         }
 
         @Override
-        public MethodDescriptor<Object, Reply> getMethodDescriptor() {
+        public MethodDescriptor<Object, EncodedResponse> getMethodDescriptor() {
             throw new UnsupportedOperationException();
         }
     }
 
     /** Sends requests as long as the server reads them, and returns their number. */
-    private int answerWhatIsRead(int already) {
+    private int responseWhatIsRead(int already) {
         int answered = already;
         while (answered < call.asked && answered < FLOOD) {
             outbox.answer(1, WatchResponse.getDefaultInstance());
@@ -85,14 +85,14 @@ class WatchOutboxTest {
 
     @Test
     void requestsAreNotReadWhileAnswersWait() {
-        int answered = answerWhatIsRead(0);
+        int answered = responseWhatIsRead(0);
         assertThat(answered).isLessThan(1000);
         assertThat(outbox.hasRoom()).as("room for progress notifications").isFalse();
 
         call.isReady = true;
         outbox.wake();
         assertThat(call.sent).isEqualTo(answered);
-        assertThat(answerWhatIsRead(answered)).isEqualTo(FLOOD);
+        assertThat(responseWhatIsRead(answered)).isEqualTo(FLOOD);
         assertThat(call.sent).isEqualTo(FLOOD);
     }
 }

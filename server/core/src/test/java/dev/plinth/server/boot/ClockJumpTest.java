@@ -237,11 +237,11 @@ class ClockJumpTest {
                         .watch(
                                 new StreamObserver<>() {
                                     @Override
-                                    public void onNext(WatchResponse answer) {
-                                        if (answer.getCreated()) {
+                                    public void onNext(WatchResponse response) {
+                                        if (response.getCreated()) {
                                             watching.complete(null);
                                         }
-                                        for (Event event : answer.getEventsList()) {
+                                        for (Event event : response.getEventsList()) {
                                             if (event.getType() == Event.EventType.DELETE) {
                                                 deleted.complete(null);
                                             }

@@ -200,12 +200,13 @@ class DiscoveryFlagsTest {
         KVGrpc.KVImplBase empty =
                 new KVGrpc.KVImplBase() {
                     @Override
-                    public void range(RangeRequest request, StreamObserver<RangeResponse> answer) {
+                    public void range(
+                            RangeRequest request, StreamObserver<RangeResponse> response) {
                         minutes.complete(
                                 Objects.requireNonNull(Context.current().getDeadline())
                                         .timeRemaining(TimeUnit.MINUTES));
-                        answer.onNext(RangeResponse.getDefaultInstance());
-                        answer.onCompleted();
+                        response.onNext(RangeResponse.getDefaultInstance());
+                        response.onCompleted();
                     }
                 };
         Server service =

@@ -106,10 +106,10 @@ class IntervalFlagsTest {
                             request("/v3/watch", "{\"create_request\":{\"key\":\"bA==\"}}"),
                             HttpResponse.BodyHandlers.ofLines());
             try (Stream<String> lines = watch.body()) {
-                var answers = lines.iterator();
-                assertThat(answers.next()).contains("\"created\":true");
+                var responses = lines.iterator();
+                assertThat(responses.next()).contains("\"created\":true");
                 clock.move(time);
-                assertThat(answers.next()).contains("\"type\":\"DELETE\"");
+                assertThat(responses.next()).contains("\"type\":\"DELETE\"");
             }
         }
 

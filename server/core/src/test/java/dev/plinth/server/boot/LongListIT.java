@@ -125,7 +125,7 @@ class LongListIT {
             assertAllValuesAreFromTheFirstRound(merged.build());
             reader.take();
             assertThat(reader.closed.get(60, TimeUnit.SECONDS)).isEqualTo(Status.OK);
-            assertAllValuesAreFromTheFirstRound(reader.answer.join());
+            assertAllValuesAreFromTheFirstRound(reader.response.join());
 
             client.stub.compact(
                     CompactionRequest.newBuilder()
@@ -197,11 +197,11 @@ class LongListIT {
         throw new AssertionError("no resident size");
     }
 
-    /** A call that reads the answer only on request. */
+    /** A call that reads the response only on request. */
     private static final class LazyReader extends ClientCall.Listener<RangeResponse> {
         final ClientCall<RangeRequest, RangeResponse> call;
         final CompletableFuture<Void> begun = new CompletableFuture<>();
-        final CompletableFuture<RangeResponse> answer = new CompletableFuture<>();
+        final CompletableFuture<RangeResponse> response = new CompletableFuture<>();
         final CompletableFuture<Status> closed = new CompletableFuture<>();
 
         LazyReader(ClientCall<RangeRequest, RangeResponse> call) {
@@ -215,7 +215,7 @@ class LongListIT {
 
         @Override
         public void onMessage(RangeResponse message) {
-            answer.complete(message);
+            response.complete(message);
         }
 
         @Override

@@ -116,8 +116,8 @@ class NumericFlagsTest {
                 "--auto-compaction-retention=9223372036854775807 | revision",
                 "--auto-compaction-retention= | revision"
             })
-    void memberServesWithExtremeValues(String flag, String answer) throws Exception {
-        assertThat(putWith(List.of(flag))).contains(answer);
+    void memberServesWithExtremeValues(String flag, String response) throws Exception {
+        assertThat(putWith(List.of(flag))).contains(response);
     }
 
     @ParameterizedTest
@@ -139,7 +139,7 @@ class NumericFlagsTest {
         return ConfigRules.conclude(new FlagParser(FlagTable.standard()).parse(flags).values());
     }
 
-    /** Starts a member with these flags and returns its answer to a put. */
+    /** Starts a member with these flags and returns its response to a put. */
     private String putWith(List<String> given) throws Exception {
         int port = freePort();
         List<String> flags =
@@ -155,9 +155,9 @@ class NumericFlagsTest {
                 EmbeddedMember.start(flags, quiet(), () -> hasFailed.set(true))) {
             member.awaitServing(Duration.ofSeconds(60));
             assertThat(post(port, "range")).contains("revision");
-            String answer = post(port, "put");
+            String response = post(port, "put");
             assertThat(hasFailed).isFalse();
-            return answer;
+            return response;
         }
     }
 

@@ -14,7 +14,7 @@ import org.jspecify.annotations.Nullable;
 /**
  * A call without a client. It counts what the server reads and sends, and remembers how it ended.
  */
-public final class FakeCall<Q> extends ServerCall<Q, Reply> {
+public final class FakeCall<Q> extends ServerCall<Q, EncodedResponse> {
     private final MethodDescriptor<?, ?> method;
 
     /** What is known about the connection. */
@@ -24,7 +24,7 @@ public final class FakeCall<Q> extends ServerCall<Q, Reply> {
     public int sent;
 
     /** Gets each message while it is being sent, because its data may not be there later. */
-    public Consumer<Reply> receiver = _ -> {};
+    public Consumer<EncodedResponse> receiver = _ -> {};
 
     /** If set, sending fails with it. */
     public @Nullable RuntimeException fault;
@@ -57,7 +57,7 @@ public final class FakeCall<Q> extends ServerCall<Q, Reply> {
     public void sendHeaders(Metadata headers) {}
 
     @Override
-    public void sendMessage(Reply message) {
+    public void sendMessage(EncodedResponse message) {
         if (fault != null) {
             throw fault;
         }
@@ -78,7 +78,7 @@ public final class FakeCall<Q> extends ServerCall<Q, Reply> {
 
     @Override
     @SuppressWarnings("unchecked") // only its name is used
-    public MethodDescriptor<Q, Reply> getMethodDescriptor() {
-        return (MethodDescriptor<Q, Reply>) method;
+    public MethodDescriptor<Q, EncodedResponse> getMethodDescriptor() {
+        return (MethodDescriptor<Q, EncodedResponse>) method;
     }
 }

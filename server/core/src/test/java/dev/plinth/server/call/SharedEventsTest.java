@@ -21,17 +21,17 @@ class SharedEventsTest {
                     .build()
                     .toByteArray();
 
-    private static Reply reply(byte[]... events) {
-        return Reply.of(1, 2, 3, 4, WatchBody.of(5, true, List.of(events)));
+    private static EncodedResponse respond(byte[]... events) {
+        return EncodedResponse.of(1, 2, 3, 4, WatchBody.of(5, true, List.of(events)));
     }
 
-    private static WatchResponse received(Reply reply) {
-        return SharedEvents.WATCH.parseResponse(ReplyMarshaller.INSTANCE.stream(reply));
+    private static WatchResponse received(EncodedResponse reply) {
+        return SharedEvents.WATCH.parseResponse(ResponseMarshaller.INSTANCE.stream(reply));
     }
 
     @Test
     void callersInTheProcessGetTheSameMessageAsOthers() throws IOException {
-        Reply reply = reply(EVENT, EVENT);
+        EncodedResponse reply = respond(EVENT, EVENT);
 
         assertThat(received(reply)).isEqualTo(WatchResponse.parseFrom(reply.toByteArray()));
     }
@@ -43,15 +43,15 @@ class SharedEventsTest {
         byte[] fields = EventEncoder.asResponseFields(events);
         WatchBody joined = new WatchBody(5, false, events, fields, separate.size());
 
-        assertThat(Reply.withoutHeader(joined).toByteArray())
-                .isEqualTo(Reply.withoutHeader(separate).toByteArray());
+        assertThat(EncodedResponse.withoutHeader(joined).toByteArray())
+                .isEqualTo(EncodedResponse.withoutHeader(separate).toByteArray());
     }
 
     @Test
     void valuesAreNotCopied() {
         byte[] event = EVENT.clone();
 
-        WatchResponse response = received(reply(event));
+        WatchResponse response = received(respond(event));
         event[event.length - 1] = '!';
 
         assertThat(response.getEvents(0).getKv().getValue().toStringUtf8()).isEqualTo("leade!");
@@ -59,9 +59,9 @@ class SharedEventsTest {
 
     @Test
     void otherReadersGetTheBytes() throws IOException {
-        Reply reply = reply(EVENT);
+        EncodedResponse reply = respond(EVENT);
 
-        assertThat(ReplyMarshaller.INSTANCE.stream(reply).readAllBytes())
+        assertThat(ResponseMarshaller.INSTANCE.stream(reply).readAllBytes())
                 .isEqualTo(reply.toByteArray());
     }
 }

@@ -28,7 +28,7 @@ final class LockServiceTest {
     private final List<String> deleted = new ArrayList<>();
     private final List<Status.Code> ends = new ArrayList<>();
 
-    /** Nobody else wants the lock, but the caller leaves before it gets the answer. */
+    /** Nobody else wants the lock, but the caller leaves before it gets the response. */
     private final class Keys extends KVGrpc.KVImplBase {
         @Override
         public void txn(TxnRequest request, StreamObserver<TxnResponse> observer) {
@@ -53,7 +53,7 @@ final class LockServiceTest {
         }
     }
 
-    private final class Answer implements StreamObserver<LockResponse> {
+    private final class Response implements StreamObserver<LockResponse> {
         @Override
         public void onNext(LockResponse response) {}
 
@@ -85,7 +85,7 @@ final class LockServiceTest {
                             .setName(ByteString.copyFromUtf8("door"))
                             .setLease(7)
                             .build();
-            caller.run(() -> new LockService(channel).lock(request, new Answer()));
+            caller.run(() -> new LockService(channel).lock(request, new Response()));
         } finally {
             channel.shutdownNow();
             server.shutdownNow();

@@ -49,7 +49,7 @@ final class AppendUrgencyTest {
     }
 
     @Test
-    void newAnswerCannotWait() {
+    void newResponseCannotWait() {
         assertThat(isUrgent(append(NEW_COMMIT, answer(10), answer(11)))).isTrue();
     }
 
@@ -73,7 +73,7 @@ final class AppendUrgencyTest {
     }
 
     @Test
-    void sameAnswerIsNewToAnotherLeader() {
+    void sameResponseIsNewToAnotherLeader() {
         assertThat(isUrgent(append(new HardState(3, 0, 9)))).isTrue();
         assertThat(isUrgent(append(new HardState(3, 0, 10), answer(10)))).isTrue();
     }

@@ -25,7 +25,7 @@ final class ChangeWithoutLeaderTest {
     @Test
     void changeIsProposedOnceThereIsALeader() {
         MemoryLog log = new MemoryLog();
-        List<String> answers = new ArrayList<>();
+        List<String> responses = new ArrayList<>();
         try (OneMember member = new OneMember(dir.resolve("db"), log, 2, false)) {
             member.settle();
             member.consensus
@@ -35,16 +35,16 @@ final class ChangeWithoutLeaderTest {
                             new ApplyLoop.MemberChangeWaiter() {
                                 @Override
                                 public void applied(List<ClusterMember> members) {
-                                    answers.add("applied");
+                                    responses.add("applied");
                                 }
 
                                 @Override
                                 public void failed(RefusedException reason) {
-                                    answers.add(String.valueOf(reason.getMessage()));
+                                    responses.add(String.valueOf(reason.getMessage()));
                                 }
                             });
             member.settle();
-            assertThat(answers).isEmpty();
+            assertThat(responses).isEmpty();
 
             member.advance(2 * ELECTION_TICKS * OneMember.TICK_NANOS);
             for (MessageType vote : List.of(MessageType.PRE_VOTE_RESP, MessageType.VOTE_RESP)) {
@@ -56,7 +56,7 @@ final class ChangeWithoutLeaderTest {
             Entry last = log.durableEntries().getLast();
             assertThat(last.type()).isEqualTo(EntryType.CONF_CHANGE);
             assertThat(last.term()).isEqualTo(2);
-            assertThat(answers).isEmpty();
+            assertThat(responses).isEmpty();
         }
     }
 }

@@ -29,7 +29,7 @@ final class StalledLeaderTest {
     @TempDir Path dir;
 
     private final MemoryLog log = new MemoryLog();
-    private final List<String> answers = new ArrayList<>();
+    private final List<String> responses = new ArrayList<>();
     private OneMember member;
 
     @BeforeEach
@@ -69,12 +69,12 @@ final class StalledLeaderTest {
                         new Barrier() {
                             @Override
                             public void passed() {
-                                answers.add("passed");
+                                responses.add("passed");
                             }
 
                             @Override
                             public void failed(RefusedException reason) {
-                                answers.add(reason.error().toString());
+                                responses.add(reason.error().toString());
                             }
                         });
     }
@@ -82,7 +82,7 @@ final class StalledLeaderTest {
     @Test
     void leadershipIsConfirmedWhilePeersAnswer() {
         ensureLeadership();
-        assertThat(answers).containsExactly("passed");
+        assertThat(responses).containsExactly("passed");
     }
 
     @Test
@@ -90,16 +90,16 @@ final class StalledLeaderTest {
         member.stall(5 * ELECTION_TICKS * OneMember.TICK_NANOS);
         member.raftTurn();
         ensureLeadership();
-        assertThat(answers).isEmpty();
+        assertThat(responses).isEmpty();
         receive(MessageType.HEARTBEAT, TERM + 1);
-        assertThat(answers).isNotEmpty().doesNotContain("passed");
+        assertThat(responses).isNotEmpty().doesNotContain("passed");
     }
 
     @Test
     void leadershipIsNotConfirmedDuringAStall() {
         member.stall(5 * ELECTION_TICKS * OneMember.TICK_NANOS);
         ensureLeadership();
-        assertThat(answers).isEmpty();
+        assertThat(responses).isEmpty();
     }
 
     /** The other member leads already, and this one forwards proposals to it. */

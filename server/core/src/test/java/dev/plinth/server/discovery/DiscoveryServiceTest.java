@@ -50,7 +50,7 @@ final class DiscoveryServiceTest {
 
     private final class Registry extends KVGrpc.KVImplBase {
         @Override
-        public void range(RangeRequest request, StreamObserver<RangeResponse> answer) {
+        public void range(RangeRequest request, StreamObserver<RangeResponse> response) {
             String key = request.getKey().toStringUtf8();
             RangeResponse.Builder found = RangeResponse.newBuilder();
             stored.forEach((name, value) -> {
@@ -61,27 +61,27 @@ final class DiscoveryServiceTest {
                                     .setValue(ByteString.copyFromUtf8(value)));
                 }
             });
-            answer.onNext(found.build());
-            answer.onCompleted();
+            response.onNext(found.build());
+            response.onCompleted();
         }
 
         @Override
-        public void put(PutRequest request, StreamObserver<PutResponse> answer) {
+        public void put(PutRequest request, StreamObserver<PutResponse> response) {
             stored.put(request.getKey().toStringUtf8(), request.getValue().toStringUtf8());
-            answer.onNext(PutResponse.getDefaultInstance());
-            answer.onCompleted();
+            response.onNext(PutResponse.getDefaultInstance());
+            response.onCompleted();
         }
     }
 
     /** The other member registers, and its revision is compacted before the watch begins. */
     private final class CompactedWatch extends WatchGrpc.WatchImplBase {
         @Override
-        public StreamObserver<WatchRequest> watch(StreamObserver<WatchResponse> answer) {
+        public StreamObserver<WatchRequest> watch(StreamObserver<WatchResponse> response) {
             return new StreamObserver<>() {
                 @Override
                 public void onNext(WatchRequest request) {
                     stored.put(REGISTRY + "members/b", "b=http://b:1");
-                    answer.onNext(
+                    response.onNext(
                             WatchResponse.newBuilder()
                                     .setCanceled(true)
                                     .setCompactRevision(9)
@@ -100,13 +100,13 @@ final class DiscoveryServiceTest {
     private final class Logins extends AuthGrpc.AuthImplBase {
         @Override
         public void authenticate(
-                AuthenticateRequest request, StreamObserver<AuthenticateResponse> answer) {
+                AuthenticateRequest request, StreamObserver<AuthenticateResponse> response) {
             callsWithToken.set(0);
-            answer.onNext(
+            response.onNext(
                     AuthenticateResponse.newBuilder()
                             .setToken("token" + logins.incrementAndGet())
                             .build());
-            answer.onCompleted();
+            response.onCompleted();
         }
     }
 

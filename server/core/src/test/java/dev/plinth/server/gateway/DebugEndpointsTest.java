@@ -21,9 +21,9 @@ final class DebugEndpointsTest {
             new DebugEndpoints(new FakeMember(), true, List.of(), Runnable::run);
 
     private byte[] request(HttpMethod method, String action) {
-        CollectedAnswer answer = new CollectedAnswer();
-        endpoints.handle(method, "/debug/flight-recorder/" + action, answer);
-        return answer.body.toByteArray();
+        CollectedResponse response = new CollectedResponse();
+        endpoints.handle(method, "/debug/flight-recorder/" + action, response);
+        return response.body.toByteArray();
     }
 
     /** People send recordings to others who help them. */

@@ -6,7 +6,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import com.google.protobuf.Message;
 import dev.plinth.api.etcdserverpb.WatchGrpc;
 import dev.plinth.api.etcdserverpb.WatchResponse;
-import dev.plinth.server.gateway.json.JsonAnswers;
+import dev.plinth.server.gateway.json.JsonResponses;
 import dev.plinth.server.gateway.json.JsonShape;
 import io.grpc.CallOptions;
 import io.grpc.Channel;
@@ -21,7 +21,7 @@ final class GatewayCallTest {
     private static final int MESSAGE_BYTES_MAX = 100;
 
     private final Services services = new Services();
-    private final CollectedAnswer answer = new CollectedAnswer();
+    private final CollectedResponse response = new CollectedResponse();
 
     @Test
     @SuppressWarnings("unchecked") // all messages of the API are protobuf messages
@@ -33,9 +33,9 @@ final class GatewayCallTest {
                         (MethodDescriptor<Message, Message>) method,
                         CallOptions.DEFAULT,
                         new Metadata(),
-                        new JsonAnswers(
+                        new JsonResponses(
                                 WatchResponse.getDescriptor(), true, new JsonShape.Shapes()),
-                        answer,
+                        response,
                         Runnable::run,
                         Runnable::run,
                         MESSAGE_BYTES_MAX);
@@ -46,8 +46,8 @@ final class GatewayCallTest {
         String key = "AAAA".repeat(MESSAGE_BYTES_MAX / 3 + 1);
         call.content(
                 Unpooled.copiedBuffer("{\"create_request\":{\"key\":\"" + key + "\"}}", UTF_8));
-        assertThat(answer.text()).contains("grpc: received message larger than max (");
-        assertThat(answer.isFinished).isTrue();
+        assertThat(response.text()).contains("grpc: received message larger than max (");
+        assertThat(response.isFinished).isTrue();
         assertThat(services.sent).isEqualTo(1);
         assertThat(services.cancelled).isTrue();
     }

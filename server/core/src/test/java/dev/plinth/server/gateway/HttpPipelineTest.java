@@ -29,13 +29,13 @@ final class HttpPipelineTest {
         sent.writeByte(0).writeByte(name.length).writeBytes(name).writeByte(0);
         channel.writeInbound(sent);
 
-        ByteBuf answer = Unpooled.buffer();
+        ByteBuf response = Unpooled.buffer();
         for (ByteBuf part = channel.readOutbound(); part != null; part = channel.readOutbound()) {
-            answer.writeBytes(part);
+            response.writeBytes(part);
             part.release();
         }
-        int lastFrame = answer.writerIndex() - Http2CodecUtil.RST_STREAM_FRAME_LENGTH;
-        assertThat(answer.getByte(lastFrame + 3)).isEqualTo(Http2FrameTypes.RST_STREAM);
+        int lastFrame = response.writerIndex() - Http2CodecUtil.RST_STREAM_FRAME_LENGTH;
+        assertThat(response.getByte(lastFrame + 3)).isEqualTo(Http2FrameTypes.RST_STREAM);
         assertThat(channel.isOpen()).isTrue();
         channel.finishAndReleaseAll();
     }

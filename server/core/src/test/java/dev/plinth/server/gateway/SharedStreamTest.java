@@ -19,8 +19,8 @@ import org.junit.jupiter.params.provider.ValueSource;
 final class SharedStreamTest {
     private final List<Recorder> exchanges = new ArrayList<>();
     private final HttpConnection.Dispatcher dispatcher =
-            (_, answer, _, _) -> {
-                exchanges.add(new Recorder(answer));
+            (_, response, _, _) -> {
+                exchanges.add(new Recorder(response));
                 return exchanges.getLast();
             };
     private final TestClient client =
@@ -29,14 +29,14 @@ final class SharedStreamTest {
                     (stream, head) -> SharedStream.begin(stream, head, dispatcher));
 
     private static final class Recorder implements Exchange {
-        final HttpAnswer answer;
+        final HttpResponder response;
         final StringBuilder body = new StringBuilder();
         final List<String> events = new ArrayList<>();
         boolean hasRoom = true;
         Runnable onContent = () -> {};
 
-        Recorder(HttpAnswer answer) {
-            this.answer = answer;
+        Recorder(HttpResponder response) {
+            this.response = response;
         }
 
         @Override
@@ -93,9 +93,9 @@ final class SharedStreamTest {
     void requestIsAnsweredWithoutTheHeadersOfHttp1() {
         Recorder exchange = open(request("POST").add("content-length", "4"));
         client.data(1, ascii("as"), false).data(1, ascii("ks"), true).exchange();
-        exchange.answer.header("X-Own", "1");
-        exchange.answer.header("Connection", "close");
-        exchange.answer.reply(HttpResponseStatus.OK, "a/b", ascii("yes"));
+        exchange.response.header("X-Own", "1");
+        exchange.response.header("Connection", "close");
+        exchange.response.respond(HttpResponseStatus.OK, "a/b", ascii("yes"));
         assertThat(client.exchange())
                 .containsExactly(
                         "HEADERS 1 :status=200 x-own=1 content-type=a/b content-length=3",
@@ -107,7 +107,7 @@ final class SharedStreamTest {
 
     @Test
     void answerToHeadHasALengthButNoBody() {
-        open(request("HEAD")).answer.reply(HttpResponseStatus.OK, "", ascii("yes"));
+        open(request("HEAD")).response.respond(HttpResponseStatus.OK, "", ascii("yes"));
         assertThat(client.exchange()).containsExactly("HEADERS 1 :status=200 content-length=3 END");
     }
 
@@ -154,7 +154,7 @@ final class SharedStreamTest {
         assertThat(client.data(1, new byte[256 << 10], false).exchange()).isEmpty();
         assertThat(exchange.body).isEmpty();
         exchange.hasRoom = true;
-        exchange.answer.readOn();
+        exchange.response.readOn();
         assertThat(client.exchange()).containsExactly("WINDOW 1 262144");
         assertThat(exchange.body).hasSize(256 << 10);
     }
@@ -171,7 +171,7 @@ final class SharedStreamTest {
     @Test
     void exchangeThatCutsOffItsAnswerIsNotToldOfAnEnd() {
         Recorder exchange = open(request("POST"));
-        exchange.onContent = exchange.answer::cutOff;
+        exchange.onContent = exchange.response::cutOff;
         assertThat(client.data(1, ascii("a"), true).exchange()).containsExactly("RESET 1 CANCEL");
         assertThat(exchange.events).containsExactly("aborted");
     }
@@ -180,12 +180,12 @@ final class SharedStreamTest {
     void bodyIsNotReadWhileTheClientDoesNotTakeTheAnswer() {
         client.initialWindow(0);
         Recorder exchange = open(request("POST"));
-        exchange.answer.begin(HttpResponseStatus.OK, "");
-        exchange.answer.chunk(new byte[40_000], true);
+        exchange.response.begin(HttpResponseStatus.OK, "");
+        exchange.response.chunk(new byte[40_000], true);
         client.data(1, ascii("a"), true).exchange();
-        assertThat(exchange.answer.isWritable()).isFalse();
+        assertThat(exchange.response.isWritable()).isFalse();
         assertThat(exchange.body).isEmpty();
-        exchange.answer.finish();
+        exchange.response.finish();
         assertThat(client.window(1, 40_000).exchange()).endsWith("DATA 1 0 END");
         assertThat(exchange.events).containsExactly("writable", "end");
     }

@@ -31,7 +31,7 @@ class SlowSendersTest {
         @Override
         public Exchange dispatch(
                 HttpRequest request,
-                HttpAnswer answer,
+                HttpResponder response,
                 Executor loop,
                 @Nullable RemoteIdentity identity) {
             if (request.uri().equals("/download")) {
@@ -109,7 +109,7 @@ class SlowSendersTest {
         assertThat(channel.isOpen()).isFalse();
     }
 
-    /** The end of the request waits until the client has read enough of the answer. */
+    /** The end of the request waits until the client has read enough of the response. */
     @Test
     void slowReaderDoesNotTimeOut() {
         send("GET /download HTTP/1.1\r\n\r\n");

@@ -43,8 +43,8 @@ final class FramingTest extends OpenConnection {
                 .takeUnsent();
     }
 
-    private void assertUnderstood(List<String> answers) {
-        assertThat(answers).containsExactly("SETTINGS ACK", "PING ACK 42");
+    private void assertUnderstood(List<String> responses) {
+        assertThat(responses).containsExactly("SETTINGS ACK", "PING ACK 42");
         Request first = requests.get(requests.size() - 2);
         assertThat(first.headers).containsExactly(":method=POST", ":path=/", "name=value");
         assertThat(first.body.toByteArray()).isEqualTo(bytes(20));
@@ -58,9 +58,9 @@ final class FramingTest extends OpenConnection {
         int length = conversation().length;
         for (int at = 1; at < length; at++) {
             byte[] all = conversation();
-            List<String> answers = new ArrayList<>(client.raw(Arrays.copyOf(all, at)).exchange());
-            answers.addAll(client.raw(Arrays.copyOfRange(all, at, length)).exchange());
-            assertUnderstood(answers);
+            List<String> responses = new ArrayList<>(client.raw(Arrays.copyOf(all, at)).exchange());
+            responses.addAll(client.raw(Arrays.copyOfRange(all, at, length)).exchange());
+            assertUnderstood(responses);
         }
     }
 

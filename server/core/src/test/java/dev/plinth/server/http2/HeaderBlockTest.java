@@ -12,7 +12,7 @@ final class HeaderBlockTest extends OpenConnection {
     private static final HeaderBlock HEAD = HeaderBlock.headers(200).buildWithFrequent("a", "1");
     private static final HeaderBlock TAIL = HeaderBlock.trailers().buildWithFrequent("b", "2");
 
-    private void assertAnswerIsDecoded(int stream) {
+    private void assertResponseIsDecoded(int stream) {
         Request request = ask(stream);
         request.stream.writeHeaders(HEAD, false);
         request.answer(TAIL);
@@ -31,8 +31,8 @@ final class HeaderBlockTest extends OpenConnection {
 
     @Test
     void frequentHeaderTakesOneByteFromItsSecondUse() {
-        assertAnswerIsDecoded(1);
-        assertAnswerIsDecoded(3);
+        assertResponseIsDecoded(1);
+        assertResponseIsDecoded(3);
         ask(5).answer(TAIL);
         assertThat(client.skipFrames()).isEqualTo(FRAME_HEADER_LENGTH + 1);
     }
@@ -40,12 +40,12 @@ final class HeaderBlockTest extends OpenConnection {
     @ParameterizedTest
     @ValueSource(ints = {0, 40, 4095, 65_536})
     void clientMayChangeItsTableAtAnyTime(int bytes) throws Http2Exception {
-        assertAnswerIsDecoded(1);
+        assertResponseIsDecoded(1);
         client.headerTable(bytes);
-        assertAnswerIsDecoded(3);
+        assertResponseIsDecoded(3);
         client.headerTable(0);
-        assertAnswerIsDecoded(5);
+        assertResponseIsDecoded(5);
         client.headerTable(4096);
-        assertAnswerIsDecoded(7);
+        assertResponseIsDecoded(7);
     }
 }

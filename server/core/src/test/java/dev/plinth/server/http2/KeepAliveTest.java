@@ -12,11 +12,11 @@ import org.junit.jupiter.api.Test;
 final class KeepAliveTest extends OpenConnection {
     private static final Duration PAUSE = ofSeconds(5);
     private static final Duration SILENCE = ofSeconds(60);
-    private static final Duration ANSWER = ofSeconds(20);
+    private static final Duration RESPONSE = ofSeconds(20);
     private static final ConnectionSettings COUNTING =
             new ConnectionSettings(10, PAUSE.toNanos(), 0, 0);
     private static final ConnectionSettings ASKING =
-            new ConnectionSettings(10, 0, SILENCE.toNanos(), ANSWER.toNanos());
+            new ConnectionSettings(10, 0, SILENCE.toNanos(), RESPONSE.toNanos());
 
     private List<String> pingAfter(Duration pause) {
         client.after(pause);
@@ -70,7 +70,7 @@ final class KeepAliveTest extends OpenConnection {
         open(1);
         assertThat(client.after(SILENCE.minusNanos(1))).isEmpty();
         assertThat(client.after(Duration.ofNanos(1))).containsExactly("PING 0");
-        assertThat(client.after(ANSWER)).isEmpty();
+        assertThat(client.after(RESPONSE)).isEmpty();
         assertThat(client.socket().isOpen()).isFalse();
     }
 
@@ -79,15 +79,15 @@ final class KeepAliveTest extends OpenConnection {
         reconnect(ASKING);
         assertThat(client.after(SILENCE)).containsExactly("PING 0");
         client.window(0, 1).exchange();
-        assertThat(client.after(ANSWER)).isEmpty();
+        assertThat(client.after(RESPONSE)).isEmpty();
         client.window(0, 1).exchange();
-        assertThat(client.after(SILENCE.minus(ANSWER))).isEmpty();
-        assertThat(client.after(ANSWER)).containsExactly("PING 0");
+        assertThat(client.after(SILENCE.minus(RESPONSE))).isEmpty();
+        assertThat(client.after(RESPONSE)).containsExactly("PING 0");
     }
 
     @Test
     void serverWaitsAtLeastASecondBeforeItPings() {
-        reconnect(new ConnectionSettings(10, 0, 1, ANSWER.toNanos()));
+        reconnect(new ConnectionSettings(10, 0, 1, RESPONSE.toNanos()));
         assertThat(client.after(ofMillis(999))).isEmpty();
         assertThat(client.after(ofMillis(1))).containsExactly("PING 0");
     }

@@ -157,8 +157,8 @@ public final class TestClient implements AutoCloseable {
         return this;
     }
 
-    public TestClient ping(boolean isAnswer, long content) {
-        var _ = writer.writePing(ctx, isAnswer, content, ctx.newPromise());
+    public TestClient ping(boolean isResponse, long content) {
+        var _ = writer.writePing(ctx, isResponse, content, ctx.newPromise());
         return this;
     }
 

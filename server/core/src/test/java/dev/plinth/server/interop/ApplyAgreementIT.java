@@ -304,14 +304,14 @@ class ApplyAgreementIT {
     }
 
     private void through(ClusterNode node, String what, Function<Channel, Message> request) {
-        String answer;
+        String response;
         try {
-            answer = "carried out: " + request.apply(node.channel());
+            response = "carried out: " + request.apply(node.channel());
         } catch (StatusRuntimeException refused) {
-            answer = String.valueOf(refused.getMessage());
+            response = String.valueOf(refused.getMessage());
         }
         assertThat(state(members.getLast()))
-                .as("after %s through %s, %s", what, node, answer)
+                .as("after %s through %s, %s", what, node, response)
                 .isEqualTo(state(members.getFirst()));
     }
 

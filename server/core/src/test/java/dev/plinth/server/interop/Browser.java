@@ -166,15 +166,17 @@ final class Browser implements AutoCloseable {
 
     /** Evaluates a JavaScript expression in the page and awaits it if it is a promise. */
     JsonElement evaluate(String expression) {
-        JsonObject answer =
+        JsonObject response =
                 send(
                         "Runtime.evaluate",
                         Map.of(
                                 "expression", expression,
                                 "awaitPromise", true,
                                 "returnByValue", true));
-        assertThat(answer.has("exceptionDetails")).as("%s gives %s", expression, answer).isFalse();
-        JsonElement value = answer.getAsJsonObject("result").get("value");
+        assertThat(response.has("exceptionDetails"))
+                .as("%s gives %s", expression, response)
+                .isFalse();
+        JsonElement value = response.getAsJsonObject("result").get("value");
         return value == null ? JsonNull.INSTANCE : value;
     }
 
@@ -278,10 +280,10 @@ final class Browser implements AutoCloseable {
         if (!session.isEmpty()) {
             message.addProperty("sessionId", session);
         }
-        CompletableFuture<JsonObject> answer = new CompletableFuture<>();
-        waiting.put(id, answer);
+        CompletableFuture<JsonObject> response = new CompletableFuture<>();
+        waiting.put(id, response);
         socket.sendText(message.toString(), true).join();
-        JsonObject said = answer.orTimeout(LIMIT_SECONDS, TimeUnit.SECONDS).join();
+        JsonObject said = response.orTimeout(LIMIT_SECONDS, TimeUnit.SECONDS).join();
         assertThat(said.has("error")).as("%s: %s", method, said).isFalse();
         return said.getAsJsonObject("result");
     }
@@ -289,9 +291,9 @@ final class Browser implements AutoCloseable {
     private void heard(String text) {
         JsonObject message = JsonParser.parseString(text).getAsJsonObject();
         if (message.has("id")) {
-            CompletableFuture<JsonObject> answer = waiting.remove(message.get("id").getAsInt());
-            if (answer != null) {
-                answer.complete(message);
+            CompletableFuture<JsonObject> response = waiting.remove(message.get("id").getAsInt());
+            if (response != null) {
+                response.complete(message);
             }
             return;
         }
@@ -338,7 +340,7 @@ final class Browser implements AutoCloseable {
         public void onError(WebSocket from, Throwable failure) {
             UncheckedIOException gone =
                     new UncheckedIOException(new IOException("Chromium is gone", failure));
-            waiting.values().forEach(answer -> answer.completeExceptionally(gone));
+            waiting.values().forEach(response -> response.completeExceptionally(gone));
         }
     }
 }

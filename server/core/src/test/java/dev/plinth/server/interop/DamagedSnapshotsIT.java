@@ -134,11 +134,11 @@ class DamagedSnapshotsIT {
     }
 
     private static long count(ServerProcess server) {
-        String answer =
+        String response =
                 Http.post(
                         server,
                         "/v3/kv/range",
                         "{\"key\":\"AA==\",\"range_end\":\"AA==\",\"count_only\":true}");
-        return Long.parseLong(answer.replaceAll("(?s).*\"count\":\"(\\d+)\".*", "$1"));
+        return Long.parseLong(response.replaceAll("(?s).*\"count\":\"(\\d+)\".*", "$1"));
     }
 }

@@ -69,7 +69,7 @@ import java.util.concurrent.TimeUnit;
 final class DifferentialPeer implements AutoCloseable {
     private static final Metadata.Key<String> TOKEN =
             Metadata.Key.of("token", Metadata.ASCII_STRING_MARSHALLER);
-    private static final long ANSWER_SECONDS = 300;
+    private static final long RESPONSE_SECONDS = 300;
 
     private final ManagedChannel channel;
     private final Map<String, Channel> callers = new HashMap<>();
@@ -97,7 +97,7 @@ final class DifferentialPeer implements AutoCloseable {
         return TextFormat.printer().emittingSingleLine(true).printToString(message);
     }
 
-    /** The newest revision in any answer. */
+    /** The newest revision in any response. */
     long revision() {
         return revision;
     }
@@ -168,7 +168,7 @@ final class DifferentialPeer implements AutoCloseable {
         };
     }
 
-    /** The answer to a new watch: created or refused. Its events are compared separately. */
+    /** The response to a new watch: created or refused. Its events are compared separately. */
     private static WatchResponse createWatcher(WatchCreateRequest request, Channel on)
             throws InterruptedException, StatusException {
         BlockingClientCall<WatchRequest, WatchResponse> watch =
@@ -185,7 +185,7 @@ final class DifferentialPeer implements AutoCloseable {
     /** Events since the last call, up to the given revision. */
     List<String> eventsUpTo(long newest) throws Exception {
         while (seenUpTo < newest) {
-            WatchResponse response = allEvents.read(ANSWER_SECONDS, TimeUnit.SECONDS);
+            WatchResponse response = allEvents.read(RESPONSE_SECONDS, TimeUnit.SECONDS);
             seen.addAll(response.getEventsList());
             seenUpTo = Math.max(seenUpTo, response.getHeader().getRevision());
         }
@@ -201,8 +201,8 @@ final class DifferentialPeer implements AutoCloseable {
     }
 
     /**
-     * The answer without fields that always vary, such as IDs, the term, remaining TTLs and tokens,
-     * and without those that 3.7 omits.
+     * The response without fields that always vary, such as IDs, the term, remaining TTLs and
+     * tokens, and without those that 3.7 omits.
      */
     private Message comparable(Message request, Message response) {
         Message.Builder builder = response.toBuilder();

@@ -246,9 +246,9 @@ class EndpointAccessIT {
     }
 
     private String post(String path, String body) {
-        String answer = Http.post(full.server(), "/v3/" + path, body);
-        assertThat(answer).doesNotContain("\"code\"");
-        return answer;
+        String response = Http.post(full.server(), "/v3/" + path, body);
+        assertThat(response).doesNotContain("\"code\"");
+        return response;
     }
 
     @AfterAll
@@ -285,9 +285,9 @@ class EndpointAccessIT {
                             case KEYS -> user.equals("keeper");
                             default -> false;
                         };
-                String answer = answer(call, headers);
-                if (isRefusal(answer) == isOpen) {
-                    wrong.add("'" + user + "' " + call + ": " + answer);
+                String response = answer(call, headers);
+                if (isRefusal(response) == isOpen) {
+                    wrong.add("'" + user + "' " + call + ": " + response);
                 }
             }
         }
@@ -301,9 +301,9 @@ class EndpointAccessIT {
             Message request = REQUESTS.get(shortName(call));
             String body = request == null ? "{}" : JsonFormat.printer().print(request);
             for (String path : call.paths()) {
-                String answer = firstLine(path, body);
-                if (isRefusal(answer) == (call.access() == Access.ANYBODY)) {
-                    wrong.add(path + ": " + answer);
+                String response = firstLine(path, body);
+                if (isRefusal(response) == (call.access() == Access.ANYBODY)) {
+                    wrong.add(path + ": " + response);
                 }
             }
         }
@@ -331,8 +331,8 @@ class EndpointAccessIT {
         return call.name().substring(call.name().lastIndexOf('.') + 1);
     }
 
-    private static boolean isRefusal(String answer) {
-        return answer.contains("user name is empty") || answer.contains("permission denied");
+    private static boolean isRefusal(String response) {
+        return response.contains("user name is empty") || response.contains("permission denied");
     }
 
     /** The error of the call or of the watch that it created, or an empty string. */
@@ -359,9 +359,9 @@ class EndpointAccessIT {
                 var _ = ClientCalls.blockingUnaryCall(caller, method, options, request);
                 return "";
             }
-            Iterator<byte[]> answers =
+            Iterator<byte[]> responses =
                     ClientCalls.blockingServerStreamingCall(caller, method, options, request);
-            byte[] first = answers.hasNext() ? answers.next() : new byte[0];
+            byte[] first = responses.hasNext() ? responses.next() : new byte[0];
             return shortName(call).equals("Watch/Watch")
                     ? WatchResponse.parseFrom(first).getCancelReason()
                     : "";
@@ -393,7 +393,7 @@ class EndpointAccessIT {
     private void check(int port, String path, boolean isThere, List<String> wrong)
             throws Exception {
         int status = call(port, path, "").statusCode();
-        // 409 is the answer to stopping a flight recording that does not run.
+        // 409 is the response to stopping a flight recording that does not run.
         if (isThere ? status != 200 && status != 409 : status != 404) {
             wrong.add(port + path + ": " + status);
         }
@@ -413,12 +413,12 @@ class EndpointAccessIT {
                         case REJOIN -> "{\"peerURLs\":[\"http://127.0.0.1:" + full.peer() + "\"]}";
                         default -> "";
                     };
-            HttpResponse<String> answer = call(full.peer(), asked, body);
+            HttpResponse<String> response = call(full.peer(), asked, body);
             String expected =
                     switch (route.route().access()) {
                         // The request has no cluster ID.
                         case MEMBER -> "412 incompatible version";
-                        // etcd gives the same answer to callers other than root.
+                        // etcd gives the same response to callers other than root.
                         case ROOT -> "500 {\"message\":\"Internal Server Error\"}";
                         case CONFIRMED -> "403 the member at ";
                         default ->
@@ -428,7 +428,7 @@ class EndpointAccessIT {
                                     default -> "200 ";
                                 };
                     };
-            String found = answer.statusCode() + " " + answer.body();
+            String found = response.statusCode() + " " + response.body();
             if (!found.startsWith(expected)) {
                 wrong.add(asked + ": " + found);
             }
@@ -444,8 +444,8 @@ class EndpointAccessIT {
 
     /** Uses GET, or POST for paths that require it. */
     private HttpResponse<String> call(int port, String path, String body) throws Exception {
-        HttpResponse<String> answer = send("GET", port, path, body);
-        return answer.statusCode() == 405 ? send("POST", port, path, body) : answer;
+        HttpResponse<String> response = send("GET", port, path, body);
+        return response.statusCode() == 405 ? send("POST", port, path, body) : response;
     }
 
     private HttpResponse<String> send(String method, int port, String path, String body)

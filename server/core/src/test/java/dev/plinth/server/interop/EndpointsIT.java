@@ -52,7 +52,7 @@ class EndpointsIT {
     /** The HTTP status of each endpoint for a request without a body. */
     private static Map<String, Integer> answers(ServerProcess server, int peerPort)
             throws Exception {
-        Map<String, Integer> answers = new TreeMap<>();
+        Map<String, Integer> responses = new TreeMap<>();
         try (HttpClient http =
                 HttpClient.newBuilder().version(HttpClient.Version.HTTP_1_1).build()) {
             for (String[] endpoint : CompatibilityDocumentTest.rows("endpoints.tsv", "\t")) {
@@ -61,11 +61,11 @@ class EndpointsIT {
                 HttpRequest request =
                         HttpRequest.newBuilder(URI.create("http://" + authority + endpoint[2]))
                                 .build();
-                answers.put(
+                responses.put(
                         endpoint[0] + " " + endpoint[2],
                         http.send(request, HttpResponse.BodyHandlers.discarding()).statusCode());
             }
         }
-        return answers;
+        return responses;
     }
 }

@@ -229,8 +229,8 @@ class EtcdctlIT {
         long decimal = Long.parseUnsignedLong(id, 16);
         String body = "{\"ID\":\"%d\",\"TTL\":\"%d\"}".formatted(decimal, ttlSeconds);
         for (ServerProcess server : List.of(etcd, plinth)) {
-            String answer = Http.post(server, "/v3/lease/grant", body);
-            assertThat(answer).contains("\"ID\":\"" + decimal + "\"");
+            String response = Http.post(server, "/v3/lease/grant", body);
+            assertThat(response).contains("\"ID\":\"" + decimal + "\"");
         }
     }
 

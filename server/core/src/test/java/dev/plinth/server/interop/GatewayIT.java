@@ -38,7 +38,7 @@ import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.MethodSource;
 
-/** Compares the HTTP answers on the client port with those of the real etcd. */
+/** Compares the HTTP responses on the client port with those of the real etcd. */
 @Timeout(value = 120, unit = TimeUnit.SECONDS)
 class GatewayIT {
     private static final String ORIGIN = "http://console.example:8080";
@@ -133,7 +133,7 @@ class GatewayIT {
                     "POST /readyz ");
 
     @Test
-    void answersMatchEtcd() throws Exception {
+    void responsesMatchEtcd() throws Exception {
         List<String> differences = new ArrayList<>();
         for (String line : REQUESTS) {
             String[] words = line.split(" ", 3);
@@ -173,14 +173,15 @@ class GatewayIT {
     /** Like etcd since 3.6. Older releases use the last value. */
     @Test
     void duplicateFieldsAreRefused() throws Exception {
-        HttpResponse<String> answer =
+        HttpResponse<String> response =
                 send(plinth, "POST", "/v3/kv/range", "{\"key\":\"Zm9v\",\"key\":\"YQ==\"}");
-        assertThat(answer.statusCode()).isEqualTo(400);
-        assertThat(answer.body()).contains("\"code\":3", "duplicate field");
+        assertThat(response.statusCode()).isEqualTo(400);
+        assertThat(response.body()).contains("\"code\":3", "duplicate field");
     }
 
-    private static String code(HttpResponse<String> answer) {
-        return String.valueOf(JsonParser.parseString(answer.body()).getAsJsonObject().get("code"));
+    private static String code(HttpResponse<String> response) {
+        return String.valueOf(
+                JsonParser.parseString(response.body()).getAsJsonObject().get("code"));
     }
 
     private static HttpResponse<String> send(
@@ -203,18 +204,18 @@ class GatewayIT {
     /**
      * The part that must match: without the raft term, whitespace and the old name of the message.
      */
-    private static String form(HttpResponse<String> answer) {
-        return answer.statusCode()
+    private static String form(HttpResponse<String> response) {
+        return response.statusCode()
                 + " "
-                + answer.headers().firstValue("Content-Type").orElse("-")
+                + response.headers().firstValue("Content-Type").orElse("-")
                 + " "
-                + answer.headers().firstValue("Grpc-Metadata-Content-Type").orElse("-")
+                + response.headers().firstValue("Grpc-Metadata-Content-Type").orElse("-")
                 + " "
-                + answer.headers().firstValue("X-Content-Type-Options").orElse("-")
+                + response.headers().firstValue("X-Content-Type-Options").orElse("-")
                 + " "
-                + answer.headers().firstValue("Allow").orElse("-")
+                + response.headers().firstValue("Allow").orElse("-")
                 + " "
-                + answer.body().lines().map(GatewayIT::normal).toList();
+                + response.body().lines().map(GatewayIT::normal).toList();
     }
 
     private static String normal(String line) {
@@ -267,7 +268,7 @@ class GatewayIT {
         assertThat(ours.body()).contains(bound).doesNotContain("# EOF");
     }
 
-    /** Such a client knows no chunks: the answer to a stream ends with the connection. */
+    /** Such a client knows no chunks: the response to a stream ends with the connection. */
     @Test
     void clientsOfHttp10GetNoChunks() {
         String call = "{\"ID\":\"4711\"}";
@@ -276,18 +277,18 @@ class GatewayIT {
                         + call.length()
                         + "\r\n\r\n"
                         + call;
-        List<String> answers = new ArrayList<>();
+        List<String> responses = new ArrayList<>();
         for (ServerProcess server : List.of(etcd, plinth)) {
             try (RawConnection connection = new RawConnection(server)) {
                 connection.send(RawConnection.ascii(request));
-                String[] answer = connection.untilClosed().split("\r\n\r\n", 2);
-                assertThat(answer[0].lines()).first().isEqualTo("HTTP/1.0 200 OK");
-                assertThat(answer[0]).doesNotContainIgnoringCase("transfer-encoding");
-                answers.add(normal(answer[1].strip()));
+                String[] response = connection.untilClosed().split("\r\n\r\n", 2);
+                assertThat(response[0].lines()).first().isEqualTo("HTTP/1.0 200 OK");
+                assertThat(response[0]).doesNotContainIgnoringCase("transfer-encoding");
+                responses.add(normal(response[1].strip()));
             }
         }
-        assertThat(answers.getFirst()).startsWith("{\"result\":");
-        assertThat(answers.getLast()).isEqualTo(answers.getFirst());
+        assertThat(responses.getFirst()).startsWith("{\"result\":");
+        assertThat(responses.getLast()).isEqualTo(responses.getFirst());
     }
 
     @Test
@@ -296,12 +297,12 @@ class GatewayIT {
             for (String method : List.of("OPTIONS", "POST")) {
                 List<List<String>> told = new ArrayList<>();
                 for (ServerProcess server : List.of(etcd, plinth)) {
-                    HttpResponse<String> answer =
+                    HttpResponse<String> response =
                             send(server, method, "/v3/kv/range", "", "Origin", origin);
                     told.add(
                             Stream.of("Origin", "Methods", "Headers")
                                     .map(name -> "Access-Control-Allow-" + name)
-                                    .map(name -> answer.headers().firstValue(name).orElse("-"))
+                                    .map(name -> response.headers().firstValue(name).orElse("-"))
                                     .toList());
                 }
                 assertThat(told.get(1)).as(method + " " + origin).isEqualTo(told.get(0));
@@ -312,15 +313,16 @@ class GatewayIT {
     @Test
     void metricsAreCompressedOnRequest() throws Exception {
         for (ServerProcess server : List.of(etcd, plinth)) {
-            HttpResponse<byte[]> answer =
+            HttpResponse<byte[]> response =
                     CLIENT.send(
                             HttpRequest.newBuilder(
                                             URI.create("http://" + server.endpoint() + "/metrics"))
                                     .header("Accept-Encoding", "deflate, gzip;q=0.5")
                                     .build(),
                             BodyHandlers.ofByteArray());
-            assertThat(answer.headers().firstValue("Content-Encoding")).hasValue("gzip");
-            try (InputStream text = new GZIPInputStream(new ByteArrayInputStream(answer.body()))) {
+            assertThat(response.headers().firstValue("Content-Encoding")).hasValue("gzip");
+            try (InputStream text =
+                    new GZIPInputStream(new ByteArrayInputStream(response.body()))) {
                 assertThat(new String(text.readAllBytes(), StandardCharsets.UTF_8))
                         .contains("etcd_server_has_leader 1");
             }
@@ -381,9 +383,9 @@ class GatewayIT {
                 String txn = "{\"success\":[" + ops + "]}";
                 assertThat(send(server, "POST", "/v3/kv/txn", txn).statusCode()).isEqualTo(200);
             }
-            HttpResponse<String> answer = send(server, "POST", "/v3/kv/range", list);
-            assertThat(answer.headers().firstValue("Transfer-Encoding")).hasValue("chunked");
-            bodies.add(pairs(answer.body()));
+            HttpResponse<String> response = send(server, "POST", "/v3/kv/range", list);
+            assertThat(response.headers().firstValue("Transfer-Encoding")).hasValue("chunked");
+            bodies.add(pairs(response.body()));
             String txn =
                     "{\"success\":[{\"request_range\":%s},{\"request_range\":%s}]}"
                             .formatted(list, list);
@@ -438,9 +440,9 @@ class GatewayIT {
             socket.getOutputStream()
                     .write(head.replace("\n", "\r\n").getBytes(StandardCharsets.US_ASCII));
             socket.setSoTimeout(20_000);
-            String answer =
+            String response =
                     new String(socket.getInputStream().readNBytes(100), StandardCharsets.US_ASCII);
-            assertThat(answer).startsWith("HTTP/1.1 400 Bad Request\r\n");
+            assertThat(response).startsWith("HTTP/1.1 400 Bad Request\r\n");
         }
     }
 

@@ -27,7 +27,7 @@ class HeavyTransactionIT {
     private static final int LEVELS = 40;
 
     /** Generous. A member that compares the keys on each level needs much longer. */
-    private static final int ANSWER_SECONDS_MAX = 10;
+    private static final int RESPONSE_SECONDS_MAX = 10;
 
     @TempDir Path dir;
 
@@ -44,12 +44,14 @@ class HeavyTransactionIT {
                 KVGrpc.KVBlockingStub keys = KVGrpc.newBlockingStub(other);
                 PutRequest small = put(0);
                 var _ = keys.put(small);
-                ListenableFuture<TxnResponse> answer =
+                ListenableFuture<TxnResponse> response =
                         KVGrpc.newFutureStub(heavy).txn(nestedPuts());
                 do {
-                    var _ = keys.withDeadlineAfter(ANSWER_SECONDS_MAX, TimeUnit.SECONDS).put(small);
-                } while (!answer.isDone());
-                assertThatThrownBy(answer::get)
+                    var _ =
+                            keys.withDeadlineAfter(RESPONSE_SECONDS_MAX, TimeUnit.SECONDS)
+                                    .put(small);
+                } while (!response.isDone());
+                assertThatThrownBy(response::get)
                         .hasMessageContaining("too many operations in txn request");
             } finally {
                 heavy.shutdownNow();

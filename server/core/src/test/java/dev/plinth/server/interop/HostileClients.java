@@ -124,7 +124,7 @@ final class HostileClients implements AutoCloseable {
 
     /**
      * Sends {@code count} requests on one stream as fast as the member reads them, and reads no
-     * answers.
+     * responses.
      */
     <Q> void sendUnread(MethodDescriptor<Q, ?> method, Q request, int count) {
         Unread<Q> call = new Unread<>(channel(), method);
@@ -134,7 +134,7 @@ final class HostileClients implements AutoCloseable {
         }
     }
 
-    /** Sends one request on each of {@code count} streams, and reads no answers. */
+    /** Sends one request on each of {@code count} streams, and reads no responses. */
     <Q> void askUnread(ManagedChannel channel, MethodDescriptor<Q, ?> method, Q ask, int count) {
         for (int i = 0; i < count && !isOver; i++) {
             Unread<Q> call = new Unread<>(channel, method);
@@ -172,7 +172,7 @@ final class HostileClients implements AutoCloseable {
         }
     }
 
-    /** A call whose answers are never read. */
+    /** A call whose responses are never read. */
     private static final class Unread<Q> {
         final ClientCall<Q, ?> call;
         private final Semaphore signal = new Semaphore(0);

@@ -372,9 +372,9 @@ class HostileClientsIT {
         isOver = true;
         others.join();
         Http.post(server, "/v3/auth/enable", "{}");
-        String answer = Http.post(server, "/v3/auth/authenticate", body.formatted("root"));
-        String token = answer.replaceAll("(?s).*\"token\":\"([^\"]*)\".*", "$1");
-        assertThat(token).isNotEqualTo(answer).hasSizeGreaterThan(16);
+        String response = Http.post(server, "/v3/auth/authenticate", body.formatted("root"));
+        String token = response.replaceAll("(?s).*\"token\":\"([^\"]*)\".*", "$1");
+        assertThat(token).isNotEqualTo(response).hasSizeGreaterThan(16);
         try {
             String value = "dmFsdWUtaW4tbm8tbG9n";
             Http.post(

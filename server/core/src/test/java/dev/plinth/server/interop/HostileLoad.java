@@ -285,7 +285,9 @@ enum HostileLoad {
         return connection;
     }
 
-    /** Makes many calls on one connection with a window of zero, so that no answer can be sent. */
+    /**
+     * Makes many calls on one connection with a window of zero, so that no response can be sent.
+     */
     private static void askWithoutWindow(
             HostileClients clients, String method, MessageLite request) {
         RawConnection connection = discarding(clients);

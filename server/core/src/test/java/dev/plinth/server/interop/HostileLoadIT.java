@@ -207,7 +207,7 @@ class HostileLoadIT {
      * values and a snapshot stream on the same connection.
      */
     @Test
-    void slowClientGetsAllItsAnswers() {
+    void slowClientGetsAllItsResponses() {
         ManagedChannel channel = slowChannel();
         try {
             Iterator<SnapshotResponse> snapshot =
@@ -215,14 +215,14 @@ class HostileLoadIT {
                             .snapshot(SnapshotRequest.getDefaultInstance());
             KVGrpc.KVFutureStub keys =
                     KVGrpc.newFutureStub(channel).withDeadlineAfter(120, TimeUnit.SECONDS);
-            List<ListenableFuture<RangeResponse>> answers = new ArrayList<>();
+            List<ListenableFuture<RangeResponse>> responses = new ArrayList<>();
             for (int i = 0; i < MANY_READS; i++) {
-                answers.add(keys.range(LoadedKeys.LARGE_ONE));
+                responses.add(keys.range(LoadedKeys.LARGE_ONE));
             }
             SnapshotResponse part = snapshot.next();
             ByteString value = LoadedKeys.value(0);
-            for (ListenableFuture<RangeResponse> answer : answers) {
-                assertThat(Futures.getUnchecked(answer).getKvs(0).getValue().equals(value))
+            for (ListenableFuture<RangeResponse> response : responses) {
+                assertThat(Futures.getUnchecked(response).getKvs(0).getValue().equals(value))
                         .isTrue();
                 part = snapshot.hasNext() ? snapshot.next() : part;
             }

@@ -21,7 +21,7 @@ final class HostileProcess implements AutoCloseable {
     private static final String HEAP = "-Xmx1g";
 
     private final Process process;
-    private final BufferedReader answers;
+    private final BufferedReader responses;
 
     HostileProcess(int clientPort, int peerPort) {
         List<String> command =
@@ -44,7 +44,7 @@ final class HostileProcess implements AutoCloseable {
         } catch (IOException e) {
             throw new UncheckedIOException(e);
         }
-        answers = process.inputReader(StandardCharsets.UTF_8);
+        responses = process.inputReader(StandardCharsets.UTF_8);
         var _ = answer();
     }
 
@@ -73,10 +73,10 @@ final class HostileProcess implements AutoCloseable {
         }
     }
 
-    /** Waits for an answer. Every answer that is not a number reports a failure. */
+    /** Waits for a response. Every response that is not a number reports a failure. */
     private String answer() {
         try {
-            String line = answers.readLine();
+            String line = responses.readLine();
             if (line == null || !line.matches("\\d+")) {
                 throw new AssertionError("the hostile clients have failed: " + line);
             }

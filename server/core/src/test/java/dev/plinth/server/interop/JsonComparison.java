@@ -12,7 +12,7 @@ import java.util.TreeMap;
 import java.util.stream.StreamSupport;
 import org.jspecify.annotations.Nullable;
 
-/** Compares an answer with a recorded one by the transcripts' rules. */
+/** Compares a response with a recorded one by the transcripts' rules. */
 final class JsonComparison {
     private static final Set<String> VARYING = Set.of("cluster_id", "member_id", "raft_term");
 

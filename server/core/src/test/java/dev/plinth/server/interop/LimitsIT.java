@@ -258,9 +258,9 @@ class LimitsIT {
 
     /** An open watch stream. */
     private record Opened(
-            BlockingQueue<WatchResponse> answers, StreamObserver<WatchRequest> requests) {
+            BlockingQueue<WatchResponse> responses, StreamObserver<WatchRequest> requests) {
         private WatchResponse answer() throws InterruptedException {
-            WatchResponse answer = answers.poll(30, TimeUnit.SECONDS);
+            WatchResponse answer = responses.poll(30, TimeUnit.SECONDS);
             assertThat(answer).as("an answer within 30 s").isNotNull();
             return Objects.requireNonNull(answer);
         }
@@ -282,14 +282,14 @@ class LimitsIT {
     }
 
     private static Opened watch(ManagedChannel connection) {
-        BlockingQueue<WatchResponse> answers = new LinkedBlockingQueue<>();
+        BlockingQueue<WatchResponse> responses = new LinkedBlockingQueue<>();
         StreamObserver<WatchRequest> requests =
                 WatchGrpc.newStub(connection)
                         .watch(
                                 new StreamObserver<>() {
                                     @Override
                                     public void onNext(WatchResponse response) {
-                                        answers.add(response);
+                                        responses.add(response);
                                     }
 
                                     @Override
@@ -302,7 +302,7 @@ class LimitsIT {
                 WatchRequest.newBuilder()
                         .setCreateRequest(WatchCreateRequest.newBuilder().setKey(KEY))
                         .build());
-        return new Opened(answers, requests);
+        return new Opened(responses, requests);
     }
 
     @Test
@@ -310,7 +310,7 @@ class LimitsIT {
         ManagedChannel connection =
                 NettyChannelBuilder.forTarget(server.endpoint()).usePlaintext().build();
         try {
-            // The client knows the server's limit once the first answer has arrived.
+            // The client knows the server's limit once the first response has arrived.
             List<Opened> open = new ArrayList<>();
             for (int i = 0; i < STREAMS_MAX; i++) {
                 open.add(watch(connection));
@@ -320,7 +320,7 @@ class LimitsIT {
             // This call uses another connection. By the time it is answered, the stream would have
             // been too.
             assertThat(keys().put(put(1)).hasHeader()).isTrue();
-            assertThat(oneMore.answers()).isEmpty();
+            assertThat(oneMore.responses()).isEmpty();
             open.getFirst()
                     .requests()
                     .onError(Status.CANCELLED.withDescription("room").asRuntimeException());
@@ -333,7 +333,7 @@ class LimitsIT {
         }
     }
 
-    /** The status line of the answer to a request with a line and headers of these sizes. */
+    /** The status line of the response to a request with a line and headers of these sizes. */
     private String answer(int lineBytes, int headerBytes) {
         String line = "GET /version?%s HTTP/1.1";
         String path = "x".repeat(lineBytes - line.formatted("").length());

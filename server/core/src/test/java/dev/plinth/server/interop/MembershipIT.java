@@ -147,12 +147,12 @@ class MembershipIT {
         }
     }
 
-    /** A cluster of three and its answers to membership changes. */
+    /** A cluster of three and its responses to membership changes. */
     private static final class Three implements AutoCloseable {
         private static final int ATTEMPTS_MAX = 300;
 
         private final List<ClusterNode> nodes = new ArrayList<>();
-        private final List<String> answers = new ArrayList<>();
+        private final List<String> responses = new ArrayList<>();
         private final Map<String, String> names = new HashMap<>();
 
         Three(IntFunction<ClusterNode> node) {
@@ -195,7 +195,7 @@ class MembershipIT {
             ask(side, "member", "list");
             note(promotions(leader), "promotions counted by LEADER");
             note(promotions(follower), "promotions counted by FOLLOWER");
-            return answers;
+            return responses;
         }
 
         private static String promotions(ClusterNode node) {
@@ -210,20 +210,20 @@ class MembershipIT {
             String[] step = {
                 "member", "add", "m4", "--peer-urls=http://127.0.0.1:9994", "--learner"
             };
-            String answer = side.run(step);
-            for (int attempt = 1; answer.contains("unhealthy cluster"); attempt++) {
-                assertThat(attempt).as("%s", answer).isLessThan(ATTEMPTS_MAX);
-                answer = side.run(step);
+            String response = side.run(step);
+            for (int attempt = 1; response.contains("unhealthy cluster"); attempt++) {
+                assertThat(attempt).as("%s", response).isLessThan(ATTEMPTS_MAX);
+                response = side.run(step);
             }
-            note(answer, step);
+            note(response, step);
         }
 
         private void ask(Side side, String... step) {
             note(side.run(step), step);
         }
 
-        private void note(String answer, String... step) {
-            String text = String.join(" ", step) + ": " + answer;
+        private void note(String response, String... step) {
+            String text = String.join(" ", step) + ": " + response;
             for (ClusterNode node : nodes) {
                 text =
                         text.replace(node.peerUrl(), "PEER " + node.name())
@@ -240,7 +240,7 @@ class MembershipIT {
                             .replaceAll("\\b[0-9a-f]{12,16}\\b", "ID")
                             .replaceAll("m[123]\\b", "NAME")
                             .replaceAll("ETCD_(NAME|INITIAL[A-Z_]*)=.*", "");
-            answers.add(String.join("\n", text.lines().sorted().toList()));
+            responses.add(String.join("\n", text.lines().sorted().toList()));
         }
 
         @Override

@@ -35,9 +35,9 @@ public final class NameServer implements AutoCloseable {
     private static final int POINTER = 12;
     private static final int SERVICE = 33;
 
-    private record Answer(int type, byte[] data) {}
+    private record Response(int type, byte[] data) {}
 
-    private final Map<String, List<Answer>> answers = new ConcurrentHashMap<>();
+    private final Map<String, List<Response>> responses = new ConcurrentHashMap<>();
     private final DatagramSocket socket;
     private final Thread thread;
     private final Path configuration;
@@ -108,11 +108,11 @@ public final class NameServer implements AutoCloseable {
     }
 
     private NameServer add(String name, int type, byte[] data) {
-        answers.merge(
+        responses.merge(
                 name,
-                List.of(new Answer(type, data)),
+                List.of(new Response(type, data)),
                 (former, added) -> {
-                    List<Answer> all = new ArrayList<>(former);
+                    List<Response> all = new ArrayList<>(former);
                     all.addAll(added);
                     return all;
                 });
@@ -136,7 +136,7 @@ public final class NameServer implements AutoCloseable {
             try {
                 DatagramPacket question = new DatagramPacket(buffer, buffer.length);
                 socket.receive(question);
-                byte[] reply = reply(buffer);
+                byte[] reply = respond(buffer);
                 socket.send(new DatagramPacket(reply, reply.length, question.getSocketAddress()));
             } catch (IOException e) {
                 if (!socket.isClosed()) {
@@ -146,7 +146,7 @@ public final class NameServer implements AutoCloseable {
         }
     }
 
-    private byte[] reply(byte[] question) throws IOException {
+    private byte[] respond(byte[] question) throws IOException {
         StringBuilder name = new StringBuilder();
         int end = HEADER_BYTES;
         while (question[end] != 0) {
@@ -158,11 +158,11 @@ public final class NameServer implements AutoCloseable {
         }
         int type = question[end + 2];
         end += QUESTION_END_BYTES;
-        List<Answer> known = answers.get(name.toString().toLowerCase(Locale.ROOT));
-        List<Answer> found =
+        List<Response> known = responses.get(name.toString().toLowerCase(Locale.ROOT));
+        List<Response> found =
                 known == null
                         ? List.of()
-                        : known.stream().filter(answer -> answer.type == type).toList();
+                        : known.stream().filter(response -> response.type == type).toList();
         ByteArrayOutputStream bytes = new ByteArrayOutputStream();
         DataOutputStream out = new DataOutputStream(bytes);
         out.write(question, 0, 2);
@@ -171,13 +171,13 @@ public final class NameServer implements AutoCloseable {
         out.writeShort(found.size());
         out.writeInt(0);
         out.write(question, HEADER_BYTES, end - HEADER_BYTES);
-        for (Answer answer : found) {
+        for (Response response : found) {
             out.writeShort(NAME_OF_QUESTION);
             out.writeShort(type);
             out.writeShort(1);
             out.writeInt(60);
-            out.writeShort(answer.data.length);
-            out.write(answer.data);
+            out.writeShort(response.data.length);
+            out.write(response.data);
         }
         return bytes.toByteArray();
     }

@@ -36,15 +36,15 @@ class NumericFlagsIT {
         for (Flag flag : FlagTable.standard().all()) {
             for (String value : values(flag.type(), types.add(flag.type()))) {
                 String setting = "--" + flag.name() + "=" + value;
-                String answer = etcds(setting);
-                if (answer.startsWith("flag provided but not defined")) {
+                String response = etcds(setting);
+                if (response.startsWith("flag provided but not defined")) {
                     // The flag is newer than this etcd.
                     break;
                 }
                 tried++;
                 String ours = ours(setting);
-                if (!ours.equals(answer)) {
-                    different.add(setting + ": etcd: " + answer + ", Plinth: " + ours);
+                if (!ours.equals(response)) {
+                    different.add(setting + ": etcd: " + response + ", Plinth: " + ours);
                 }
             }
         }

@@ -141,7 +141,7 @@ class ProcessLoopIT {
             return ByteString.copyFromUtf8(prefix + register);
         }
 
-        /** A write without an answer may take effect now, later or never. */
+        /** A write without a response may take effect now, later or never. */
         void write(ClusterNode node, int register) {
             long value;
             synchronized (this) {

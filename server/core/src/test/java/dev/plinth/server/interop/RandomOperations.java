@@ -31,7 +31,7 @@ final class RandomOperations {
 
     private final RandomGenerator random;
 
-    /** The newest revision in any answer, to request revisions close to it. */
+    /** The newest revision in any response, to request revisions close to it. */
     private long revision = 1;
 
     private PutRequest lastPut = PutRequest.getDefaultInstance();

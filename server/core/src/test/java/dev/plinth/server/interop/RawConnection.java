@@ -22,7 +22,7 @@ final class RawConnection implements AutoCloseable {
     static final int END_STREAM = 1;
     static final int END_HEADERS = 4;
 
-    private static final int ANSWER_MILLIS = 20_000;
+    private static final int RESPONSE_MILLIS = 20_000;
     private static final byte[] PREFACE = ascii("PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n");
 
     private final Socket socket;
@@ -35,7 +35,7 @@ final class RawConnection implements AutoCloseable {
     RawConnection(int port) {
         try {
             socket = new Socket(InetAddress.getLoopbackAddress(), port);
-            socket.setSoTimeout(ANSWER_MILLIS);
+            socket.setSoTimeout(RESPONSE_MILLIS);
         } catch (IOException e) {
             throw new UncheckedIOException(e);
         }

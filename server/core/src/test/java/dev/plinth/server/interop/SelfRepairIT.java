@@ -96,12 +96,12 @@ class SelfRepairIT {
     /** Sends the damaged member's request from elsewhere while the member is down. */
     private void assertOthersCannotRequestItsRemoval(ClusterNode away, long id) {
         String peer = members.getFirst().peerUrl().substring("http://".length());
-        String answer =
+        String response =
                 Http.post(
                         peer,
                         "/plinth/members/rejoin",
                         "{\"peerURLs\": [\"" + away.peerUrl() + "\"]}");
-        assertThat(answer).contains("does not ask for this");
+        assertThat(response).contains("does not ask for this");
         assertThat(Http.get(peer, "/members")).contains(Long.toUnsignedString(id));
     }
 

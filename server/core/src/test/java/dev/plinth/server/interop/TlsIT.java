@@ -158,7 +158,7 @@ class TlsIT {
         }
     }
 
-    /** Sends pings one after the other and counts the answers until the server sends GOAWAY. */
+    /** Sends pings one after the other and counts the responses until the server sends GOAWAY. */
     private int answeredPings() throws Exception {
         try (SSLSocket socket =
                 (SSLSocket) context(null).getSocketFactory().createSocket("127.0.0.1", port)) {
@@ -211,11 +211,11 @@ class TlsIT {
         }
     }
 
-    /** The answers to gRPC and JSON calls on one connection. */
+    /** The responses to gRPC and JSON calls on one connection. */
     private List<String> mixedCalls(boolean isGrpcFirst) throws Exception {
         String large = Base64.getEncoder().encodeToString(new byte[1 << 20]);
         byte[] rangeOfK = {0, 0, 0, 0, 3, 10, 1, 'k'};
-        List<String> answers = new ArrayList<>();
+        List<String> responses = new ArrayList<>();
         Set<String> connections = new HashSet<>();
         try (HttpClient client = HttpClient.newBuilder().sslContext(context(null)).build()) {
             for (int round = 0; round < 3; round++) {
@@ -238,19 +238,19 @@ class TlsIT {
                     Collections.reverse(requests);
                 }
                 for (HttpRequest request : requests) {
-                    HttpResponse<byte[]> answer =
+                    HttpResponse<byte[]> response =
                             client.send(request, HttpResponse.BodyHandlers.ofByteArray());
-                    connections.add(answer.connectionLabel().orElseThrow());
-                    answers.add(
+                    connections.add(response.connectionLabel().orElseThrow());
+                    responses.add(
                             "%s %d %s %s"
                                     .formatted(
                                             request.uri().getPath(),
-                                            answer.statusCode(),
-                                            answer.headers().firstValue("content-type"),
-                                            answer.body().length >> 10));
+                                            response.statusCode(),
+                                            response.headers().firstValue("content-type"),
+                                            response.body().length >> 10));
                 }
             }
-            answers.add(firstOfWatch(client));
+            responses.add(firstOfWatch(client));
             List<CompletableFuture<HttpResponse<byte[]>>> crowd = new ArrayList<>();
             for (int i = 0; i < 50; i++) {
                 HttpRequest request =
@@ -260,25 +260,25 @@ class TlsIT {
                 crowd.add(client.sendAsync(request, HttpResponse.BodyHandlers.ofByteArray()));
             }
             for (CompletableFuture<HttpResponse<byte[]>> one : crowd) {
-                HttpResponse<byte[]> answer = one.get(1, TimeUnit.MINUTES);
-                connections.add(answer.connectionLabel().orElseThrow());
-                answers.add(answer.statusCode() + " " + (answer.body().length >> 10));
+                HttpResponse<byte[]> response = one.get(1, TimeUnit.MINUTES);
+                connections.add(response.connectionLabel().orElseThrow());
+                responses.add(response.statusCode() + " " + (response.body().length >> 10));
             }
         }
         assertThat(connections).hasSize(1);
-        return answers;
+        return responses;
     }
 
     /** Waits until a watch is created, then cancels the request but keeps the connection. */
     private String firstOfWatch(HttpClient client) throws Exception {
-        HttpResponse<InputStream> answer =
+        HttpResponse<InputStream> response =
                 client.send(
                         json("/v3/watch", "{\"create_request\":{\"key\":\"aw==\"}}"),
                         HttpResponse.BodyHandlers.ofInputStream());
-        try (InputStream body = answer.body()) {
+        try (InputStream body = response.body()) {
             byte[] first = new byte["{\"result\":{\"header\":{".length()];
             assertThat(body.readNBytes(first, 0, first.length)).isEqualTo(first.length);
-            return answer.statusCode() + new String(first, StandardCharsets.UTF_8);
+            return response.statusCode() + new String(first, StandardCharsets.UTF_8);
         }
     }
 
@@ -306,8 +306,9 @@ class TlsIT {
                         .write(
                                 "GET /version HTTP/1.1\r\nHost: x\r\n\r\n"
                                         .getBytes(StandardCharsets.US_ASCII));
-                byte[] answer = socket.getInputStream().readAllBytes();
-                assertThat(new String(answer, StandardCharsets.ISO_8859_1)).doesNotContain("HTTP");
+                byte[] response = socket.getInputStream().readAllBytes();
+                assertThat(new String(response, StandardCharsets.ISO_8859_1))
+                        .doesNotContain("HTTP");
             }
             plinth.awaitLine("rejected connection on client endpoint");
             etcdctl(null, "put", "still", "served").succeeded();

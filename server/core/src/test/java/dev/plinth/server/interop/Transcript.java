@@ -42,9 +42,10 @@ final class Transcript implements AutoCloseable {
      * The result of a record.
      *
      * @param status HTTP status, 0 when the record has none
-     * @param body the answer, or an array of the answers read from a stream; null if there is none
+     * @param body the response, or an array of the responses read from a stream; null if there is
+     *     none
      */
-    private record Answer(int status, @Nullable JsonElement body) {}
+    private record Response(int status, @Nullable JsonElement body) {}
 
     /** An open streaming response. */
     private record Stream(int status, BufferedReader lines) {}
@@ -59,7 +60,9 @@ final class Transcript implements AutoCloseable {
         this.client = HttpClient.newBuilder().version(HttpClient.Version.HTTP_1_1).build();
     }
 
-    /** Replays one record and returns the differences between its answers and the recorded ones. */
+    /**
+     * Replays one record and returns the differences between its responses and the recorded ones.
+     */
     List<String> replay(JsonObject record) throws Exception {
         String kind = record.get("kind").getAsString();
         switch (kind) {
@@ -96,13 +99,13 @@ final class Transcript implements AutoCloseable {
         return stream;
     }
 
-    private Answer call(JsonObject record) throws IOException, InterruptedException {
+    private Response call(JsonObject record) throws IOException, InterruptedException {
         JsonElement request = record.has("request") ? record.get("request") : new JsonObject();
         HttpResponse<String> response =
                 client.send(
                         request(record, fill(request).toString()).timeout(CALL_LIMIT).build(),
                         BodyHandlers.ofString());
-        return new Answer(response.statusCode(), parse(response.body()));
+        return new Response(response.statusCode(), parse(response.body()));
     }
 
     private static JsonElement parse(String body) {
@@ -141,7 +144,7 @@ final class Transcript implements AutoCloseable {
         return request;
     }
 
-    private Answer read(JsonObject record) throws Exception {
+    private Response read(JsonObject record) throws Exception {
         Stream stream = stream(record, false);
         JsonArray documents = new JsonArray();
         int wanted = record.getAsJsonArray("responses").size();
@@ -154,7 +157,7 @@ final class Transcript implements AutoCloseable {
             }
             documents.add(parse(document));
         }
-        return new Answer(stream.status(), documents);
+        return new Response(stream.status(), documents);
     }
 
     private static void readLine(Stream stream, CompletableFuture<@Nullable String> line) {
@@ -165,7 +168,7 @@ final class Transcript implements AutoCloseable {
         }
     }
 
-    private List<String> check(JsonObject record, JsonElement wanted, Answer answer) {
+    private List<String> check(JsonObject record, JsonElement wanted, Response answer) {
         List<String> differences = new ArrayList<>();
         if (record.has("status") && record.get("status").getAsInt() != answer.status()) {
             differences.add("status: wanted " + record.get("status") + ", got " + answer.status());
@@ -202,7 +205,9 @@ final class Transcript implements AutoCloseable {
         return names;
     }
 
-    /** Sorts a stream's answers, because watchers are notified in any order: created ones first. */
+    /**
+     * Sorts a stream's responses, because watchers are notified in any order: created ones first.
+     */
     private static JsonArray inOrder(JsonArray documents) {
         Comparator<JsonObject> order =
                 Comparator.comparing((JsonObject result) -> !result.has("created"))

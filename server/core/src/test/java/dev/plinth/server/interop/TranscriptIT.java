@@ -41,7 +41,7 @@ class TranscriptIT {
 
     @ParameterizedTest
     @MethodSource("transcripts")
-    void answersMatchTheRecording(String name) throws Exception {
+    void responsesMatchTheRecording(String name) throws Exception {
         List<JsonObject> records = records(name);
         List<String> problems = new ArrayList<>();
         try (ServerProcess plinth = ServerProcess.plinth(dir, flags(records.getFirst()));

@@ -7,7 +7,7 @@ import java.util.Objects;
 
 /**
  * Known differences between 3.5 and 3.7. Changes a record with a {@code v37} note so that it
- * expects 3.7's answer. An unknown note fails the test.
+ * expects 3.7's response. An unknown note fails the test.
  */
 final class VersionDifferences {
     private VersionDifferences() {}

@@ -36,7 +36,7 @@ class CorruptionChecksTest {
 
     private final FakeMember member = new FakeMember();
     private final Deque<HashResult> hashes = new ArrayDeque<>();
-    private final Map<Long, MemberHash> answers = new HashMap<>();
+    private final Map<Long, MemberHash> responses = new HashMap<>();
     private final CapturedLog log = new CapturedLog();
     private final CorruptionChecks checks =
             new CorruptionChecks(
@@ -52,7 +52,7 @@ class CorruptionChecksTest {
                             return List.copyOf(hashes);
                         }
                     },
-                    new PeerHashes(member, (other, _) -> answers.get(other.id())),
+                    new PeerHashes(member, (other, _) -> responses.get(other.id())),
                     1_000_000_000L,
                     log.log());
 
@@ -127,7 +127,7 @@ class CorruptionChecksTest {
             long hash = Math.abs(hashOfMember[i]);
             members.add(FakeMember.member(id, hashOfMember[i] < 0));
             if (id != member.memberId() && hash != 0) {
-                answers.put(id, new MemberHash(id, REVISION, hash, 1));
+                responses.put(id, new MemberHash(id, REVISION, hash, 1));
             }
         }
         member.members = members;
@@ -189,7 +189,7 @@ class CorruptionChecksTest {
     @Test
     void hashesOfDifferentCompactionsAreNotCompared() throws Exception {
         cluster(GOOD, GOOD, BAD);
-        answers.put(3L, new MemberHash(3, REVISION, BAD, 0));
+        responses.put(3L, new MemberHash(3, REVISION, BAD, 0));
         checks.checkCurrent();
         assertThat(alarmed()).isEmpty();
     }
@@ -198,7 +198,7 @@ class CorruptionChecksTest {
     @Test
     void followerWithMoreRevisionsIsNotNamed() throws Exception {
         cluster(GOOD, GOOD, GOOD);
-        answers.put(3L, new MemberHash(3, REVISION + 1, GOOD, 1));
+        responses.put(3L, new MemberHash(3, REVISION + 1, GOOD, 1));
         checks.checkCurrent();
         assertThat(alarmed()).containsExactly(NOBODY);
     }

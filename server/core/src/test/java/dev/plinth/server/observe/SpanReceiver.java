@@ -56,13 +56,13 @@ final class SpanReceiver implements AutoCloseable {
                                 ServerServiceDefinition.builder(SERVICE)
                                         .addMethod(
                                                 export,
-                                                ServerCalls.asyncUnaryCall((request, answer) -> {
+                                                ServerCalls.asyncUnaryCall((request, response) -> {
                                                     try {
                                                         receive(request);
-                                                        answer.onNext(new byte[0]);
-                                                        answer.onCompleted();
+                                                        response.onNext(new byte[0]);
+                                                        response.onCompleted();
                                                     } catch (InvalidProtocolBufferException e) {
-                                                        answer.onError(
+                                                        response.onError(
                                                                 Status.INVALID_ARGUMENT
                                                                         .withCause(e)
                                                                         .asException());

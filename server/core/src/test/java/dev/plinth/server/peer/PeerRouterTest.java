@@ -40,7 +40,7 @@ class PeerRouterTest {
     private static final String NOTHING = "404 404 page not found";
 
     /** Path, answer to GET, answer to POST. */
-    private static final List<List<String>> ANSWERS =
+    private static final List<List<String>> RESPONSES =
             List.of(
                     List.of("/raft", "405 POST", "412 incompatible version"),
                     List.of("/raft/", NOTHING, NOTHING),
@@ -104,7 +104,7 @@ class PeerRouterTest {
     void everyPathFollowsItsRoute() {
         PeerRouter router = router();
         List<String> wrong = new ArrayList<>();
-        for (List<String> expected : ANSWERS) {
+        for (List<String> expected : RESPONSES) {
             check(router, HttpMethod.GET, expected.get(0), expected.get(1), wrong);
             check(router, HttpMethod.POST, expected.get(0), expected.get(2), wrong);
         }

@@ -73,8 +73,8 @@ final class Methods {
         return ServerServiceDefinition.builder(service)
                 .addMethod(
                         of(service, MethodType.UNARY),
-                        ServerCalls.asyncUnaryCall((request, answers) -> {
-                            Echo echo = new Echo(answers);
+                        ServerCalls.asyncUnaryCall((request, responses) -> {
+                            Echo echo = new Echo(responses);
                             echo.onNext(request);
                             echo.onCompleted();
                         }))
@@ -86,15 +86,15 @@ final class Methods {
         return ServerCalls.asyncBidiStreamingCall(Echo::new);
     }
 
-    private record Echo(StreamObserver<byte[]> answers) implements StreamObserver<byte[]> {
+    private record Echo(StreamObserver<byte[]> responses) implements StreamObserver<byte[]> {
         Echo {
             // Otherwise, the stub throws if the client has just cancelled the call.
-            ((ServerCallStreamObserver<byte[]>) answers).setOnCancelHandler(() -> {});
+            ((ServerCallStreamObserver<byte[]>) responses).setOnCancelHandler(() -> {});
         }
 
         @Override
         public void onNext(byte[] message) {
-            answers.onNext(message);
+            responses.onNext(message);
         }
 
         @Override
@@ -102,7 +102,7 @@ final class Methods {
 
         @Override
         public void onCompleted() {
-            answers.onCompleted();
+            responses.onCompleted();
         }
     }
 

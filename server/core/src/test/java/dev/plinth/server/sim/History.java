@@ -7,7 +7,7 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 
-/** All requests of the clients and the answers that they got. */
+/** All requests of the clients and the responses that they got. */
 final class History {
     private final List<Operation> operations = new ArrayList<>();
     private final Map<ByteString, Long> modifications = new HashMap<>();
@@ -27,7 +27,7 @@ final class History {
         return answered;
     }
 
-    /** Highest revision in any answer. */
+    /** Highest revision in any response. */
     long highestRevision() {
         return highestRevision;
     }

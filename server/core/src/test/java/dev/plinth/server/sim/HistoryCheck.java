@@ -21,10 +21,10 @@ import java.util.TreeMap;
 /**
  * Checks after a run that the clients' history is strictly serializable.
  *
- * <p>There are two independent checks. The first takes the committed log as the order: each answer
- * must match what a simple model returns at its position, and an operation that began after another
- * had ended must come later in the log. The second looks only at the registers and asks whether any
- * order explains them. It uses neither the log nor revisions.
+ * <p>There are two independent checks. The first takes the committed log as the order: each
+ * response must match what a simple model returns at its position, and an operation that began
+ * after another had ended must come later in the log. The second looks only at the registers and
+ * asks whether any order explains them. It uses neither the log nor revisions.
  */
 final class HistoryCheck {
     private final StoreModel model;
@@ -117,7 +117,7 @@ final class HistoryCheck {
     }
 
     private static void requireSame(Operation operation, long revision, Message expected) {
-        if (operation.revision != revision || !expected.equals(operation.answer)) {
+        if (operation.revision != revision || !expected.equals(operation.response)) {
             throw new Violation(
                     "answer",
                     "%s, expected %s at revision %d"
@@ -212,7 +212,7 @@ final class HistoryCheck {
                     register.writeEnded(value, operation.end);
                 }
             } else if (operation.kind == Kind.RANGE
-                    && operation.answer instanceof RangeResponse range
+                    && operation.response instanceof RangeResponse range
                     && Workload.isRegister(((RangeRequest) operation.request).getKey())) {
                 ByteString key = ((RangeRequest) operation.request).getKey();
                 long value = range.getKvsCount() == 0 ? 0 : number(range.getKvs(0).getValue());

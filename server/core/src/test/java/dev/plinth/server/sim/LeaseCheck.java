@@ -45,7 +45,8 @@ final class LeaseCheck {
     private void checkEnd(long lease, long at) {
         for (Operation operation : operations) {
             if (operation.end < at && operation.refusal == null && leaseOf(operation) == lease) {
-                long ttl = ((LeaseGrantResponse) Objects.requireNonNull(operation.answer)).getTTL();
+                long ttl =
+                        ((LeaseGrantResponse) Objects.requireNonNull(operation.response)).getTTL();
                 long whole = (long) (ttl * SimulationOptions.SECOND / (1 + options.drift()));
                 if (at < operation.begin + whole) {
                     throw new Violation(

@@ -25,7 +25,7 @@ final class Nemesis {
     /** A member answers each request within this time plus two election timeouts. */
     private static final long REQUEST_NANOS = 5 * SimulationOptions.SECOND;
 
-    /** If we pause the sender of one of these, the reply arrives at a stopped process. */
+    /** If we pause the sender of one of these, the response arrives at a stopped process. */
     private static final List<MessageType> STOP_AFTER =
             List.of(
                     MessageType.READ_INDEX,

@@ -34,7 +34,7 @@ final class Operation {
     final Message request;
     final long begin;
 
-    /** When the client got the answer; {@link #NEVER} if it has none. */
+    /** When the client got the response; {@link #NEVER} if it has none. */
     long end = NEVER;
 
     /** When the member reported a failure to the client; {@link #NEVER} if it did not. */
@@ -46,10 +46,10 @@ final class Operation {
     /** ID of a write in the log; 0 before it is proposed. */
     long requestId;
 
-    /** The answer without its header; null if the request was refused or has no answer. */
-    @Nullable Message answer;
+    /** The response without its header; null if the request was refused or has no response. */
+    @Nullable Message response;
 
-    /** Revision of the answer's header. */
+    /** Revision of the response's header. */
     long revision;
 
     /** Why the state machine refused it. */
@@ -73,7 +73,7 @@ final class Operation {
                         client,
                         kind,
                         oneLine(request),
-                        refusal != null ? refusal : answer == null ? "?" : oneLine(answer),
+                        refusal != null ? refusal : response == null ? "?" : oneLine(response),
                         revision,
                         begin / 1e9,
                         end == NEVER ? "open" : "%.6f".formatted(end / 1e9));

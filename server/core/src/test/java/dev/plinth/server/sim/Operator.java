@@ -18,7 +18,7 @@ import org.jspecify.annotations.Nullable;
  * Acts as the operator of a busy cluster: defragments, moves leadership, adds voters and learners,
  * promotes learners, and removes members, even the leader.
  *
- * <p>The log decides which members must run, not the answers to the operator's requests.
+ * <p>The log decides which members must run, not the responses to the operator's requests.
  */
 final class Operator {
     private final Timeline time;

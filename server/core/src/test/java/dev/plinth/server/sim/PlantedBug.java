@@ -70,8 +70,8 @@ enum PlantedBug {
                             call.owner().asInternalName().endsWith("/Lessor")
                                     && call.name().equalsString("recover")))),
 
-    /** The answer to an earlier round also confirms reads that arrived after that round began. */
-    OLD_ANSWER_CONFIRMS_NEW_READS(
+    /** The response to an earlier round also confirms reads that arrived after that round began. */
+    OLD_RESPONSE_CONFIRMS_NEW_READS(
             in(
                     "dev.plinth.server.consensus.ReadIndexer",
                     "confirmed",

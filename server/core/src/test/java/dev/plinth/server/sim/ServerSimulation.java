@@ -13,7 +13,7 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * One run of the simulation. A cluster of complete members serves clients, first with faults, then
- * without. At the end, it checks that every answer was correct and that no acknowledged write is
+ * without. At the end, it checks that every response was correct and that no acknowledged write is
  * lost.
  */
 final class ServerSimulation {
@@ -25,8 +25,8 @@ final class ServerSimulation {
     private static final long STEP_NANOS = 100 * SimulationOptions.MILLI;
     private static final long QUIET_LIMIT_NANOS = 120 * SimulationOptions.SECOND;
 
-    /** Number of answers that clients must get after the last fault, before they stop. */
-    private static final int CALM_ANSWERS = 20;
+    /** Number of responses that clients must get after the last fault, before they stop. */
+    private static final int CALM_RESPONSES = 20;
 
     /** How many entries a member may lag behind while clients write. */
     private static final int LAG_MAX = 50;
@@ -135,7 +135,7 @@ final class ServerSimulation {
             time.tell(() -> "no more faults");
             nemesis.stop();
             operator.stop();
-            int calm = history.answered() + CALM_ANSWERS;
+            int calm = history.answered() + CALM_RESPONSES;
             await("requests are answered", () -> history.answered() >= calm);
             await("added members run and removed ones do not", operator::isSettled);
             await("members are up to date under load", this::isKeepingUp);

@@ -231,9 +231,11 @@ final class SimulatedClient {
                         switch (result) {
                             case ApplyResult.Done(long revision, ResponseBody body) ->
                                     answered(
-                                            operation, revision, parsed(body, answerOf(operation)));
+                                            operation,
+                                            revision,
+                                            parsed(body, responseOf(operation)));
                             case ApplyResult.Compacted(long revision, var _) ->
-                                    answered(operation, revision, answerOf(operation));
+                                    answered(operation, revision, responseOf(operation));
                             case ApplyResult.Refused(RefusedException reason) ->
                                     refused(operation, 0, reason.error());
                         }
@@ -261,7 +263,7 @@ final class SimulatedClient {
         };
     }
 
-    private static Message answerOf(Operation operation) {
+    private static Message responseOf(Operation operation) {
         return switch (operation.kind) {
             case PUT -> PutResponse.getDefaultInstance();
             case DELETE -> DeleteRangeResponse.getDefaultInstance();
@@ -283,11 +285,11 @@ final class SimulatedClient {
         }
     }
 
-    private void answered(Operation operation, long revision, Message answer) {
+    private void answered(Operation operation, long revision, Message response) {
         deliver(
                 operation,
                 () -> {
-                    operation.answer = answer;
+                    operation.response = response;
                     operation.revision = revision;
                 });
     }
@@ -305,7 +307,7 @@ final class SimulatedClient {
         time.after(random.nextLong(ON_THE_WAY_NANOS), () -> abandon(operation));
     }
 
-    /** An answer must be correct even if the client has given up waiting for it. */
+    /** A response must be correct even if the client has given up waiting for it. */
     private void deliver(Operation operation, Runnable fill) {
         time.after(
                 random.nextLong(ON_THE_WAY_NANOS),

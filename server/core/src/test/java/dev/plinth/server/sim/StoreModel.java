@@ -41,7 +41,7 @@ final class StoreModel {
     record Event(
             long revision, ByteString key, @Nullable KeyValue pair, @Nullable KeyValue previous) {}
 
-    /** The result of a request: an answer or a refusal. */
+    /** The result of a request: a response or a refusal. */
     record Outcome(long revision, @Nullable Message answer, @Nullable EtcdError refusal) {}
 
     private final long minTtlSeconds;

@@ -112,8 +112,8 @@ final class CallLoop {
         private long beginNanos;
         private long answeredNanos;
 
-        /** Whether the latency ends with the answer, as for streams, and not with the call. */
-        private boolean endsWithAnswer;
+        /** Whether the latency ends with the response, as for streams, and not with the call. */
+        private boolean endsWithResponse;
 
         Client(
                 int index,
@@ -152,7 +152,7 @@ final class CallLoop {
         }
 
         private <Q> void start(Call<Q> call) {
-            endsWithAnswer = call.method().getType() == MethodType.BIDI_STREAMING;
+            endsWithResponse = call.method().getType() == MethodType.BIDI_STREAMING;
             ClientCall<Q, Boolean> started = channel.newCall(call.method(), CallOptions.DEFAULT);
             started.start(this, new Metadata());
             started.request(Integer.MAX_VALUE);
@@ -161,7 +161,7 @@ final class CallLoop {
         }
 
         @Override
-        public void onMessage(Boolean answer) {
+        public void onMessage(Boolean response) {
             answeredNanos = clock.monotonicNanos();
         }
 
@@ -169,7 +169,7 @@ final class CallLoop {
         public void onClose(Status status, Metadata trailers) {
             if (status.isOk()) {
                 currentLatencies.record(
-                        beginNanos, endsWithAnswer ? answeredNanos : clock.monotonicNanos());
+                        beginNanos, endsWithResponse ? answeredNanos : clock.monotonicNanos());
             } else {
                 currentLatencies.failed(CallFailure.of(status).text());
             }

@@ -97,7 +97,7 @@ final class PutCommand {
 
     private void compact(EtcdClient client, long delta) {
         try {
-            // Every answer contains the store's revision, whatever the key.
+            // Every response contains the store's revision, whatever the key.
             long revision =
                     client.call(
                                     KVGrpc.getRangeMethod(),

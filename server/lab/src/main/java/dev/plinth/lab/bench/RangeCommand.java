@@ -115,17 +115,18 @@ final class RangeCommand {
     private static void readPages(EtcdClient client, RangeRequest whole) throws CallFailure {
         RangeRequest.Builder page = whole.toBuilder();
         long left = whole.getLimit() == 0 ? Long.MAX_VALUE : whole.getLimit();
-        RangeResponse answer;
+        RangeResponse response;
         do {
             page.setLimit(Math.min(left, PAGE_KEYS));
-            answer = client.call(KVGrpc.getRangeMethod(), page.build(), null);
-            left -= answer.getKvsCount();
-            if (answer.getKvsCount() > 0) {
-                page.setKey(answer.getKvs(answer.getKvsCount() - 1).getKey().concat(KeyBytes.ZERO));
+            response = client.call(KVGrpc.getRangeMethod(), page.build(), null);
+            left -= response.getKvsCount();
+            if (response.getKvsCount() > 0) {
+                page.setKey(
+                        response.getKvs(response.getKvsCount() - 1).getKey().concat(KeyBytes.ZERO));
             }
             if (page.getRevision() == 0) {
-                page.setRevision(answer.getHeader().getRevision());
+                page.setRevision(response.getHeader().getRevision());
             }
-        } while (answer.getMore() && left > 0 && answer.getKvsCount() > 0);
+        } while (response.getMore() && left > 0 && response.getKvsCount() > 0);
     }
 }

@@ -99,17 +99,17 @@ final class SoftwareTransaction {
                         .setSerializable(!isFirst)
                         .setRevision(isolation.readsOneRevision() ? revision : 0)
                         .build();
-        RangeResponse answer = client.call(KVGrpc.getRangeMethod(), request, null);
+        RangeResponse response = client.call(KVGrpc.getRangeMethod(), request, null);
         if (isFirst) {
-            revision = answer.getHeader().getRevision();
+            revision = response.getHeader().getRevision();
         }
-        return seen(answer);
+        return seen(response);
     }
 
-    private static Seen seen(RangeResponse answer) {
-        return answer.getKvsCount() == 0
+    private static Seen seen(RangeResponse response) {
+        return response.getKvsCount() == 0
                 ? new Seen(ByteString.EMPTY, 0)
-                : new Seen(answer.getKvs(0).getValue(), answer.getKvs(0).getModRevision());
+                : new Seen(response.getKvs(0).getValue(), response.getKvs(0).getModRevision());
     }
 
     /** Buffers a write until the commit. */
@@ -139,26 +139,26 @@ final class SoftwareTransaction {
                                             .setRequestRange(
                                                     RangeRequest.newBuilder().setKey(key))));
         }
-        TxnResponse answer = client.call(KVGrpc.getTxnMethod(), txn.build(), null);
-        if (!answer.getSucceeded()) {
-            prepareNext(answer);
+        TxnResponse response = client.call(KVGrpc.getTxnMethod(), txn.build(), null);
+        if (!response.getSucceeded()) {
+            prepareNext(response);
         }
-        return answer.getSucceeded();
+        return response.getSucceeded();
     }
 
     /**
      * A failed commit returns the current state of all keys that were read. The next attempt starts
      * with that.
      */
-    private void prepareNext(TxnResponse answer) {
+    private void prepareNext(TxnResponse response) {
         fetched.clear();
         revision = 0;
         if (isolation.readsOneRevision()) {
             int at = 0;
             for (ByteString key : reads.keySet()) {
-                fetched.put(key, seen(answer.getResponses(at++).getResponseRange()));
+                fetched.put(key, seen(response.getResponses(at++).getResponseRange()));
             }
-            revision = fetched.isEmpty() ? 0 : answer.getHeader().getRevision();
+            revision = fetched.isEmpty() ? 0 : response.getHeader().getRevision();
         }
     }
 

@@ -31,9 +31,9 @@ import org.jspecify.annotations.Nullable;
  * are not decoded into objects: only their events are counted.
  */
 final class WatchStreams implements AutoCloseable {
-    private static final MethodDescriptor<WatchRequest, Answer> WATCH =
+    private static final MethodDescriptor<WatchRequest, Response> WATCH =
             WatchGrpc.getWatchMethod().toBuilder(
-                            WatchGrpc.getWatchMethod().getRequestMarshaller(), new AnswerReader())
+                            WatchGrpc.getWatchMethod().getRequestMarshaller(), new ResponseReader())
                     .build();
 
     /** Receives events on the thread of a stream's connection. */
@@ -48,8 +48,8 @@ final class WatchStreams implements AutoCloseable {
         void received(int thread, int first, int events, long nowNanos);
     }
 
-    /** The parts of an answer that the benchmark needs. */
-    private record Answer(boolean isCreated, boolean isCanceled, long watcher, int events) {}
+    /** The parts of a response that the benchmark needs. */
+    private record Response(boolean isCreated, boolean isCanceled, long watcher, int events) {}
 
     private final Clock clock;
     private final EventListener listener;
@@ -139,9 +139,9 @@ final class WatchStreams implements AutoCloseable {
         check();
     }
 
-    private final class Stream extends ClientCall.Listener<Answer> {
+    private final class Stream extends ClientCall.Listener<Response> {
         private final Connections.Connection connection;
-        private final ClientCall<WatchRequest, Answer> call;
+        private final ClientCall<WatchRequest, Response> call;
         private final List<WatchRequest> creationRequests = new ArrayList<>();
         private final Latencies creations = new Latencies();
         private final Map<Long, Integer> eventsByWatcher = new HashMap<>();
@@ -171,19 +171,20 @@ final class WatchStreams implements AutoCloseable {
         }
 
         @Override
-        public void onMessage(Answer answer) {
+        public void onMessage(Response response) {
             long now = clock.monotonicNanos();
-            if (answer.isCanceled()) {
+            if (response.isCanceled()) {
                 failed(Status.ABORTED.withDescription("the server has cancelled a watcher"));
-            } else if (answer.isCreated()) {
+            } else if (response.isCreated()) {
                 creations.record(sentNanos, now);
                 created.increment();
                 next();
             } else {
-                int after = eventsByWatcher.merge(answer.watcher(), answer.events(), Integer::sum);
+                int after =
+                        eventsByWatcher.merge(response.watcher(), response.events(), Integer::sum);
                 listener.received(
-                        connection.thread(), after - answer.events(), answer.events(), now);
-                events.add(answer.events());
+                        connection.thread(), after - response.events(), response.events(), now);
+                events.add(response.events());
             }
             check();
         }
@@ -198,16 +199,16 @@ final class WatchStreams implements AutoCloseable {
     }
 
     /** Counts the events of a watch response without decoding them. */
-    private static final class AnswerReader implements MethodDescriptor.Marshaller<Answer> {
+    private static final class ResponseReader implements MethodDescriptor.Marshaller<Response> {
         private static final int BUFFER_BYTES = 512;
 
         @Override
-        public InputStream stream(Answer answer) {
+        public InputStream stream(Response response) {
             throw new UnsupportedOperationException("answers are only read here");
         }
 
         @Override
-        public Answer parse(InputStream stream) {
+        public Response parse(InputStream stream) {
             try {
                 CodedInputStream in = CodedInputStream.newInstance(stream, BUFFER_BYTES);
                 boolean isCreated = false;
@@ -226,7 +227,7 @@ final class WatchStreams implements AutoCloseable {
                         default -> in.skipField(tag);
                     }
                 }
-                return new Answer(isCreated, isCanceled, watcher, events);
+                return new Response(isCreated, isCanceled, watcher, events);
             } catch (IOException e) {
                 throw new UncheckedIOException(e);
             }

@@ -56,7 +56,7 @@ final class WatchUnderLists implements AutoCloseable {
     /** The first key behind all those that begin with {@link #FROM}. */
     private static final String TO = "bench0";
 
-    /** Reads an answer without decoding it. */
+    /** Reads a response without decoding it. */
     private static final Marshaller<byte[]> SKIP =
             new Marshaller<>() {
                 @Override
@@ -211,7 +211,7 @@ final class WatchUnderLists implements AutoCloseable {
         StreamObserver<WatchRequest> requests =
                 WatchGrpc.newStub(watching)
                         .watch(
-                                new Answers<WatchResponse>() {
+                                new Responses<WatchResponse>() {
                                     @Override
                                     public void onNext(WatchResponse response) {
                                         if (response.getCreated()) {
@@ -245,7 +245,7 @@ final class WatchUnderLists implements AutoCloseable {
                                 .setKey(WATCHED)
                                 .setValue(ByteString.copyFrom(now))
                                 .build(),
-                        new Answers<PutResponse>() {
+                        new Responses<PutResponse>() {
                             @Override
                             public void onNext(PutResponse answer) {}
                         });
@@ -260,7 +260,7 @@ final class WatchUnderLists implements AutoCloseable {
         ClientCalls.asyncUnaryCall(
                 watching.newCall(LIST, CallOptions.DEFAULT),
                 all,
-                new Answers<byte[]>() {
+                new Responses<byte[]>() {
                     @Override
                     public void onNext(byte[] answer) {
                         lists.incrementAndGet();
@@ -302,7 +302,7 @@ final class WatchUnderLists implements AutoCloseable {
     }
 
     /** Receives answers. An error ends the round. */
-    private abstract class Answers<T> implements StreamObserver<T> {
+    private abstract class Responses<T> implements StreamObserver<T> {
         @Override
         public void onError(Throwable cause) {
             failed(cause);

@@ -22,7 +22,7 @@ import java.util.Optional;
 
 /**
  * Stores objects with the requests of an API server. A write succeeds only if the object is still
- * at the revision that the caller has seen; otherwise the answer contains the current object.
+ * at the revision that the caller has seen; otherwise the response contains the current object.
  *
  * <p>All methods block and are thread-safe. They throw {@link dev.plinth.client.EtcdException}.
  */

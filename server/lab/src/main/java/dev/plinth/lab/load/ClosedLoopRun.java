@@ -18,7 +18,7 @@ import org.jspecify.annotations.Nullable;
  */
 final class ClosedLoopRun {
     private static final long HIGHEST_LATENCY_NANOS = TimeUnit.MINUTES.toNanos(1);
-    private static final Status NO_ANSWER =
+    private static final Status NO_RESPONSE =
             Status.INTERNAL.withDescription("the call ended without an answer");
     private static final Status EXPIRED = Status.NOT_FOUND.withDescription("the lease has expired");
 
@@ -58,7 +58,7 @@ final class ClosedLoopRun {
     }
 
     /**
-     * Waits for the last answer.
+     * Waits for the last response.
      *
      * @throws IOException with the first error if every call failed
      */
@@ -100,7 +100,7 @@ final class ClosedLoopRun {
         private final LoadConnection connection;
         private final MethodDescriptor<?, ?> method;
         private final LongFunction<MessageLite> requests;
-        private boolean hasAnswer;
+        private boolean hasResponse;
 
         Caller(
                 LoadConnection connection,
@@ -113,18 +113,18 @@ final class ClosedLoopRun {
 
         @Override
         void send(long number) {
-            hasAnswer = false;
+            hasResponse = false;
             connection.call(method, requests.apply(number), this);
         }
 
         @Override
         public void data(ByteBuf bytes) {
-            hasAnswer = true;
+            hasResponse = true;
         }
 
         @Override
         public void ended(Status status) {
-            count(status.isOk() && !hasAnswer ? NO_ANSWER : status);
+            count(status.isOk() && !hasResponse ? NO_RESPONSE : status);
             next();
         }
     }
@@ -132,9 +132,9 @@ final class ClosedLoopRun {
     private final class Renewer extends Client {
         private final LoadConnection connection;
         private final MessageLite request;
-        private LoadMessageReader answers = new LoadMessageReader(this::answered);
+        private LoadMessageReader responses = new LoadMessageReader(this::answered);
 
-        /** Null while no renewal waits for its answer. */
+        /** Null while no renewal waits for its response. */
         private @Nullable LoadStream stream;
 
         Renewer(LoadConnection connection, MessageLite request) {
@@ -152,7 +152,7 @@ final class ClosedLoopRun {
 
         @Override
         public void data(ByteBuf bytes) throws IOException {
-            answers.add(bytes);
+            responses.add(bytes);
         }
 
         private void answered(ByteBuf message) throws IOException {
@@ -160,7 +160,7 @@ final class ClosedLoopRun {
             if (current == null) {
                 throw new IOException("more answers than renewals");
             }
-            // A server reports a missing lease in the answer, not as an error.
+            // A server reports a missing lease in the response, not as an error.
             long ttl = LeaseKeepAliveResponse.parseFrom(message.nioBuffer()).getTTL();
             count(ttl > 0 ? Status.OK : EXPIRED);
             if (!next()) {
@@ -173,8 +173,8 @@ final class ClosedLoopRun {
         public void ended(Status status) {
             if (stream != null) {
                 stream = null;
-                answers = new LoadMessageReader(this::answered);
-                count(status.isOk() ? NO_ANSWER : status);
+                responses = new LoadMessageReader(this::answered);
+                count(status.isOk() ? NO_RESPONSE : status);
                 next();
             }
         }

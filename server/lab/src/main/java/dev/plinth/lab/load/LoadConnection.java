@@ -24,7 +24,7 @@ import org.jspecify.annotations.Nullable;
  * much CPU time for a call as a fast server, so on the same machine it would hide the server's
  * speed. The server sees a usual client.
  *
- * <p>Everything that listeners send while a batch of answers is read goes out in one write. The
+ * <p>Everything that listeners send while a batch of responses is read goes out in one write. The
  * connection is never opened again: once it is lost, all calls fail. Except for {@link #open}, only
  * the event loop may use it.
  */

@@ -19,7 +19,7 @@ final class LoadStream {
 
     /** Receives the server's side of a call, on the event loop. */
     interface Listener {
-        /** The next bytes of the answers with their prefixes; valid until this method returns. */
+        /** The next bytes of the responses with their prefixes; valid until this method returns. */
         void data(ByteBuf bytes) throws IOException;
 
         /** The call is over. Nothing follows. */

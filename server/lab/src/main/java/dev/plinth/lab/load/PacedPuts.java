@@ -98,11 +98,11 @@ public final class PacedPuts implements AutoCloseable {
                 due = begin + sent * periodNanos) {
             PutRequest put = requests.get((int) (sent++ % KEYS));
             phase.unanswered++;
-            connection.call(KVGrpc.getPutMethod(), put, new Answer(due, phase));
+            connection.call(KVGrpc.getPutMethod(), put, new Response(due, phase));
         }
     }
 
-    private record Answer(long due, Phase phase) implements LoadStream.Listener {
+    private record Response(long due, Phase phase) implements LoadStream.Listener {
         @Override
         public void data(ByteBuf bytes) {
             // Only the status matters.
@@ -128,9 +128,9 @@ public final class PacedPuts implements AutoCloseable {
 
     /**
      * Ends the current phase, starts the next one, and returns the results of the one that ended.
-     * It waits for all answers, because the puts that a server holds back are the slowest ones.
+     * It waits for all responses, because the puts that a server holds back are the slowest ones.
      *
-     * @throws IOException if a put has no answer after five minutes
+     * @throws IOException if a put has no response after five minutes
      */
     public Phase nextPhase() throws IOException, InterruptedException {
         try {

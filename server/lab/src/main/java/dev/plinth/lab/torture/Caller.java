@@ -92,7 +92,7 @@ final class Caller {
         return item.value() == lastValue;
     }
 
-    /** Reads a key; empty if no answer came. */
+    /** Reads a key; empty if no response came. */
     Optional<Item> get(String key) {
         return read(key, Range.key(Bytes.of(key)), "get " + key, false);
     }
@@ -129,7 +129,7 @@ final class Caller {
         return List.of(new Observation.Key(item));
     }
 
-    /** Lists all keys with a prefix; empty if no answer came. */
+    /** Lists all keys with a prefix; empty if no response came. */
     Optional<List<Item>> list(String prefix) {
         String what = "list " + prefix;
         return call(
@@ -152,7 +152,7 @@ final class Caller {
                 });
     }
 
-    /** Writes a key; returns false if no answer came. */
+    /** Writes a key; returns false if no response came. */
     boolean put(String key, long lease) {
         long value = ++lastValue;
         List<Change> changes = List.of(new Change(key, value, lease));
@@ -164,7 +164,7 @@ final class Caller {
                 result -> result.header().revision());
     }
 
-    /** Writes several keys in one transaction; returns false if no answer came. */
+    /** Writes several keys in one transaction; returns false if no response came. */
     boolean putAll(List<String> keys) {
         List<Change> changes = new ArrayList<>();
         List<Put> puts = new ArrayList<>();
@@ -203,7 +203,7 @@ final class Caller {
                 .orElse(false);
     }
 
-    /** Deletes a key; returns false if no answer came. */
+    /** Deletes a key; returns false if no response came. */
     boolean delete(String key) {
         List<Change> changes = List.of(new Change(key, 0, 0));
         String what = "delete " + key;
@@ -229,7 +229,7 @@ final class Caller {
     /**
      * Writes a key if it has not changed since it was seen, and reads it otherwise.
      *
-     * @return the key as it is now; empty if no answer came
+     * @return the key as it is now; empty if no response came
      */
     Optional<Item> replace(Item seen, long lease) {
         long value = ++lastValue;
@@ -300,14 +300,14 @@ final class Caller {
     }
 
     @FunctionalInterface
-    private interface AnswerHandler<T, R> {
-        R handle(T answer, long begin);
+    private interface ResponseHandler<T, R> {
+        R handle(T response, long begin);
     }
 
     /**
      * Sends a call and records it.
      *
-     * @param observations what must have been true if the call took effect without an answer
+     * @param observations what must have been true if the call took effect without a response
      * @param changes what the call changed in that case
      */
     private <T, R> Optional<R> call(
@@ -315,16 +315,16 @@ final class Caller {
             List<Observation> observations,
             List<Change> changes,
             Call<T> call,
-            AnswerHandler<T, R> onAnswer) {
+            ResponseHandler<T, R> onResponse) {
         long begin = now();
-        T answer;
+        T response;
         try {
-            answer = call.send();
+            response = call.send();
         } catch (EtcdException e) {
             recordFailure(what, begin, observations, changes, e);
             return Optional.empty();
         }
-        return Optional.of(onAnswer.handle(answer, begin));
+        return Optional.of(onResponse.handle(response, begin));
     }
 
     private void recordSuccess(

@@ -56,7 +56,7 @@ final class Housekeeper implements AutoCloseable {
         long last = log.last();
         if (last > compacted + 1) {
             long revision = random.nextLong(compacted + 1, last + 1);
-            // Set first, because the call may succeed and its answer be lost.
+            // Set first, because the call may succeed and its response be lost.
             compacted = revision;
             boolean waitsForDisk = random.nextBoolean();
             var _ = client.kv().compact(revision, waitsForDisk);

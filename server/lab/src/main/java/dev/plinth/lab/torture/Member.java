@@ -27,7 +27,7 @@ import org.jspecify.annotations.Nullable;
 final class Member implements AutoCloseable {
     private static final int STOP_SECONDS = 60;
     private static final int LOG_LINES_SHOWN = 15;
-    private static final Duration ANSWER_LIMIT = Duration.ofSeconds(2);
+    private static final Duration RESPONSE_LIMIT = Duration.ofSeconds(2);
     private static final long RETRY_MILLIS = 250;
 
     /** What the kernel, Plinth and etcd call it. */
@@ -99,7 +99,7 @@ final class Member implements AutoCloseable {
         return PlinthClient.builder(endpoint())
                 .retry(RetryPolicy.NONE)
                 .checksHealth(false)
-                .defaultDeadline(ANSWER_LIMIT)
+                .defaultDeadline(RESPONSE_LIMIT)
                 .build();
     }
 

@@ -11,7 +11,7 @@ import java.util.Locale;
  * @param what description for people
  * @param begin nanoseconds since the start of the round
  * @param end when the client learned the outcome
- * @param revision in the answer; 0 without an answer
+ * @param revision in the response; 0 without a response
  * @param mayBeStale whether the client accepted a stale read
  * @param observations what the call reveals about the store
  * @param changes what it changes if it takes effect; none for a read

@@ -27,7 +27,7 @@ final class Round {
 
     /**
      * Deadline for the other half, longer than a member's own timeout, so that they get late
-     * answers.
+     * responses.
      */
     private static final Duration PATIENT_LIMIT = Duration.ofSeconds(20);
 

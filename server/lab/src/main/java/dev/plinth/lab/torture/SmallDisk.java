@@ -54,9 +54,9 @@ final class SmallDisk implements AutoCloseable {
                         folder.toString()));
         // The holder lives until this process closes its standard input.
         holder = guardian.start(new ProcessBuilder(command).redirectErrorStream(true));
-        byte[] answer = new byte[1024];
-        int length = Math.max(0, holder.getInputStream().read(answer));
-        String text = new String(answer, 0, length, StandardCharsets.UTF_8).strip();
+        byte[] response = new byte[1024];
+        int length = Math.max(0, holder.getInputStream().read(response));
+        String text = new String(response, 0, length, StandardCharsets.UTF_8).strip();
         if (!text.equals(READY)) {
             close();
             throw new IOException(text.isEmpty() ? "the kernel does not allow it" : text);

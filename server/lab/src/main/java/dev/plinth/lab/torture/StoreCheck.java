@@ -19,7 +19,7 @@ import org.jspecify.annotations.Nullable;
  * time, each at some moment between its begin and its end.
  *
  * <p>In general, this means searching through all possible orders. Here there is no need to search:
- * every answer names the revision at which it was given, and watchers report what each revision
+ * every response names the revision at which it was given, and watchers report what each revision
  * changed. So this class checks a single order, in time proportional to the length of the history.
  * The order is by revision; within a revision, the write that created it comes first, then the
  * reads by begin.
@@ -45,7 +45,7 @@ import org.jspecify.annotations.Nullable;
  * that ended before it began.
  *
  * <p>Conversely, every call that violates a rule broke a promise, since revisions are part of the
- * answers.
+ * responses.
  */
 final class StoreCheck {
     private static final String LINEARIZABLE = "calls are linearizable";

@@ -166,7 +166,7 @@ final class TestCluster implements AutoCloseable {
             boolean isKnown = asked == changed;
             while (!isKnown && asked.runs() && System.nanoTime() < end) {
                 try {
-                    // The answer waits until this member has applied the change.
+                    // The response waits until this member has applied the change.
                     var _ = asked.client().cluster().members();
                     isKnown = true;
                 } catch (EtcdException _) {

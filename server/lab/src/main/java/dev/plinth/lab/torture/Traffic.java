@@ -6,7 +6,7 @@ interface Traffic extends AutoCloseable {
     String UNRECORDED = "recipe/";
 
     /**
-     * Makes one or a few calls and waits for the answers.
+     * Makes one or a few calls and waits for the responses.
      *
      * @return whether they were answered
      */

@@ -15,7 +15,7 @@ import java.util.concurrent.atomic.AtomicLong;
 /**
  * Controllers that increment counters in shared objects. Each one starts from what a watch cache
  * holds and tries again when another controller was faster. In the end, the counters must add up to
- * the acknowledged increments, plus some of those whose answer was lost with a member.
+ * the acknowledged increments, plus some of those whose response was lost with a member.
  */
 final class Controllers {
     private static final int CONTROLLERS = 8;
@@ -94,7 +94,7 @@ final class Controllers {
         return counted.get();
     }
 
-    long withoutAnswer() {
+    long withoutResponse() {
         return unknown.get();
     }
 

@@ -298,7 +298,7 @@ abstract class StorageContract {
             assertThat(Controllers.sum(stored))
                     .isBetween(
                             controllers.acknowledged(),
-                            controllers.acknowledged() + controllers.withoutAnswer());
+                            controllers.acknowledged() + controllers.withoutResponse());
             assertThat(stored).hasSize(10);
         }
     }

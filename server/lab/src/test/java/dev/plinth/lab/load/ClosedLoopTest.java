@@ -46,8 +46,8 @@ class ClosedLoopTest {
         return serve(
                 new KVGrpc.KVImplBase() {
                     @Override
-                    public void put(PutRequest request, StreamObserver<PutResponse> answer) {
-                        put.accept(request, answer);
+                    public void put(PutRequest request, StreamObserver<PutResponse> response) {
+                        put.accept(request, response);
                     }
                 });
     }
@@ -73,10 +73,10 @@ class ClosedLoopTest {
         }
     }
 
-    private static void echo(PutRequest request, StreamObserver<PutResponse> answer) {
+    private static void echo(PutRequest request, StreamObserver<PutResponse> response) {
         KeyValue.Builder previous = KeyValue.newBuilder().setValue(request.getValue());
-        answer.onNext(PutResponse.newBuilder().setPrevKv(previous).build());
-        answer.onCompleted();
+        response.onNext(PutResponse.newBuilder().setPrevKv(previous).build());
+        response.onCompleted();
     }
 
     private static ClosedLoop.Outcome put(
@@ -91,11 +91,11 @@ class ClosedLoopTest {
     void clientsWaitForWindowsAndForFreeStreams() throws Exception {
         Workload.Requests large = Workload.Requests.of(10, 1 << 20);
         String endpoint =
-                serve((request, answer) -> {
+                serve((request, response) -> {
                     if (request.getValue().equals(large.value())) {
                         calls.incrementAndGet();
                     }
-                    echo(request, answer);
+                    echo(request, response);
                 });
         ClosedLoop.Outcome outcome = put(endpoint, large, 2 * STREAMS_MAX, 12);
         assertThat(outcome.firstError()).isEmpty();
@@ -106,16 +106,16 @@ class ClosedLoopTest {
     @Test
     void errorsCountWithAndWithoutAnAnswerBeforeThem() throws Exception {
         String endpoint =
-                serve((request, answer) -> {
+                serve((request, response) -> {
                     int number = calls.incrementAndGet();
                     if (number > 2) {
-                        echo(request, answer);
+                        echo(request, response);
                         return;
                     }
                     if (number == 2) {
-                        answer.onNext(PutResponse.getDefaultInstance());
+                        response.onNext(PutResponse.getDefaultInstance());
                     }
-                    answer.onError(Status.ABORTED.withDescription("no " + number).asException());
+                    response.onError(Status.ABORTED.withDescription("no " + number).asException());
                 });
         ClosedLoop.Outcome outcome = put(endpoint, SMALL, 1, 10);
         assertThat(outcome.failures()).isEqualTo(2);
@@ -138,9 +138,9 @@ class ClosedLoopTest {
     @Test
     void callsFailAfterTheServerHasGone() throws Exception {
         String endpoint =
-                serve((request, answer) -> {
+                serve((request, response) -> {
                     if (calls.incrementAndGet() <= 5) {
-                        echo(request, answer);
+                        echo(request, response);
                     } else {
                         servers.getFirst().shutdownNow();
                     }
@@ -154,21 +154,21 @@ class ClosedLoopTest {
 
         @Override
         public void leaseGrant(
-                LeaseGrantRequest request, StreamObserver<LeaseGrantResponse> answer) {
+                LeaseGrantRequest request, StreamObserver<LeaseGrantResponse> response) {
             left.put(request.getID(), 3);
-            answer.onNext(LeaseGrantResponse.getDefaultInstance());
-            answer.onCompleted();
+            response.onNext(LeaseGrantResponse.getDefaultInstance());
+            response.onCompleted();
         }
 
         @Override
         public StreamObserver<LeaseKeepAliveRequest> leaseKeepAlive(
-                StreamObserver<LeaseKeepAliveResponse> answers) {
+                StreamObserver<LeaseKeepAliveResponse> responses) {
             return new StreamObserver<>() {
                 @Override
                 public void onNext(LeaseKeepAliveRequest request) {
                     int ttl = left.getOrDefault(request.getID(), 0);
                     left.replace(request.getID(), Math.max(0, ttl - 1));
-                    answers.onNext(LeaseKeepAliveResponse.newBuilder().setTTL(ttl).build());
+                    responses.onNext(LeaseKeepAliveResponse.newBuilder().setTTL(ttl).build());
                 }
 
                 @Override
@@ -178,7 +178,7 @@ class ClosedLoopTest {
 
                 @Override
                 public void onCompleted() {
-                    answers.onCompleted();
+                    responses.onCompleted();
                 }
             };
         }
@@ -202,9 +202,9 @@ class ClosedLoopTest {
         CountDownLatch arrived = new CountDownLatch(1);
         List<Runnable> held = new ArrayList<>();
         String endpoint =
-                serve((request, answer) -> {
+                serve((request, response) -> {
                     arrived.countDown();
-                    held.add(() -> echo(request, answer));
+                    held.add(() -> echo(request, response));
                     if (calls.incrementAndGet() >= STREAMS_MAX) {
                         held.forEach(Runnable::run);
                         held.clear();

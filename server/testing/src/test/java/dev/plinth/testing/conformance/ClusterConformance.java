@@ -61,7 +61,7 @@ abstract class ClusterConformance {
         return members.stream().filter(ClusterNode::isLeader).findFirst().orElseThrow();
     }
 
-    /** Puts go on until one is acknowledged; those without answer may be done or not. */
+    /** Puts go on until one is acknowledged; those without response may be done or not. */
     private List<String> putUntilAcknowledged(String name) {
         List<String> sent = new ArrayList<>();
         PlinthClient hasty = client.with(CallOptions.DEFAULT.withDeadline(Duration.ofSeconds(5)));

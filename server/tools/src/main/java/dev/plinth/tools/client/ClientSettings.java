@@ -10,7 +10,7 @@ import org.jspecify.annotations.Nullable;
  * @param endpoints servers, as the user wrote them; all belong to one cluster
  * @param dialTimeoutNanos bounds the authentication when the client connects
  * @param keepAliveTimeNanos silence after which a connection with open calls is probed
- * @param keepAliveTimeoutNanos how long the answer to a probe may take
+ * @param keepAliveTimeoutNanos how long the response to a probe may take
  * @param probesIdle whether connections without open calls are probed, too
  * @param maxRequestBytes largest request; 0 to leave the limit to the server
  * @param maxReceiveBytes largest message received; 0 for the default of 2^31 - 1

@@ -58,7 +58,7 @@ public final class Contender {
         return key;
     }
 
-    /** Revision of the answer which showed that this contender is the first. */
+    /** Revision of the response which showed that this contender is the first. */
     public long headerRevision() {
         return headerRevision;
     }

@@ -29,7 +29,7 @@ import java.util.random.RandomGenerator;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A client that behaves like etcdctl: it logs in first, waits for each answer, and fails with
+ * A client that behaves like etcdctl: it logs in first, waits for each response, and fails with
  * etcdctl's messages. Thread-safe.
  */
 public final class EtcdClient implements AutoCloseable {
@@ -135,11 +135,11 @@ public final class EtcdClient implements AutoCloseable {
                 Runnable::run); // work that may block runs on the thread that needs it
     }
 
-    private static <T> T await(CompletableFuture<T> answer) throws CallFailure {
+    private static <T> T await(CompletableFuture<T> response) throws CallFailure {
         try {
-            return answer.get();
+            return response.get();
         } catch (InterruptedException _) {
-            answer.cancel(true);
+            response.cancel(true);
             Thread.currentThread().interrupt();
             throw CallFailure.of(Status.CANCELLED);
         } catch (ExecutionException e) {
@@ -165,15 +165,15 @@ public final class EtcdClient implements AutoCloseable {
     }
 
     /**
-     * Makes a call and waits for the answer. While the servers are unavailable, reads are retried.
-     * Writes are only retried if the request was certainly not sent.
+     * Makes a call and waits for the response. While the servers are unavailable, reads are
+     * retried. Writes are only retried if the request was certainly not sent.
      *
      * @param deadline null for no time limit
      */
     public <Q, A> A call(MethodDescriptor<Q, A> method, Q request, @Nullable Deadline deadline)
             throws CallFailure {
         requireAllowedSize(request);
-        return await(rpc.call(method, request, headers(false), deadline, answer -> answer));
+        return await(rpc.call(method, request, headers(false), deadline, response -> response));
     }
 
     /** Fails with the message of etcd's client. gRPC for Java has another one. */

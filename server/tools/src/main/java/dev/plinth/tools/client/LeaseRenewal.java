@@ -8,27 +8,27 @@ import java.util.concurrent.BlockingQueue;
 import java.util.concurrent.LinkedBlockingQueue;
 import org.jspecify.annotations.Nullable;
 
-/** Keeps a lease alive and returns the server's answers, which etcdctl prints. */
+/** Keeps a lease alive and returns the server's responses, which etcdctl prints. */
 public final class LeaseRenewal implements AutoCloseable {
     /** Far below the largest number, so that adding the current time does not overflow. */
     private static final long NO_LIMIT_NANOS = Long.MAX_VALUE / 4;
 
-    /** The server's answer, or the reason why the lease was lost. */
-    private record Answer(@Nullable LeaseKeepAliveResponse response, Status end) {}
+    /** The server's response, or the reason why the lease was lost. */
+    private record Response(@Nullable LeaseKeepAliveResponse response, Status end) {}
 
     private final KeepAliveHub hub;
     private final long lease;
-    private final BlockingQueue<Answer> answers = new LinkedBlockingQueue<>();
+    private final BlockingQueue<Response> responses = new LinkedBlockingQueue<>();
     private final LeaseListener listener =
             new LeaseListener() {
                 @Override
                 public void renewed(LeaseKeepAliveResponse response) {
-                    answers.add(new Answer(response, Status.OK));
+                    responses.add(new Response(response, Status.OK));
                 }
 
                 @Override
                 public void lost(Status why) {
-                    answers.add(new Answer(null, why));
+                    responses.add(new Response(null, why));
                 }
             };
 
@@ -52,7 +52,7 @@ public final class LeaseRenewal implements AutoCloseable {
             throws CallFailure, InterruptedException {
         try (LeaseRenewal renewal =
                 new LeaseRenewal(client.renewals(true), lease, NO_LIMIT_NANOS)) {
-            Answer answer = renewal.answers.take();
+            Response answer = renewal.responses.take();
             if (answer.response() == null) {
                 throw CallFailure.of(answer.end());
             }
@@ -60,9 +60,9 @@ public final class LeaseRenewal implements AutoCloseable {
         }
     }
 
-    /** Waits for the next answer. Returns null if the lease was lost. */
+    /** Waits for the next response. Returns null if the lease was lost. */
     public @Nullable LeaseKeepAliveResponse next() throws InterruptedException {
-        return answers.take().response();
+        return responses.take().response();
     }
 
     @Override

@@ -35,7 +35,7 @@ record LocalCluster(List<LocalNode> nodes) {
     /** Long, because the machine may be busy. */
     private static final int START_SECONDS = 180;
 
-    private static final int ANSWER_SECONDS = 2;
+    private static final int RESPONSE_SECONDS = 2;
 
     private static LocalCluster of(Path folder, int count, int port) {
         return new LocalCluster(
@@ -175,7 +175,7 @@ record LocalCluster(List<LocalNode> nodes) {
                 continue;
             }
             try {
-                StatusResponse status = node.status(ANSWER_SECONDS);
+                StatusResponse status = node.status(RESPONSE_SECONDS);
                 boolean isLeader = status.getLeader() == status.getHeader().getMemberId();
                 leaders.add(status.getLeader());
                 String state =

@@ -53,7 +53,7 @@ record CtlContext(
     /**
      * Makes a call without a time limit, and prints the result.
      *
-     * @param header extracts the header from the answer
+     * @param header extracts the header from the response
      * @param sentence printed in simple output
      */
     <Q, A extends Message> void told(
@@ -66,8 +66,8 @@ record CtlContext(
         connected(
                 flags,
                 session -> {
-                    A answer = session.patientCall(method, request);
-                    session.printer().sentence(answer, header.apply(answer), sentence);
+                    A response = session.patientCall(method, request);
+                    session.printer().sentence(response, header.apply(response), sentence);
                 });
     }
 

@@ -76,15 +76,15 @@ final class EndpointCommands {
         ClientSettings settings = context.settings(flags);
         Printer printer = context.output(flags).printer();
         List<String> endpoints = ClusterEndpoints.of(flags, settings);
-        BlockingQueue<EndpointHealth> answers = new LinkedBlockingQueue<>();
+        BlockingQueue<EndpointHealth> responses = new LinkedBlockingQueue<>();
         for (String endpoint : endpoints) {
             ClientSettings one = settings.withEndpoints(List.of(endpoint));
-            Thread.ofVirtual().start(() -> answers.add(ask(flags, one, endpoint)));
+            Thread.ofVirtual().start(() -> responses.add(ask(flags, one, endpoint)));
         }
         List<EndpointHealth> inOrderOfCompletion = new ArrayList<>();
         try {
             while (inOrderOfCompletion.size() < endpoints.size()) {
-                inOrderOfCompletion.add(answers.take());
+                inOrderOfCompletion.add(responses.take());
             }
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt();
@@ -108,7 +108,7 @@ final class EndpointCommands {
         } catch (CallFailure e) {
             return new EndpointHealth(endpoint, false, System.nanoTime() - start, e.text());
         } catch (RuntimeException e) {
-            // Without an answer, the command would wait for this endpoint for ever.
+            // Without a response, the command would wait for this endpoint for ever.
             return new EndpointHealth(
                     endpoint, false, System.nanoTime() - start, String.valueOf(e));
         }
@@ -160,7 +160,7 @@ final class EndpointCommands {
         ClientSettings settings = context.settings(flags);
         Printer printer = context.output(flags).printer();
         List<String> failures = new ArrayList<>();
-        List<EndpointStatus> answers =
+        List<EndpointStatus> responses =
                 askAll(
                         flags,
                         settings,
@@ -174,8 +174,8 @@ final class EndpointCommands {
                                                 StatusRequest.getDefaultInstance(),
                                                 deadline(flags))));
         // If every server failed, people do not need an empty table, but programs expect a list.
-        if (!answers.isEmpty() || failures.isEmpty() || !printer.isForPeople()) {
-            printer.endpointStatus(answers);
+        if (!responses.isEmpty() || failures.isEmpty() || !printer.isForPeople()) {
+            printer.endpointStatus(responses);
         }
         if (!failures.isEmpty()) {
             throw ToolFailure.silent(ToolFailure.ERROR);
@@ -187,7 +187,7 @@ final class EndpointCommands {
         Printer printer = context.output(flags).printer();
         HashKVRequest request = HashKVRequest.newBuilder().setRevision(flags.number("rev")).build();
         List<String> failures = new ArrayList<>();
-        List<EndpointHash> answers =
+        List<EndpointHash> responses =
                 askAll(
                         flags,
                         settings,
@@ -201,7 +201,7 @@ final class EndpointCommands {
                                                 request,
                                                 deadline(flags)),
                                         request.getRevision()));
-        printer.endpointHash(answers);
+        printer.endpointHash(responses);
         if (!failures.isEmpty()) {
             throw ToolFailure.error(failures.getLast());
         }
@@ -212,7 +212,7 @@ final class EndpointCommands {
      *
      * @param what names the question in error messages
      * @param failures receives the error of each server that did not answer
-     * @return the answers of the others
+     * @return the responses of the others
      */
     private <A> List<A> askAll(
             ParsedFlags flags,
@@ -221,11 +221,11 @@ final class EndpointCommands {
             List<String> failures,
             Question<A> question)
             throws ToolFailure {
-        List<A> answers = new ArrayList<>();
+        List<A> responses = new ArrayList<>();
         for (String endpoint : ClusterEndpoints.of(flags, settings)) {
             try (EtcdClient client =
                     EtcdClient.connect(settings.withEndpoints(List.of(endpoint)))) {
-                answers.add(question.ask(client, endpoint));
+                responses.add(question.ask(client, endpoint));
             } catch (CallFailure e) {
                 context.console()
                         .error(
@@ -234,6 +234,6 @@ final class EndpointCommands {
                 failures.add(e.text());
             }
         }
-        return answers;
+        return responses;
     }
 }

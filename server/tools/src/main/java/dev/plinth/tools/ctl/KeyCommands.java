@@ -82,7 +82,7 @@ final class KeyCommands {
         context.connected(
                 flags,
                 session -> {
-                    RangeResponse answer =
+                    RangeResponse response =
                             flags.isOn("stream")
                                     ? streamed(session, request)
                                     : session.call(KVGrpc.getRangeMethod(), request);
@@ -97,13 +97,13 @@ final class KeyCommands {
                                 "print-value-only is only for `--write-out=simple`");
                     }
                     Printer printer = isValueOnly ? session.valuePrinter() : session.printer();
-                    printer.range(flags.text("decode").isEmpty() ? answer : decoded(answer));
+                    printer.range(flags.text("decode").isEmpty() ? response : decoded(response));
                 });
     }
 
     /** Decodes the values of Kubernetes objects. Other values stay unchanged. */
-    private static RangeResponse decoded(RangeResponse answer) {
-        RangeResponse.Builder readable = answer.toBuilder();
+    private static RangeResponse decoded(RangeResponse response) {
+        RangeResponse.Builder readable = response.toBuilder();
         for (KeyValue.Builder pair : readable.getKvsBuilderList()) {
             pair.setValue(readable(pair.getValue()));
         }
@@ -118,7 +118,7 @@ final class KeyCommands {
         }
     }
 
-    /** Reads a range in pieces, and returns all of them as one answer. */
+    /** Reads a range in pieces, and returns all of them as one response. */
     private static RangeResponse streamed(CtlSession session, RangeRequest request)
             throws CallFailure, ToolFailure {
         RangeResponse.Builder whole = RangeResponse.newBuilder();

@@ -159,10 +159,10 @@ final class LeaseCommands {
 
     private static void renewForEver(CtlSession session, long lease) throws ToolFailure {
         try (LeaseRenewal renewal = LeaseRenewal.start(session.client(), lease)) {
-            for (LeaseKeepAliveResponse answer = renewal.next();
-                    answer != null;
-                    answer = renewal.next()) {
-                session.printer().leaseKeepAlive(answer);
+            for (LeaseKeepAliveResponse response = renewal.next();
+                    response != null;
+                    response = renewal.next()) {
+                session.printer().leaseKeepAlive(response);
                 session.console().flush();
             }
         } catch (InterruptedException e) {

@@ -119,11 +119,11 @@ final class MemberCommands {
                                     .addAllPeerURLs(urls(text))
                                     .setIsLearner(flags.isOn("learner"))
                                     .build();
-                    MemberAddResponse answer =
+                    MemberAddResponse response =
                             session.call(ClusterGrpc.getMemberAddMethod(), request);
-                    session.printer().memberAdd(answer);
+                    session.printer().memberAdd(response);
                     if (session.printer().isForPeople()) {
-                        printSettings(session.console(), words.getFirst(), text, answer);
+                        printSettings(session.console(), words.getFirst(), text, response);
                     }
                 });
     }
@@ -141,10 +141,10 @@ final class MemberCommands {
 
     /** Prints the settings with which the new member must be started. */
     private static void printSettings(
-            Console console, String name, String urls, MemberAddResponse answer) {
+            Console console, String name, String urls, MemberAddResponse response) {
         List<String> cluster = new ArrayList<>();
-        for (Member member : answer.getMembersList()) {
-            boolean isNew = member.getID() == answer.getMember().getID();
+        for (Member member : response.getMembersList()) {
+            boolean isNew = member.getID() == response.getMember().getID();
             for (String url : member.getPeerURLsList()) {
                 cluster.add((isNew ? name : member.getName()) + "=" + url);
             }

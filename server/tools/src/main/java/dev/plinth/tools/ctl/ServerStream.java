@@ -11,9 +11,11 @@ import java.util.concurrent.BlockingQueue;
 import java.util.concurrent.LinkedBlockingQueue;
 import org.jspecify.annotations.Nullable;
 
-/** The answers of a call that has one request and many answers. Only one thread may read them. */
+/**
+ * The responses of a call that has one request and many responses. Only one thread may read them.
+ */
 final class ServerStream<A> implements AutoCloseable {
-    private record Signal<A>(@Nullable A answer, Status status) {}
+    private record Signal<A>(@Nullable A response, Status status) {}
 
     private final ClientCall<?, A> call;
     private final BlockingQueue<Signal<A>> signals = new LinkedBlockingQueue<>();
@@ -47,15 +49,15 @@ final class ServerStream<A> implements AutoCloseable {
         return stream;
     }
 
-    /** Waits for the next answer. Returns null after the last one. */
+    /** Waits for the next response. Returns null after the last one. */
     @Nullable A next() throws CallFailure {
         call.request(1);
         try {
             Signal<A> signal = signals.take();
-            if (signal.answer() == null && !signal.status().isOk()) {
+            if (signal.response() == null && !signal.status().isOk()) {
                 throw CallFailure.of(signal.status());
             }
-            return signal.answer();
+            return signal.response();
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt();
             throw CallFailure.of(Status.CANCELLED);

@@ -169,7 +169,7 @@ final class SnapshotCommand {
         }
     }
 
-    /** Writes the server's answer to the file. Returns the version as {@code save} does. */
+    /** Writes the server's response to the file. Returns the version as {@code save} does. */
     private static String receive(CtlSession session, FileChannel file, @Nullable Deadline deadline)
             throws CallFailure, IOException {
         String version = "";

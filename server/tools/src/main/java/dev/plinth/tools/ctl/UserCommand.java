@@ -101,12 +101,12 @@ final class UserCommand {
                 flags,
                 session -> {
                     AuthUserAddRequest request = newUser(flags, word);
-                    AuthUserAddResponse answer =
+                    AuthUserAddResponse response =
                             session.patientCall(AuthGrpc.getUserAddMethod(), request);
                     session.printer()
                             .sentence(
-                                    answer,
-                                    answer.getHeader(),
+                                    response,
+                                    response.getHeader(),
                                     "User " + request.getName() + " created");
                 });
     }
@@ -166,9 +166,9 @@ final class UserCommand {
                                     .setName(user)
                                     .setPassword(newPassword(flags, user))
                                     .build();
-                    AuthUserChangePasswordResponse answer =
+                    AuthUserChangePasswordResponse response =
                             session.patientCall(AuthGrpc.getUserChangePasswordMethod(), request);
-                    session.printer().sentence(answer, answer.getHeader(), "Password updated");
+                    session.printer().sentence(response, response.getHeader(), "Password updated");
                 });
     }
 
@@ -191,20 +191,20 @@ final class UserCommand {
         context.connected(
                 flags,
                 session -> {
-                    AuthUserGetResponse answer =
+                    AuthUserGetResponse response =
                             session.patientCall(AuthGrpc.getUserGetMethod(), request);
                     if (flags.isOn("detail")) {
-                        detail(session, user, answer);
+                        detail(session, user, response);
                     } else {
-                        session.printer().userGet(user, answer);
+                        session.printer().userGet(user, response);
                     }
                 });
     }
 
-    private static void detail(CtlSession session, String user, AuthUserGetResponse answer)
+    private static void detail(CtlSession session, String user, AuthUserGetResponse response)
             throws CallFailure, ToolFailure {
         session.console().println("User: " + user);
-        for (String role : answer.getRolesList()) {
+        for (String role : response.getRolesList()) {
             session.console().println("");
             session.printer()
                     .roleGet(

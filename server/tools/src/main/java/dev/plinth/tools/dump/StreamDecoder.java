@@ -20,7 +20,7 @@ final class StreamDecoder implements AutoCloseable {
 
     private final Process process;
     private final BufferedWriter requests;
-    private final BufferedReader answers;
+    private final BufferedReader responses;
 
     /** Starts the program. Its error stream is that of this process. */
     StreamDecoder(String command) throws IOException {
@@ -31,7 +31,7 @@ final class StreamDecoder implements AutoCloseable {
         UserLocale.restore(builder.environment());
         process = builder.start();
         requests = process.outputWriter(StandardCharsets.US_ASCII);
-        answers = process.inputReader(StandardCharsets.UTF_8);
+        responses = process.inputReader(StandardCharsets.UTF_8);
     }
 
     /** The columns decoder status and decoded data. */
@@ -39,15 +39,15 @@ final class StreamDecoder implements AutoCloseable {
         requests.write(HexFormat.of().formatHex(payload));
         requests.newLine();
         requests.flush();
-        String answer = answers.readLine();
-        if (answer == null) {
+        String response = responses.readLine();
+        if (response == null) {
             throw new IOException("the decoder has exited");
         }
-        String[] parts = answer.split("\\|", -1);
+        String[] parts = response.split("\\|", -1);
         return switch (parts.length) {
-            case 1 -> NO_FORMAT + "\t" + answer;
+            case 1 -> NO_FORMAT + "\t" + response;
             case 2 -> parts[0] + "\t" + parts[1];
-            default -> parts[0] + AMBIGUOUS + "\t" + answer.substring(parts[0].length() + 1);
+            default -> parts[0] + AMBIGUOUS + "\t" + response.substring(parts[0].length() + 1);
         };
     }
 

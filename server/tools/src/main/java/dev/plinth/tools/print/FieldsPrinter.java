@@ -79,40 +79,40 @@ final class FieldsPrinter extends Printer {
     }
 
     @Override
-    public void sentence(Message answer, ResponseHeader header, String sentence) {
+    public void sentence(Message response, ResponseHeader header, String sentence) {
         header(header);
     }
 
     // ---------------------------------------------------------------- keys
 
     @Override
-    public void range(RangeResponse answer) {
-        header(answer.getHeader());
-        answer.getKvsList().forEach(pair -> pair("", pair));
-        line("More", answer.getMore());
-        line("Count", answer.getCount());
+    public void range(RangeResponse response) {
+        header(response.getHeader());
+        response.getKvsList().forEach(pair -> pair("", pair));
+        line("More", response.getMore());
+        line("Count", response.getCount());
     }
 
     @Override
-    public void put(PutResponse answer) {
-        header(answer.getHeader());
-        if (answer.hasPrevKv()) {
-            pair("Prev", answer.getPrevKv());
+    public void put(PutResponse response) {
+        header(response.getHeader());
+        if (response.hasPrevKv()) {
+            pair("Prev", response.getPrevKv());
         }
     }
 
     @Override
-    public void delete(DeleteRangeResponse answer) {
-        header(answer.getHeader());
-        line("Deleted", answer.getDeleted());
-        answer.getPrevKvsList().forEach(pair -> pair("Prev", pair));
+    public void delete(DeleteRangeResponse response) {
+        header(response.getHeader());
+        line("Deleted", response.getDeleted());
+        response.getPrevKvsList().forEach(pair -> pair("Prev", pair));
     }
 
     @Override
-    public void txn(TxnResponse answer) {
-        header(answer.getHeader());
-        line("Succeeded", answer.getSucceeded());
-        for (ResponseOp operation : answer.getResponsesList()) {
+    public void txn(TxnResponse response) {
+        header(response.getHeader());
+        line("Succeeded", response.getSucceeded());
+        for (ResponseOp operation : response.getResponsesList()) {
             switch (operation.getResponseCase()) {
                 case RESPONSE_RANGE -> range(operation.getResponseRange());
                 case RESPONSE_PUT -> put(operation.getResponsePut());
@@ -124,9 +124,9 @@ final class FieldsPrinter extends Printer {
     }
 
     @Override
-    public void watch(WatchResponse answer) {
-        header(answer.getHeader());
-        for (Event event : answer.getEventsList()) {
+    public void watch(WatchResponse response) {
+        header(response.getHeader());
+        for (Event event : response.getEventsList()) {
             line("Type", event.getType());
             if (event.hasPrevKv()) {
                 pair("Prev", event.getPrevKv());
@@ -138,20 +138,20 @@ final class FieldsPrinter extends Printer {
     // ---------------------------------------------------------------- leases
 
     @Override
-    public void leaseGrant(LeaseGrantResponse answer) {
-        header(answer.getHeader());
-        lease("ID", answer.getID());
-        line("TTL", answer.getTTL());
+    public void leaseGrant(LeaseGrantResponse response) {
+        header(response.getHeader());
+        lease("ID", response.getID());
+        line("TTL", response.getTTL());
     }
 
     @Override
-    public void leaseRevoke(long lease, LeaseRevokeResponse answer) {
-        header(answer.getHeader());
+    public void leaseRevoke(long lease, LeaseRevokeResponse response) {
+        header(response.getHeader());
     }
 
     @Override
-    public void leaseKeepAlive(LeaseKeepAliveResponse answer) {
-        leaseLines(answer.getHeader(), answer.getID(), answer.getTTL());
+    public void leaseKeepAlive(LeaseKeepAliveResponse response) {
+        leaseLines(response.getHeader(), response.getID(), response.getTTL());
     }
 
     private void leaseLines(ResponseHeader header, long id, long ttl) {
@@ -161,16 +161,16 @@ final class FieldsPrinter extends Printer {
     }
 
     @Override
-    public void leaseTimeToLive(LeaseTimeToLiveResponse answer, boolean withKeys) {
-        leaseLines(answer.getHeader(), answer.getID(), answer.getTTL());
-        line("GrantedTTL", answer.getGrantedTTL());
-        answer.getKeysList().forEach(key -> bytes("Key", key));
+    public void leaseTimeToLive(LeaseTimeToLiveResponse response, boolean withKeys) {
+        leaseLines(response.getHeader(), response.getID(), response.getTTL());
+        line("GrantedTTL", response.getGrantedTTL());
+        response.getKeysList().forEach(key -> bytes("Key", key));
     }
 
     @Override
-    public void leaseList(LeaseLeasesResponse answer) {
-        header(answer.getHeader());
-        for (LeaseStatus lease : answer.getLeasesList()) {
+    public void leaseList(LeaseLeasesResponse response) {
+        header(response.getHeader());
+        for (LeaseStatus lease : response.getLeasesList()) {
             lease("ID", lease.getID());
         }
     }
@@ -178,9 +178,9 @@ final class FieldsPrinter extends Printer {
     // ---------------------------------------------------------------- members and endpoints
 
     @Override
-    public void memberList(MemberListResponse answer) {
-        header(answer.getHeader());
-        for (Member member : answer.getMembersList()) {
+    public void memberList(MemberListResponse response) {
+        header(response.getHeader());
+        for (Member member : response.getMembersList()) {
             id("ID", member.getID());
             text("Name", member.getName());
             member.getPeerURLsList().forEach(url -> text("PeerURL", url));
@@ -191,8 +191,8 @@ final class FieldsPrinter extends Printer {
     }
 
     @Override
-    public void endpointHealth(List<EndpointHealth> answers) {
-        for (EndpointHealth health : answers) {
+    public void endpointHealth(List<EndpointHealth> responses) {
+        for (EndpointHealth health : responses) {
             text("Endpoint", health.endpoint());
             line("Health", health.isHealthy());
             line("Took", GoText.duration(health.tookNanos()));
@@ -202,8 +202,8 @@ final class FieldsPrinter extends Printer {
     }
 
     @Override
-    public void endpointStatus(List<EndpointStatus> answers) {
-        for (EndpointStatus endpoint : answers) {
+    public void endpointStatus(List<EndpointStatus> responses) {
+        for (EndpointStatus endpoint : responses) {
             StatusResponse status = endpoint.status();
             header(status.getHeader());
             text("Version", status.getVersion());
@@ -225,8 +225,8 @@ final class FieldsPrinter extends Printer {
     }
 
     @Override
-    public void endpointHash(List<EndpointHash> answers) {
-        for (EndpointHash hash : answers) {
+    public void endpointHash(List<EndpointHash> responses) {
+        for (EndpointHash hash : responses) {
             header(hash.hash().getHeader());
             text("Endpoint", hash.endpoint());
             line("Hash", Integer.toUnsignedString(hash.hash().getHash()));
@@ -236,9 +236,9 @@ final class FieldsPrinter extends Printer {
     }
 
     @Override
-    public void alarms(AlarmResponse answer) {
-        header(answer.getHeader());
-        for (AlarmMember alarm : answer.getAlarmsList()) {
+    public void alarms(AlarmResponse response) {
+        header(response.getHeader());
+        for (AlarmMember alarm : response.getAlarmsList()) {
             id("MemberID", alarm.getMemberID());
             line("AlarmType", alarm.getAlarm());
             console.println("");
@@ -248,9 +248,9 @@ final class FieldsPrinter extends Printer {
     // ---------------------------------------------------------------- roles
 
     @Override
-    public void roleGet(String role, AuthRoleGetResponse answer) {
-        header(answer.getHeader());
-        for (Permission permission : answer.getPermList()) {
+    public void roleGet(String role, AuthRoleGetResponse response) {
+        header(response.getHeader());
+        for (Permission permission : response.getPermList()) {
             // Two spaces, like etcdctl.
             line("PermType", " " + permission.getPermType());
             bytes("Key", permission.getKey());
@@ -259,10 +259,10 @@ final class FieldsPrinter extends Printer {
     }
 
     @Override
-    public void roleList(AuthRoleListResponse answer) {
-        header(answer.getHeader());
+    public void roleList(AuthRoleListResponse response) {
+        header(response.getHeader());
         StringBuilder roles = new StringBuilder("\"Roles\" :");
-        answer.getRolesList().forEach(role -> roles.append(' ').append(GoText.quote(role)));
+        response.getRolesList().forEach(role -> roles.append(' ').append(GoText.quote(role)));
         console.println(roles.toString());
     }
 }

@@ -22,7 +22,7 @@ import java.util.List;
 import java.util.Locale;
 import org.jspecify.annotations.Nullable;
 
-/** Prints each answer as one line of JSON, structured like the types of etcd's client library. */
+/** Prints each response as one line of JSON, structured like the types of etcd's client library. */
 final class JsonPrinter extends Printer {
     private final Console console;
     private final boolean isHex;
@@ -34,87 +34,87 @@ final class JsonPrinter extends Printer {
     }
 
     @Override
-    void message(Message answer) {
-        console.println(GoJson.of(answer));
+    void message(Message response) {
+        console.println(GoJson.of(response));
     }
 
     // ---------------------------------------------------------------- watches
 
     @Override
-    public void watch(WatchResponse answer) {
+    public void watch(WatchResponse response) {
         StringBuilder json = new StringBuilder("{\"Header\":");
-        GoJson.append(json, answer.getHeader());
+        GoJson.append(json, response.getHeader());
         json.append(",\"Events\":[");
         String separator = "";
-        for (Event event : answer.getEventsList()) {
+        for (Event event : response.getEventsList()) {
             json.append(separator);
             GoJson.append(json, event);
             separator = ",";
         }
         json.append("],\"CompactRevision\":")
-                .append(answer.getCompactRevision())
+                .append(response.getCompactRevision())
                 .append(",\"Canceled\":")
-                .append(answer.getCanceled())
+                .append(response.getCanceled())
                 .append(",\"Created\":")
-                .append(answer.getCreated())
+                .append(response.getCreated())
                 .append(",\"CancelReason\":")
-                .append(GoJson.string(answer.getCancelReason()));
+                .append(GoJson.string(response.getCancelReason()));
         console.println(json.append('}').toString());
     }
 
     // ---------------------------------------------------------------- leases
 
     @Override
-    public void leaseGrant(LeaseGrantResponse answer) {
+    public void leaseGrant(LeaseGrantResponse response) {
         console.println(
-                flattened(answer.getHeader())
+                flattened(response.getHeader())
                         + String.format(
                                 Locale.ROOT,
                                 "\"ID\":%d,\"TTL\":%d,\"Error\":%s}",
-                                answer.getID(),
-                                answer.getTTL(),
-                                GoJson.string(answer.getError())));
+                                response.getID(),
+                                response.getTTL(),
+                                GoJson.string(response.getError())));
     }
 
     @Override
-    public void leaseKeepAlive(LeaseKeepAliveResponse answer) {
+    public void leaseKeepAlive(LeaseKeepAliveResponse response) {
         console.println(
-                flattened(answer.getHeader())
+                flattened(response.getHeader())
                         + String.format(
                                 Locale.ROOT,
                                 "\"ID\":%d,\"TTL\":%d}",
-                                answer.getID(),
-                                answer.getTTL()));
+                                response.getID(),
+                                response.getTTL()));
     }
 
     @Override
-    public void leaseTimeToLive(LeaseTimeToLiveResponse answer, boolean withKeys) {
+    public void leaseTimeToLive(LeaseTimeToLiveResponse response, boolean withKeys) {
         StringBuilder keys = new StringBuilder();
-        for (ByteString key : answer.getKeysList()) {
+        for (ByteString key : response.getKeysList()) {
             keys.append(keys.isEmpty() ? "[" : ",");
             GoJson.appendBytes(keys, key);
         }
         console.println(
-                flattened(answer.getHeader())
+                flattened(response.getHeader())
                         + String.format(
                                 Locale.ROOT,
                                 "\"id\":%d,\"ttl\":%d,\"granted-ttl\":%d,\"keys\":%s}",
-                                answer.getID(),
-                                answer.getTTL(),
-                                answer.getGrantedTTL(),
+                                response.getID(),
+                                response.getTTL(),
+                                response.getGrantedTTL(),
                                 keys.isEmpty() ? "null" : keys.append(']')));
     }
 
     @Override
-    public void leaseList(LeaseLeasesResponse answer) {
+    public void leaseList(LeaseLeasesResponse response) {
         StringBuilder leases = new StringBuilder();
-        for (LeaseStatus lease : answer.getLeasesList()) {
+        for (LeaseStatus lease : response.getLeasesList()) {
             leases.append(leases.isEmpty() ? "" : ",")
                     .append("{\"id\":")
                     .append(lease.getID())
                     .append('}');
         }
-        console.println(flattened(answer.getHeader()) + "\"leases\":[" + leases + "]}");
+        console.println(flattened(response.getHeader()) + "\"leases\":[" + leases + "]}");
     }
 
     /** Starts an object with the fields of the header, and a comma if there are any. */
@@ -126,28 +126,28 @@ final class JsonPrinter extends Printer {
     // ---------------------------------------------------------------- members
 
     @Override
-    public void memberList(MemberListResponse answer) {
-        members(answer, answer.getHeader(), null, answer.getMembersList());
+    public void memberList(MemberListResponse response) {
+        members(response, response.getHeader(), null, response.getMembersList());
     }
 
     @Override
-    public void memberAdd(MemberAddResponse answer) {
-        members(answer, answer.getHeader(), answer.getMember(), answer.getMembersList());
+    public void memberAdd(MemberAddResponse response) {
+        members(response, response.getHeader(), response.getMember(), response.getMembersList());
     }
 
     @Override
-    public void memberRemove(long id, MemberRemoveResponse answer) {
-        members(answer, answer.getHeader(), null, answer.getMembersList());
+    public void memberRemove(long id, MemberRemoveResponse response) {
+        members(response, response.getHeader(), null, response.getMembersList());
     }
 
     @Override
-    public void memberUpdate(long id, MemberUpdateResponse answer) {
-        members(answer, answer.getHeader(), null, answer.getMembersList());
+    public void memberUpdate(long id, MemberUpdateResponse response) {
+        members(response, response.getHeader(), null, response.getMembersList());
     }
 
     @Override
-    public void memberPromote(long id, MemberPromoteResponse answer) {
-        members(answer, answer.getHeader(), null, answer.getMembersList());
+    public void memberPromote(long id, MemberPromoteResponse response) {
+        members(response, response.getHeader(), null, response.getMembersList());
     }
 
     /**
@@ -155,9 +155,9 @@ final class JsonPrinter extends Printer {
      * these.
      */
     private void members(
-            Message answer, ResponseHeader header, @Nullable Member added, List<Member> all) {
+            Message response, ResponseHeader header, @Nullable Member added, List<Member> all) {
         if (!isHex) {
-            message(answer);
+            message(response);
             return;
         }
         StringBuilder json =
@@ -194,9 +194,9 @@ final class JsonPrinter extends Printer {
     // ---------------------------------------------------------------- endpoints
 
     @Override
-    public void endpointHealth(List<EndpointHealth> answers) {
+    public void endpointHealth(List<EndpointHealth> responses) {
         StringBuilder json = new StringBuilder();
-        for (EndpointHealth health : answers) {
+        for (EndpointHealth health : responses) {
             json.append(json.isEmpty() ? "[" : ",")
                     .append("{\"endpoint\":")
                     .append(GoJson.string(health.endpoint()))
@@ -214,31 +214,32 @@ final class JsonPrinter extends Printer {
     }
 
     @Override
-    public void endpointStatus(List<EndpointStatus> answers) {
+    public void endpointStatus(List<EndpointStatus> responses) {
         StringBuilder json = new StringBuilder();
-        for (EndpointStatus status : answers) {
+        for (EndpointStatus status : responses) {
             endpoint(json, status.endpoint(), "Status", status.status());
         }
         list(json);
     }
 
     @Override
-    public void endpointHash(List<EndpointHash> answers) {
+    public void endpointHash(List<EndpointHash> responses) {
         StringBuilder json = new StringBuilder();
-        for (EndpointHash hash : answers) {
+        for (EndpointHash hash : responses) {
             endpoint(json, hash.endpoint(), "HashKV", hash.hash());
         }
         list(json);
     }
 
-    private static void endpoint(StringBuilder json, String endpoint, String name, Message answer) {
+    private static void endpoint(
+            StringBuilder json, String endpoint, String name, Message response) {
         json.append(json.isEmpty() ? "[" : ",")
                 .append("{\"Endpoint\":")
                 .append(GoJson.string(endpoint))
                 .append(",\"")
                 .append(name)
                 .append("\":");
-        GoJson.append(json, answer);
+        GoJson.append(json, response);
         json.append('}');
     }
 

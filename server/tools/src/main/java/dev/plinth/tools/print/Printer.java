@@ -30,7 +30,7 @@ import java.util.List;
 
 /**
  * Prints answers in one output format. Most methods call {@link #message} unless a format overrides
- * them. If a format does not support an answer, the command fails with exit code 4.
+ * them. If a format does not support a response, the command fails with exit code 4.
  */
 public abstract class Printer {
     private final String format;
@@ -39,70 +39,70 @@ public abstract class Printer {
         this.format = format;
     }
 
-    /** The error for a format that does not support an answer. */
+    /** The error for a format that does not support a response. */
     final ToolFailure unsupported() {
         return new ToolFailure(ToolFailure.BAD_FEATURE, format + " not supported as output format");
     }
 
-    /** Prints any answer as a whole. */
-    void message(Message answer) throws ToolFailure {
+    /** Prints any response as a whole. */
+    void message(Message response) throws ToolFailure {
         throw unsupported();
     }
 
-    /** An answer with only a header. Simple output prints the sentence instead. */
-    public void sentence(Message answer, ResponseHeader header, String sentence)
+    /** A response with only a header. Simple output prints the sentence instead. */
+    public void sentence(Message response, ResponseHeader header, String sentence)
             throws ToolFailure {
-        message(answer);
+        message(response);
     }
 
     /** A range of keys. */
-    public void range(RangeResponse answer) throws ToolFailure {
-        message(answer);
+    public void range(RangeResponse response) throws ToolFailure {
+        message(response);
     }
 
     /** A write. */
-    public void put(PutResponse answer) throws ToolFailure {
-        message(answer);
+    public void put(PutResponse response) throws ToolFailure {
+        message(response);
     }
 
     /** A deletion. */
-    public void delete(DeleteRangeResponse answer) throws ToolFailure {
-        message(answer);
+    public void delete(DeleteRangeResponse response) throws ToolFailure {
+        message(response);
     }
 
     /** A transaction. */
-    public void txn(TxnResponse answer) throws ToolFailure {
-        message(answer);
+    public void txn(TxnResponse response) throws ToolFailure {
+        message(response);
     }
 
-    /** An answer of a watch, including the one that cancels it. */
-    public void watch(WatchResponse answer) throws ToolFailure {
-        message(answer);
+    /** A response of a watch, including the one that cancels it. */
+    public void watch(WatchResponse response) throws ToolFailure {
+        message(response);
     }
 
     /** A new lease. */
-    public void leaseGrant(LeaseGrantResponse answer) throws ToolFailure {
+    public void leaseGrant(LeaseGrantResponse response) throws ToolFailure {
         throw unsupported();
     }
 
     /** A lease was revoked. */
-    public void leaseRevoke(long lease, LeaseRevokeResponse answer) throws ToolFailure {
-        message(answer);
+    public void leaseRevoke(long lease, LeaseRevokeResponse response) throws ToolFailure {
+        message(response);
     }
 
     /** A lease was renewed. */
-    public void leaseKeepAlive(LeaseKeepAliveResponse answer) throws ToolFailure {
+    public void leaseKeepAlive(LeaseKeepAliveResponse response) throws ToolFailure {
         throw unsupported();
     }
 
     /** The remaining time of a lease. */
-    public void leaseTimeToLive(LeaseTimeToLiveResponse answer, boolean withKeys)
+    public void leaseTimeToLive(LeaseTimeToLiveResponse response, boolean withKeys)
             throws ToolFailure {
         throw unsupported();
     }
 
     /** All leases. */
-    public void leaseList(LeaseLeasesResponse answer) throws ToolFailure {
+    public void leaseList(LeaseLeasesResponse response) throws ToolFailure {
         throw unsupported();
     }
 
@@ -110,13 +110,13 @@ public abstract class Printer {
     public void leaseEnded(long lease) {}
 
     /** All members. */
-    public void memberList(MemberListResponse answer) throws ToolFailure {
-        message(answer);
+    public void memberList(MemberListResponse response) throws ToolFailure {
+        message(response);
     }
 
     /** A new member. */
-    public void memberAdd(MemberAddResponse answer) throws ToolFailure {
-        message(answer);
+    public void memberAdd(MemberAddResponse response) throws ToolFailure {
+        message(response);
     }
 
     /** Whether the command may add hints for people. */
@@ -125,72 +125,72 @@ public abstract class Printer {
     }
 
     /** A member was removed. */
-    public void memberRemove(long id, MemberRemoveResponse answer) throws ToolFailure {
-        message(answer);
+    public void memberRemove(long id, MemberRemoveResponse response) throws ToolFailure {
+        message(response);
     }
 
     /** A member's URLs were changed. */
-    public void memberUpdate(long id, MemberUpdateResponse answer) throws ToolFailure {
-        message(answer);
+    public void memberUpdate(long id, MemberUpdateResponse response) throws ToolFailure {
+        message(response);
     }
 
     /** A learner became a voting member. */
-    public void memberPromote(long id, MemberPromoteResponse answer) throws ToolFailure {
-        message(answer);
+    public void memberPromote(long id, MemberPromoteResponse response) throws ToolFailure {
+        message(response);
     }
 
     /** Health of servers. */
-    public void endpointHealth(List<EndpointHealth> answers) throws ToolFailure {
+    public void endpointHealth(List<EndpointHealth> responses) throws ToolFailure {
         throw unsupported();
     }
 
     /** Status of servers. */
-    public void endpointStatus(List<EndpointStatus> answers) throws ToolFailure {
+    public void endpointStatus(List<EndpointStatus> responses) throws ToolFailure {
         throw unsupported();
     }
 
     /** Hashes of servers. */
-    public void endpointHash(List<EndpointHash> answers) throws ToolFailure {
+    public void endpointHash(List<EndpointHash> responses) throws ToolFailure {
         throw unsupported();
     }
 
     /** Alarms. */
-    public void alarms(AlarmResponse answer) throws ToolFailure {
-        message(answer);
+    public void alarms(AlarmResponse response) throws ToolFailure {
+        message(response);
     }
 
     /** The leadership was transferred. */
-    public void moveLeader(long from, long to, MoveLeaderResponse answer) throws ToolFailure {
-        message(answer);
+    public void moveLeader(long from, long to, MoveLeaderResponse response) throws ToolFailure {
+        message(response);
     }
 
     /** A step of a downgrade, with its name. */
-    public void downgrade(String step, DowngradeResponse answer) throws ToolFailure {
-        message(answer);
+    public void downgrade(String step, DowngradeResponse response) throws ToolFailure {
+        message(response);
     }
 
     /** Whether authentication is on. */
-    public void authStatus(AuthStatusResponse answer) throws ToolFailure {
-        message(answer);
+    public void authStatus(AuthStatusResponse response) throws ToolFailure {
+        message(response);
     }
 
     /** A user's roles. */
-    public void userGet(String user, AuthUserGetResponse answer) throws ToolFailure {
-        message(answer);
+    public void userGet(String user, AuthUserGetResponse response) throws ToolFailure {
+        message(response);
     }
 
     /** All users. */
-    public void userList(AuthUserListResponse answer) throws ToolFailure {
-        message(answer);
+    public void userList(AuthUserListResponse response) throws ToolFailure {
+        message(response);
     }
 
     /** A role's permissions. */
-    public void roleGet(String role, AuthRoleGetResponse answer) throws ToolFailure {
-        message(answer);
+    public void roleGet(String role, AuthRoleGetResponse response) throws ToolFailure {
+        message(response);
     }
 
     /** All roles. */
-    public void roleList(AuthRoleListResponse answer) throws ToolFailure {
-        message(answer);
+    public void roleList(AuthRoleListResponse response) throws ToolFailure {
+        message(response);
     }
 }

@@ -9,8 +9,8 @@ import dev.plinth.api.etcdserverpb.WatchResponse;
 import dev.plinth.tools.text.Console;
 
 /**
- * Prints the encoded answer without a newline. For answers about leases it prints only the header,
- * like etcdctl.
+ * Prints the encoded response without a newline. For answers about leases it prints only the
+ * header, like etcdctl.
  */
 final class ProtobufPrinter extends Printer {
     private final Console console;
@@ -21,32 +21,32 @@ final class ProtobufPrinter extends Printer {
     }
 
     @Override
-    void message(Message answer) {
-        console.write(answer.toByteArray());
+    void message(Message response) {
+        console.write(response.toByteArray());
     }
 
     @Override
-    public void watch(WatchResponse answer) {
-        message(answer.toBuilder().clearWatchId().clearCancelReason().clearFragment().build());
+    public void watch(WatchResponse response) {
+        message(response.toBuilder().clearWatchId().clearCancelReason().clearFragment().build());
     }
 
     @Override
-    public void leaseGrant(LeaseGrantResponse answer) {
-        message(answer.getHeader());
+    public void leaseGrant(LeaseGrantResponse response) {
+        message(response.getHeader());
     }
 
     @Override
-    public void leaseKeepAlive(LeaseKeepAliveResponse answer) {
-        message(answer.getHeader());
+    public void leaseKeepAlive(LeaseKeepAliveResponse response) {
+        message(response.getHeader());
     }
 
     @Override
-    public void leaseTimeToLive(LeaseTimeToLiveResponse answer, boolean withKeys) {
-        message(answer.getHeader());
+    public void leaseTimeToLive(LeaseTimeToLiveResponse response, boolean withKeys) {
+        message(response.getHeader());
     }
 
     @Override
-    public void leaseList(LeaseLeasesResponse answer) {
-        message(answer.getHeader());
+    public void leaseList(LeaseLeasesResponse response) {
+        message(response.getHeader());
     }
 }

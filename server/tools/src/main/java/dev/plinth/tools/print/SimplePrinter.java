@@ -61,7 +61,7 @@ final class SimplePrinter extends Printer {
     }
 
     @Override
-    public void sentence(Message answer, ResponseHeader header, String sentence) {
+    public void sentence(Message response, ResponseHeader header, String sentence) {
         console.println(sentence);
     }
 
@@ -84,28 +84,28 @@ final class SimplePrinter extends Printer {
     }
 
     @Override
-    public void range(RangeResponse answer) {
-        answer.getKvsList().forEach(this::pair);
+    public void range(RangeResponse response) {
+        response.getKvsList().forEach(this::pair);
     }
 
     @Override
-    public void put(PutResponse answer) {
+    public void put(PutResponse response) {
         console.println("OK");
-        if (answer.hasPrevKv()) {
-            pair(answer.getPrevKv());
+        if (response.hasPrevKv()) {
+            pair(response.getPrevKv());
         }
     }
 
     @Override
-    public void delete(DeleteRangeResponse answer) {
-        console.println(Long.toString(answer.getDeleted()));
-        answer.getPrevKvsList().forEach(this::pair);
+    public void delete(DeleteRangeResponse response) {
+        console.println(Long.toString(response.getDeleted()));
+        response.getPrevKvsList().forEach(this::pair);
     }
 
     @Override
-    public void txn(TxnResponse answer) {
-        console.println(answer.getSucceeded() ? "SUCCESS" : "FAILURE");
-        for (ResponseOp operation : answer.getResponsesList()) {
+    public void txn(TxnResponse response) {
+        console.println(response.getSucceeded() ? "SUCCESS" : "FAILURE");
+        for (ResponseOp operation : response.getResponsesList()) {
             console.println("");
             switch (operation.getResponseCase()) {
                 case RESPONSE_RANGE -> range(operation.getResponseRange());
@@ -118,8 +118,8 @@ final class SimplePrinter extends Printer {
     }
 
     @Override
-    public void watch(WatchResponse answer) {
-        for (Event event : answer.getEventsList()) {
+    public void watch(WatchResponse response) {
+        for (Event event : response.getEventsList()) {
             console.println(event.getType().name());
             if (event.hasPrevKv()) {
                 pair(event.getPrevKv());
@@ -131,28 +131,28 @@ final class SimplePrinter extends Printer {
     // ---------------------------------------------------------------- leases
 
     @Override
-    public void leaseGrant(LeaseGrantResponse answer) {
+    public void leaseGrant(LeaseGrantResponse response) {
         console.println(
                 String.format(
                         Locale.ROOT,
                         "lease %016x granted with TTL(%ds)",
-                        answer.getID(),
-                        answer.getTTL()));
+                        response.getID(),
+                        response.getTTL()));
     }
 
     @Override
-    public void leaseRevoke(long lease, LeaseRevokeResponse answer) {
+    public void leaseRevoke(long lease, LeaseRevokeResponse response) {
         console.println("lease %016x revoked".formatted(lease));
     }
 
     @Override
-    public void leaseKeepAlive(LeaseKeepAliveResponse answer) {
+    public void leaseKeepAlive(LeaseKeepAliveResponse response) {
         console.println(
                 String.format(
                         Locale.ROOT,
                         "lease %016x keepalived with TTL(%d)",
-                        answer.getID(),
-                        answer.getTTL()));
+                        response.getID(),
+                        response.getTTL()));
     }
 
     @Override
@@ -161,9 +161,9 @@ final class SimplePrinter extends Printer {
     }
 
     @Override
-    public void leaseTimeToLive(LeaseTimeToLiveResponse answer, boolean withKeys) {
-        if (answer.getGrantedTTL() == 0 && answer.getTTL() == -1) {
-            console.println("lease %016x already expired".formatted(answer.getID()));
+    public void leaseTimeToLive(LeaseTimeToLiveResponse response, boolean withKeys) {
+        if (response.getGrantedTTL() == 0 && response.getTTL() == -1) {
+            console.println("lease %016x already expired".formatted(response.getID()));
             return;
         }
         StringBuilder line =
@@ -171,21 +171,21 @@ final class SimplePrinter extends Printer {
                         String.format(
                                 Locale.ROOT,
                                 "lease %016x granted with TTL(%ds), remaining(%ds)",
-                                answer.getID(),
-                                answer.getGrantedTTL(),
-                                answer.getTTL()));
+                                response.getID(),
+                                response.getGrantedTTL(),
+                                response.getTTL()));
         if (withKeys) {
             StringJoiner keys = new StringJoiner(" ", ", attached keys([", "])");
-            answer.getKeysList().forEach(key -> keys.add(RawText.decode(key.toByteArray())));
+            response.getKeysList().forEach(key -> keys.add(RawText.decode(key.toByteArray())));
             line.append(keys);
         }
         console.println(line.toString());
     }
 
     @Override
-    public void leaseList(LeaseLeasesResponse answer) {
-        console.println("found " + answer.getLeasesCount() + " leases");
-        for (LeaseStatus lease : answer.getLeasesList()) {
+    public void leaseList(LeaseLeasesResponse response) {
+        console.println("found " + response.getLeasesCount() + " leases");
+        for (LeaseStatus lease : response.getLeasesList()) {
             console.println("%016x".formatted(lease.getID()));
         }
     }
@@ -197,29 +197,29 @@ final class SimplePrinter extends Printer {
     }
 
     @Override
-    public void memberList(MemberListResponse answer) {
-        rows(answer.getMembersList().stream().map(Rows::member).toList());
+    public void memberList(MemberListResponse response) {
+        rows(response.getMembersList().stream().map(Rows::member).toList());
     }
 
     @Override
-    public void memberAdd(MemberAddResponse answer) {
-        String role = answer.getMember().getIsLearner() ? " as learner" : "";
-        member(answer.getMember().getID(), "added" + role + " to", answer.getHeader());
+    public void memberAdd(MemberAddResponse response) {
+        String role = response.getMember().getIsLearner() ? " as learner" : "";
+        member(response.getMember().getID(), "added" + role + " to", response.getHeader());
     }
 
     @Override
-    public void memberRemove(long id, MemberRemoveResponse answer) {
-        member(id, "removed from", answer.getHeader());
+    public void memberRemove(long id, MemberRemoveResponse response) {
+        member(id, "removed from", response.getHeader());
     }
 
     @Override
-    public void memberUpdate(long id, MemberUpdateResponse answer) {
-        member(id, "updated in", answer.getHeader());
+    public void memberUpdate(long id, MemberUpdateResponse response) {
+        member(id, "updated in", response.getHeader());
     }
 
     @Override
-    public void memberPromote(long id, MemberPromoteResponse answer) {
-        member(id, "promoted in", answer.getHeader());
+    public void memberPromote(long id, MemberPromoteResponse response) {
+        member(id, "promoted in", response.getHeader());
     }
 
     private void member(long id, String verb, ResponseHeader header) {
@@ -227,8 +227,8 @@ final class SimplePrinter extends Printer {
     }
 
     @Override
-    public void endpointHealth(List<EndpointHealth> answers) {
-        for (EndpointHealth health : answers) {
+    public void endpointHealth(List<EndpointHealth> responses) {
+        for (EndpointHealth health : responses) {
             if (health.error().isEmpty()) {
                 console.println(
                         health.endpoint()
@@ -244,18 +244,18 @@ final class SimplePrinter extends Printer {
     }
 
     @Override
-    public void endpointStatus(List<EndpointStatus> answers) {
-        rows(answers.stream().map(Rows::status).toList());
+    public void endpointStatus(List<EndpointStatus> responses) {
+        rows(responses.stream().map(Rows::status).toList());
     }
 
     @Override
-    public void endpointHash(List<EndpointHash> answers) {
-        rows(answers.stream().map(Rows::hash).toList());
+    public void endpointHash(List<EndpointHash> responses) {
+        rows(responses.stream().map(Rows::hash).toList());
     }
 
     @Override
-    public void alarms(AlarmResponse answer) {
-        for (AlarmMember alarm : answer.getAlarmsList()) {
+    public void alarms(AlarmResponse response) {
+        for (AlarmMember alarm : response.getAlarmsList()) {
             // Like etcdctl, omit an id of 0.
             String member =
                     alarm.getMemberID() == 0
@@ -266,41 +266,41 @@ final class SimplePrinter extends Printer {
     }
 
     @Override
-    public void moveLeader(long from, long to, MoveLeaderResponse answer) {
+    public void moveLeader(long from, long to, MoveLeaderResponse response) {
         console.println("Leadership transferred from %x to %x".formatted(from, to));
     }
 
     @Override
-    public void downgrade(String step, DowngradeResponse answer) {
-        console.println("Downgrade " + step + " success, cluster version " + answer.getVersion());
+    public void downgrade(String step, DowngradeResponse response) {
+        console.println("Downgrade " + step + " success, cluster version " + response.getVersion());
     }
 
     // ---------------------------------------------------------------- users and roles
 
     @Override
-    public void authStatus(AuthStatusResponse answer) {
-        console.println("Authentication Status: " + answer.getEnabled());
-        console.println("AuthRevision: " + Long.toUnsignedString(answer.getAuthRevision()));
+    public void authStatus(AuthStatusResponse response) {
+        console.println("Authentication Status: " + response.getEnabled());
+        console.println("AuthRevision: " + Long.toUnsignedString(response.getAuthRevision()));
     }
 
     @Override
-    public void userGet(String user, AuthUserGetResponse answer) {
+    public void userGet(String user, AuthUserGetResponse response) {
         console.println("User: " + user);
         StringBuilder roles = new StringBuilder("Roles:");
-        answer.getRolesList().forEach(role -> roles.append(' ').append(role));
+        response.getRolesList().forEach(role -> roles.append(' ').append(role));
         console.println(roles.toString());
     }
 
     @Override
-    public void userList(AuthUserListResponse answer) {
-        answer.getUsersList().forEach(console::println);
+    public void userList(AuthUserListResponse response) {
+        response.getUsersList().forEach(console::println);
     }
 
     @Override
-    public void roleGet(String role, AuthRoleGetResponse answer) {
+    public void roleGet(String role, AuthRoleGetResponse response) {
         console.println("Role " + role);
-        permissions("KV Read:", Permission.Type.READ, answer.getPermList());
-        permissions("KV Write:", Permission.Type.WRITE, answer.getPermList());
+        permissions("KV Read:", Permission.Type.READ, response.getPermList());
+        permissions("KV Write:", Permission.Type.WRITE, response.getPermList());
     }
 
     private void permissions(String title, Permission.Type type, List<Permission> permissions) {
@@ -314,7 +314,7 @@ final class SimplePrinter extends Printer {
     }
 
     @Override
-    public void roleList(AuthRoleListResponse answer) {
-        answer.getRolesList().forEach(console::println);
+    public void roleList(AuthRoleListResponse response) {
+        response.getRolesList().forEach(console::println);
     }
 }

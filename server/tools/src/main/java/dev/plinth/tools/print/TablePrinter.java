@@ -14,23 +14,23 @@ final class TablePrinter extends Printer {
     }
 
     @Override
-    public void memberList(MemberListResponse answer) {
-        draw(Rows.MEMBER, answer.getMembersList().stream().map(Rows::member).toList());
+    public void memberList(MemberListResponse response) {
+        draw(Rows.MEMBER, response.getMembersList().stream().map(Rows::member).toList());
     }
 
     @Override
-    public void endpointHealth(List<EndpointHealth> answers) {
-        draw(Rows.HEALTH, answers.stream().map(Rows::health).toList());
+    public void endpointHealth(List<EndpointHealth> responses) {
+        draw(Rows.HEALTH, responses.stream().map(Rows::health).toList());
     }
 
     @Override
-    public void endpointStatus(List<EndpointStatus> answers) {
-        draw(Rows.STATUS, answers.stream().map(Rows::status).toList());
+    public void endpointStatus(List<EndpointStatus> responses) {
+        draw(Rows.STATUS, responses.stream().map(Rows::status).toList());
     }
 
     @Override
-    public void endpointHash(List<EndpointHash> answers) {
-        draw(Rows.HASH, answers.stream().map(Rows::hash).toList());
+    public void endpointHash(List<EndpointHash> responses) {
+        draw(Rows.HASH, responses.stream().map(Rows::hash).toList());
     }
 
     private void draw(List<String> headers, List<List<String>> rows) {

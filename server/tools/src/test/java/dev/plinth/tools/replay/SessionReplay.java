@@ -158,7 +158,7 @@ final class SessionReplay implements AutoCloseable {
     }
 
     /**
-     * The recorded answers contain the term of an election that succeeded at once. If the machine
+     * The recorded responses contain the term of an election that succeeded at once. If the machine
      * stands still meanwhile, a second one follows, and the member has to start again.
      */
     private void repeatDisturbedElection() throws IOException, InterruptedException {

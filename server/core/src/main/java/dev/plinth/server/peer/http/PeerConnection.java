@@ -25,7 +25,7 @@ import org.jspecify.annotations.Nullable;
 public final class PeerConnection extends ChannelInboundHandlerAdapter {
     private final PeerRequests requests;
     private @Nullable RequestBody body;
-    private boolean isAnswerOwed;
+    private boolean isResponseOwed;
 
     public PeerConnection(PeerRequests requests) {
         this.requests = requests;
@@ -54,14 +54,14 @@ public final class PeerConnection extends ChannelInboundHandlerAdapter {
     }
 
     private void begin(ChannelHandlerContext context, HttpRequest request) throws IOException {
-        if (isAnswerOwed) {
+        if (isResponseOwed) {
             throw new IOException("a new request arrived before the previous one was answered");
         }
         if (HttpUtil.is100ContinueExpected(request)) {
             var _ = context.writeAndFlush(continueResponse());
         }
-        isAnswerOwed = true;
-        body = requests.route(new PeerExchange(context, request, () -> isAnswerOwed = false));
+        isResponseOwed = true;
+        body = requests.route(new PeerExchange(context, request, () -> isResponseOwed = false));
     }
 
     private static FullHttpResponse continueResponse() {
@@ -79,7 +79,7 @@ public final class PeerConnection extends ChannelInboundHandlerAdapter {
     public void userEventTriggered(ChannelHandlerContext context, Object event) throws Exception {
         if (event instanceof IdleStateEvent) {
             boolean isBodyStalled = body != null;
-            if (isBodyStalled || !isAnswerOwed) {
+            if (isBodyStalled || !isResponseOwed) {
                 var _ = context.close();
             }
             return;

@@ -29,7 +29,7 @@ public final class PeerExchange {
     private final String path;
     private final Runnable onAnswered;
     private final AtomicBoolean isAnswered = new AtomicBoolean();
-    private final Map<String, String> answerHeaders = new HashMap<>();
+    private final Map<String, String> responseHeaders = new HashMap<>();
 
     PeerExchange(ChannelHandlerContext context, HttpRequest request, Runnable onAnswered) {
         this.context = context;
@@ -56,7 +56,7 @@ public final class PeerExchange {
 
     /** Adds a header to the response to this request. */
     public void answerHeader(String name, String value) {
-        answerHeaders.put(name, value);
+        responseHeaders.put(name, value);
     }
 
     /** Sends the response. Only the first call counts. */
@@ -100,7 +100,7 @@ public final class PeerExchange {
                         HttpVersion.HTTP_1_1,
                         HttpResponseStatus.valueOf(status),
                         Unpooled.wrappedBuffer(body));
-        answerHeaders.forEach((name, value) -> response.headers().set(name, value));
+        responseHeaders.forEach((name, value) -> response.headers().set(name, value));
         if (!type.isEmpty()) {
             response.headers().set(HttpHeaderNames.CONTENT_TYPE, type);
         }
@@ -126,7 +126,7 @@ public final class PeerExchange {
     public Channel beginStream() {
         isAnswered.set(true);
         var response = new DefaultHttpResponse(HttpVersion.HTTP_1_1, HttpResponseStatus.OK);
-        answerHeaders.forEach((name, value) -> response.headers().set(name, value));
+        responseHeaders.forEach((name, value) -> response.headers().set(name, value));
         HttpUtil.setTransferEncodingChunked(response, true);
         var _ = context.writeAndFlush(response);
         return context.channel();

@@ -39,7 +39,7 @@ public final class PeerHttp {
      * @param headers the headers
      * @param body the body
      */
-    public record Answer(int status, HttpHeaders headers, byte[] body) {
+    public record Response(int status, HttpHeaders headers, byte[] body) {
         /** The body as text, without the line break at the end of plain-text errors. */
         public String text() {
             return new String(body, java.nio.charset.StandardCharsets.UTF_8).strip();
@@ -56,7 +56,7 @@ public final class PeerHttp {
     }
 
     /** Sends a GET request. */
-    public CompletableFuture<Answer> get(
+    public CompletableFuture<Response> get(
             PeerUrl url,
             String path,
             Consumer<HttpHeaders> headers,
@@ -67,7 +67,7 @@ public final class PeerHttp {
     }
 
     /** Sends a GET request with a body. */
-    public CompletableFuture<Answer> get(
+    public CompletableFuture<Response> get(
             PeerUrl url,
             String path,
             ByteBuf body,
@@ -78,7 +78,7 @@ public final class PeerHttp {
     }
 
     /** Sends a POST request. */
-    public CompletableFuture<Answer> post(
+    public CompletableFuture<Response> post(
             PeerUrl url,
             String path,
             ByteBuf body,
@@ -92,7 +92,7 @@ public final class PeerHttp {
      * Completes with the response, whatever its status. Fails with an {@link IOException} or a
      * {@link TimeoutException} if there is none.
      */
-    private CompletableFuture<Answer> exchange(
+    private CompletableFuture<Response> exchange(
             PeerUrl url,
             HttpMethod method,
             String path,
@@ -109,7 +109,7 @@ public final class PeerHttp {
             request.headers().set(HttpHeaderNames.CONTENT_LENGTH, body.readableBytes());
         }
         headers.accept(request.headers());
-        CompletableFuture<Answer> answer = new CompletableFuture<>();
+        CompletableFuture<Response> answer = new CompletableFuture<>();
         EventLoop loop = dialer.nextLoop();
         var connecting = dialer.connect(url, loop, new Receiver(answer, bytesMax));
         connecting.addListener(done -> {
@@ -137,12 +137,12 @@ public final class PeerHttp {
     }
 
     private static final class Receiver extends SimpleChannelInboundHandler<HttpObject> {
-        private final CompletableFuture<Answer> answer;
+        private final CompletableFuture<Response> answer;
         private final int bytesMax;
         private final ByteArrayOutputStream body = new ByteArrayOutputStream();
         private @Nullable HttpResponse head;
 
-        Receiver(CompletableFuture<Answer> answer, int bytesMax) {
+        Receiver(CompletableFuture<Response> answer, int bytesMax) {
             this.answer = answer;
             this.bytesMax = bytesMax;
         }
@@ -166,7 +166,7 @@ public final class PeerHttp {
             HttpResponse known = head;
             if (part instanceof LastHttpContent && known != null) {
                 answer.complete(
-                        new Answer(known.status().code(), known.headers(), body.toByteArray()));
+                        new Response(known.status().code(), known.headers(), body.toByteArray()));
             }
         }
 

@@ -31,11 +31,11 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 
 /**
- * Every member applies every entry, but only one has a client that waits for the answer. The others
- * must not copy pairs for it: a single delete can cover more data than fits into the heap.
+ * Every member applies every entry, but only one has a client that waits for the response. The
+ * others must not copy pairs for it: a single delete can cover more data than fits into the heap.
  */
 @SuppressWarnings("NullAway") // these entries do not change the cluster
-final class AnswerWithoutWaiterTest {
+final class ResponseWithoutWaiterTest {
     private static final String PUT = "{ key: 'a' value: '2' prev_kv: true }";
     private static final String DELETE = "{ key: 'a' range_end: 'z' prev_kv: true }";
 

@@ -1,7 +1,7 @@
 package dev.plinth.server.gateway.json;
 
 import com.google.protobuf.Descriptors.Descriptor;
-import dev.plinth.server.call.LongReply;
+import dev.plinth.server.call.LongResponse;
 import dev.plinth.server.call.Pace;
 import io.grpc.MethodDescriptor.Marshaller;
 import java.io.IOException;
@@ -18,7 +18,7 @@ import java.util.function.Consumer;
  * @param isStream whether there are several responses, one per line, as {@code {"result":…}}
  * @param shapes the structures of the messages
  */
-public record JsonAnswers(Descriptor message, boolean isStream, JsonShape.Shapes shapes) {
+public record JsonResponses(Descriptor message, boolean isStream, JsonShape.Shapes shapes) {
     private static final String BEFORE = "{\"result\":";
     private static final String BEHIND = "}\n";
 
@@ -31,8 +31,8 @@ public record JsonAnswers(Descriptor message, boolean isStream, JsonShape.Shapes
 
         @Override
         public InputStream parse(InputStream encoded) {
-            // gRPC closes the given object after this call, but a long reply is written later.
-            return encoded instanceof LongReply reply ? reply.takeOver() : encoded;
+            // gRPC closes the given object after this call, but a long response is written later.
+            return encoded instanceof LongResponse response ? response.takeOver() : encoded;
         }
 
         @Override
@@ -83,12 +83,13 @@ public record JsonAnswers(Descriptor message, boolean isStream, JsonShape.Shapes
     }
 
     /** Writes a response part by part, while it is being read from the store. */
-    public void write(LongReply reply, Pace pace, Consumer<byte[]> pieces) throws IOException {
-        write(reply.available(), pieces, json -> reply.writeTo(json, pace));
+    public void write(LongResponse response, Pace pace, Consumer<byte[]> pieces)
+            throws IOException {
+        write(response.available(), pieces, json -> response.writeTo(json, pace));
     }
 
     private interface Source {
-        void writeTo(JsonAnswer json) throws IOException;
+        void writeTo(JsonResponseWriter json) throws IOException;
     }
 
     private void write(int encodedBytes, Consumer<byte[]> pieces, Source source)
@@ -98,7 +99,7 @@ public record JsonAnswers(Descriptor message, boolean isStream, JsonShape.Shapes
         if (isStream) {
             out.putAscii(BEFORE);
         }
-        JsonAnswer json = new JsonAnswer(shapes, message, out);
+        JsonResponseWriter json = new JsonResponseWriter(shapes, message, out);
         source.writeTo(json);
         json.end();
         if (isStream) {

@@ -17,7 +17,7 @@ import org.junit.jupiter.api.io.TempDir;
  * late it arrives. Here a member is paused for longer than the read timeout while the response
  * waits in its socket.
  */
-final class LateReadAnswerTest {
+final class LateReadResponseTest {
     @TempDir Path dir;
 
     private MemberCluster cluster;
@@ -103,7 +103,7 @@ final class LateReadAnswerTest {
     void duplicateResponseConfirmsOnce() {
         paused = (leader + 1) % 3;
         Read early = readAndStop();
-        Sent answer = waiting(MessageType.READ_INDEX_RESP).getFirst();
+        Sent response = waiting(MessageType.READ_INDEX_RESP).getFirst();
         deliver(MessageType.READ_INDEX_RESP);
         assertThat(early.outcome).isEqualTo("passed");
         OneMember.Outcome write = cluster.at(leader).propose();
@@ -112,7 +112,7 @@ final class LateReadAnswerTest {
 
         Read late = cluster.read(paused);
         cluster.at(paused).raftTurn();
-        cluster.wire.add(answer);
+        cluster.wire.add(response);
         deliver(MessageType.READ_INDEX_RESP);
 
         assertThat(late.outcome).isEqualTo("open");

@@ -22,7 +22,7 @@ import org.jspecify.annotations.Nullable;
  * <p>It is written once, directly to the socket's buffer, without creating a header object. The
  * term is the current one at the time of creation.
  */
-public final class Reply implements EncodableMessage {
+public final class EncodedResponse implements EncodableMessage {
     private static final int HEADER_FIELD = 1;
     private static final int BUFFER_BYTES = 4096;
 
@@ -38,7 +38,7 @@ public final class Reply implements EncodableMessage {
     private final int headerSize;
     private final int size;
 
-    private Reply(
+    private EncodedResponse(
             boolean hasHeader,
             long clusterId,
             long memberId,
@@ -59,15 +59,15 @@ public final class Reply implements EncodableMessage {
         this.size = Math.addExact(headerField, body.size());
     }
 
-    /** Creates a reply with a header. */
-    public static Reply of(
+    /** Creates a response with a header. */
+    public static EncodedResponse of(
             long clusterId, long memberId, long revision, long raftTerm, ResponseBody body) {
-        return new Reply(true, clusterId, memberId, revision, raftTerm, body);
+        return new EncodedResponse(true, clusterId, memberId, revision, raftTerm, body);
     }
 
-    /** Creates a reply for one of the few methods without a header. */
-    public static Reply withoutHeader(ResponseBody body) {
-        return new Reply(false, 0, 0, 0, 0, body);
+    /** Creates a response for one of the few methods without a header. */
+    public static EncodedResponse withoutHeader(ResponseBody body) {
+        return new EncodedResponse(false, 0, 0, 0, 0, body);
     }
 
     @Override

@@ -21,11 +21,11 @@ import java.util.Locale;
  * schema, 64-bit numbers are strings, bytes are in base64, and zeros are omitted.
  *
  * <p>It creates no message objects, and writes messages and values in parts if they arrive in
- * parts. So an answer of any length only needs a few bytes of memory, and produces one copy of each
- * key and value as garbage. The message must be canonical, with all elements of a repeated field
- * together; everything that this server produces is. Not thread-safe.
+ * parts. So a response of any length only needs a few bytes of memory, and produces one copy of
+ * each key and value as garbage. The message must be canonical, with all elements of a repeated
+ * field together; everything that this server produces is. Not thread-safe.
  */
-final class JsonAnswer extends OutputStream {
+final class JsonResponseWriter extends OutputStream {
     private static final int DEPTH_MAX = 100;
 
     /** How many bytes to add at a time to an incomplete field from an earlier part. */
@@ -69,7 +69,7 @@ final class JsonAnswer extends OutputStream {
         }
     }
 
-    JsonAnswer(JsonShape.Shapes shapes, Descriptor message, JsonPieces out) {
+    JsonResponseWriter(JsonShape.Shapes shapes, Descriptor message, JsonPieces out) {
         this.shapes = shapes;
         this.out = out;
         messages.push(new Open(shapes.of(message), Long.MAX_VALUE));

@@ -6,13 +6,14 @@ import java.util.ArrayList;
 import java.util.List;
 
 /**
- * Collects the results of a batch of entries, and completes their waiters in groups. If each answer
- * went out at once, a socket's thread would wake up and send a packet for nearly every transaction.
+ * Collects the results of a batch of entries, and completes their waiters in groups. If each
+ * response went out at once, a socket's thread would wake up and send a packet for nearly every
+ * transaction.
  *
  * <p>A waiter stays registered while its result is held, so its deadline and a shutdown still reach
  * it. Only for the apply loop, which calls {@link #release} at the end of each batch.
  */
-final class HeldAnswers implements Waiters {
+final class HeldResponses implements Waiters {
     static final int GROUP_MAX = 64;
 
     /** Keeps groups small if the entries are slow. */
@@ -23,7 +24,7 @@ final class HeldAnswers implements Waiters {
     private final List<ApplyResult> results = new ArrayList<>(GROUP_MAX);
     private long firstStartNanos;
 
-    HeldAnswers(Waiters waiters) {
+    HeldResponses(Waiters waiters) {
         this.waiters = waiters;
     }
 

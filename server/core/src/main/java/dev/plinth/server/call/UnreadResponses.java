@@ -7,26 +7,26 @@ import java.util.Map;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Limits how many answers wait on a gRPC connection for a client that does not read them.
+ * Limits how many responses wait on a gRPC connection for a client that does not read them.
  *
- * <p>An HTTP/2 client can send requests on any number of streams and refuse to receive the answers,
- * by not opening its flow-control window. We cannot stop reading from the connection, because the
- * messages that open the window also arrive there. So if the unread answers take too much memory,
- * further calls wait before they create theirs.
+ * <p>An HTTP/2 client can send requests on any number of streams and refuse to receive the
+ * responses, by not opening its flow-control window. We cannot stop reading from the connection,
+ * because the messages that open the window also arrive there. So if the unread responses take too
+ * much memory, further calls wait before they create theirs.
  *
  * <p>A waiting call continues when another call on the connection ends. There always is another
- * one: a call with an unread answer, or one that was just woken. Counting an answer takes a lock
- * twice; a call with a short answer only costs a volatile read. Thread-safe.
+ * one: a call with an unread response, or one that was just woken. Counting a response takes a lock
+ * twice; a call with a short response only costs a volatile read. Thread-safe.
  */
-public final class UntakenAnswers {
-    public static final Attributes.Key<UntakenAnswers> KEY =
+public final class UnreadResponses {
+    public static final Attributes.Key<UnreadResponses> KEY =
             Attributes.Key.create("dev.plinth.untaken-answers");
 
     /** Shorter answers are not counted, because they take less memory than the call itself. */
     static final int COUNTED_BYTES_MIN = 4096;
 
     /**
-     * Calls wait while the unread answers on their connection take an eighth of the heap or more.
+     * Calls wait while the unread responses on their connection take an eighth of the heap or more.
      */
     private static final int HEAP_PARTS = 8;
 
@@ -42,11 +42,11 @@ public final class UntakenAnswers {
     /** Written with the lock held. */
     private volatile long bytes;
 
-    public UntakenAnswers() {
+    public UnreadResponses() {
         this(Runtime.getRuntime().maxMemory() / HEAP_PARTS);
     }
 
-    UntakenAnswers(long bytesMax) {
+    UnreadResponses(long bytesMax) {
         this.bytesMax = bytesMax;
     }
 
@@ -56,7 +56,7 @@ public final class UntakenAnswers {
     }
 
     /**
-     * Delays a call if too many answers are unread.
+     * Delays a call if too many responses are unread.
      *
      * @param rest continues the call; it runs on the thread that ends another call, so it must not
      *     take long
@@ -70,12 +70,12 @@ public final class UntakenAnswers {
         return true;
     }
 
-    /** Counts an answer until its call ends. */
-    synchronized void add(UnaryCall call, long answerBytes) {
+    /** Counts a response until its call ends. */
+    synchronized void add(UnaryCall call, long responseBytes) {
         // A cancelled call may have ended already.
         if (!call.isCancelled()) {
-            call.untakenBytes += answerBytes;
-            bytes += answerBytes;
+            call.untakenBytes += responseBytes;
+            bytes += responseBytes;
         }
     }
 

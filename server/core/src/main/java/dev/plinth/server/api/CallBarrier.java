@@ -9,7 +9,7 @@ import dev.plinth.server.member.RefusedException;
  *
  * @param next must not block
  */
-record AnsweringBarrier(UnaryCall call, Runnable next) implements Barrier {
+record CallBarrier(UnaryCall call, Runnable next) implements Barrier {
     @Override
     public void passed() {
         next.run();

@@ -30,21 +30,21 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.MethodSource;
 
-class JsonAnswersTest {
+class JsonResponsesTest {
     private static final int DEPTH_MAX = 5;
     private static final Pace AT_ONCE = () -> true;
 
     private final JsonShape.Shapes shapes = new JsonShape.Shapes();
 
-    private JsonAnswers answers(Message prototype, boolean isStream) {
-        return new JsonAnswers(prototype.getDescriptorForType(), isStream, shapes);
+    private JsonResponses answers(Message prototype, boolean isStream) {
+        return new JsonResponses(prototype.getDescriptorForType(), isStream, shapes);
     }
 
     private String json(Message message) throws IOException {
         return new String(answers(message, false).whole(message.toByteArray()), UTF_8);
     }
 
-    static Stream<Message> answersOfAllRoutes() {
+    static Stream<Message> responsesOfAllRoutes() {
         return Routes.methods()
                 .map(MethodDescriptor::getResponseMarshaller)
                 .map(marshaller -> (PrototypeMarshaller<?>) marshaller)
@@ -58,7 +58,7 @@ class JsonAnswersTest {
      * random points.
      */
     @ParameterizedTest
-    @MethodSource("answersOfAllRoutes")
+    @MethodSource("responsesOfAllRoutes")
     void matchesProtobufsJson(Message prototype) throws Exception {
         Random random = new Random(7);
         JsonFormat.Printer printer = JsonFormat.printer().preservingProtoFieldNames();
@@ -73,7 +73,8 @@ class JsonAnswersTest {
     private String inParts(Message message, Random random) throws IOException {
         ByteArrayOutputStream all = new ByteArrayOutputStream();
         JsonPieces out = new JsonPieces(all::writeBytes, 0);
-        JsonAnswer json = new JsonAnswer(shapes, message.getDescriptorForType(), out);
+        JsonResponseWriter json =
+                new JsonResponseWriter(shapes, message.getDescriptorForType(), out);
         byte[] encoded = message.toByteArray();
         for (int at = 0; at < encoded.length; ) {
             int part = Math.min(encoded.length - at, random.nextInt(20));
@@ -164,7 +165,7 @@ class JsonAnswersTest {
                         .build();
         ByteArrayOutputStream all = new ByteArrayOutputStream();
         JsonPieces out = new JsonPieces(all::writeBytes, JsonPieces.PIECE_BYTES);
-        JsonAnswer json = new JsonAnswer(shapes, list.getDescriptorForType(), out);
+        JsonResponseWriter json = new JsonResponseWriter(shapes, list.getDescriptorForType(), out);
         json.write(list.toByteArray(), 0, value.length / 2);
         assertThat(all.size()).isGreaterThan(value.length / 2 * 4 / 3 - JsonPieces.PIECE_BYTES);
     }

@@ -12,18 +12,18 @@ import java.io.OutputStream;
  * written, on a thread that may block. If the caller reads it as a stream, it gets the whole
  * response at once.
  */
-public final class LongReply extends InputStream implements Drainable, KnownLength {
+public final class LongResponse extends InputStream implements Drainable, KnownLength {
     private static final int BUFFER_BYTES = 16 << 10;
 
-    private final Reply reply;
+    private final EncodedResponse response;
     private InputStream whole = InputStream.nullInputStream();
     private boolean isTaken;
 
-    /** False after another stream has taken over the reply. */
+    /** False after another stream has taken over the response. */
     private boolean isOwner = true;
 
-    LongReply(Reply reply) {
-        this.reply = reply;
+    LongResponse(EncodedResponse response) {
+        this.response = response;
     }
 
     /**
@@ -34,42 +34,42 @@ public final class LongReply extends InputStream implements Drainable, KnownLeng
      */
     public void writeTo(OutputStream target, Pace pace) throws IOException {
         isTaken = true;
-        int _ = reply.writeTo(target, BUFFER_BYTES, pace);
+        int _ = response.writeTo(target, BUFFER_BYTES, pace);
     }
 
     @Override
     public int drainTo(OutputStream target) throws IOException {
         isTaken = true;
-        reply.writeTo(target);
-        return reply.size();
+        response.writeTo(target);
+        return response.size();
     }
 
     /**
-     * Returns the same reply for writing it later. This is necessary because gRPC closes this
+     * Returns the same response for writing it later. This is necessary because gRPC closes this
      * stream right after passing it on.
      */
-    public LongReply takeOver() {
+    public LongResponse takeOver() {
         isOwner = false;
-        return new LongReply(reply);
+        return new LongResponse(response);
     }
 
-    /** Releases the resources of a reply that was not written. */
+    /** Releases the resources of a response that was not written. */
     @Override
     public void close() {
         if (isOwner) {
-            reply.release();
+            response.release();
         }
     }
 
     @Override
     public int available() throws IOException {
-        return isTaken ? whole.available() : reply.size();
+        return isTaken ? whole.available() : response.size();
     }
 
     private InputStream whole() {
         if (!isTaken) {
             isTaken = true;
-            whole = new ByteArrayInputStream(reply.toByteArray());
+            whole = new ByteArrayInputStream(response.toByteArray());
         }
         return whole;
     }

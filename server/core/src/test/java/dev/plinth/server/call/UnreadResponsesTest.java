@@ -15,13 +15,13 @@ import java.util.List;
 import org.junit.jupiter.api.Test;
 
 /**
- * While a client does not read its answers, further calls on the connection must wait, but not
+ * While a client does not read its responses, further calls on the connection must wait, but not
  * forever.
  */
-final class UntakenAnswersTest {
-    private static final int ANSWER_BYTES = 10_000;
+final class UnreadResponsesTest {
+    private static final int RESPONSE_BYTES = 10_000;
 
-    private final UntakenAnswers answers = new UntakenAnswers(2 * ANSWER_BYTES);
+    private final UnreadResponses responses = new UnreadResponses(2 * RESPONSE_BYTES);
     private final List<Call> continued = new ArrayList<>();
 
     @Test
@@ -38,7 +38,7 @@ final class UntakenAnswersTest {
         late.get(0).unary.ended();
         assertThat(continued).isEqualTo(late);
         second.unary.ended();
-        assertThat(answers.isFull()).isFalse();
+        assertThat(responses.isFull()).isFalse();
     }
 
     @Test
@@ -56,7 +56,7 @@ final class UntakenAnswersTest {
         second.cancel();
         assertThat(continued).isEmpty();
         answered();
-        assertThat(answers.isFull()).as("only the last answer is held").isFalse();
+        assertThat(responses.isFull()).as("only the last answer is held").isFalse();
     }
 
     @Test
@@ -65,17 +65,17 @@ final class UntakenAnswersTest {
         refused.unary.fail(Status.RESOURCE_EXHAUSTED);
         refused.unary.ended();
         // Like a long list, which is counted before it waits for a thread.
-        refused.unary.holds(2 * ANSWER_BYTES);
+        refused.unary.holds(2 * RESPONSE_BYTES);
         refused.answer();
-        assertThat(answers.isFull()).isFalse();
+        assertThat(responses.isFull()).isFalse();
     }
 
     @Test
-    void shortAnswersAreNotCounted() {
+    void shortResponsesAreNotCounted() {
         for (int i = 0; i < 100; i++) {
-            new Call().unary.reply(1, ResponseBody.EMPTY);
+            new Call().unary.respond(1, ResponseBody.EMPTY);
         }
-        assertThat(answers.isFull()).isFalse();
+        assertThat(responses.isFull()).isFalse();
     }
 
     private Call answered() {
@@ -84,7 +84,7 @@ final class UntakenAnswersTest {
         return call;
     }
 
-    private final class Call extends ServerCall<Object, Reply> {
+    private final class Call extends ServerCall<Object, EncodedResponse> {
         private boolean isCancelled;
         final UnaryCall unary =
                 new UnaryCall(
@@ -99,7 +99,7 @@ final class UntakenAnswersTest {
         }
 
         void answer() {
-            unary.reply(1, new Body());
+            unary.respond(1, new Body());
         }
 
         void cancel() {
@@ -109,7 +109,7 @@ final class UntakenAnswersTest {
 
         @Override
         public Attributes getAttributes() {
-            return Attributes.newBuilder().set(UntakenAnswers.KEY, answers).build();
+            return Attributes.newBuilder().set(UnreadResponses.KEY, responses).build();
         }
 
         @Override
@@ -119,7 +119,7 @@ final class UntakenAnswersTest {
         public void sendHeaders(Metadata headers) {}
 
         @Override
-        public void sendMessage(Reply message) {}
+        public void sendMessage(EncodedResponse message) {}
 
         @Override
         public void close(Status status, Metadata trailers) {}
@@ -130,7 +130,7 @@ final class UntakenAnswersTest {
         }
 
         @Override
-        public MethodDescriptor<Object, Reply> getMethodDescriptor() {
+        public MethodDescriptor<Object, EncodedResponse> getMethodDescriptor() {
             throw new AssertionError("asked for by nobody");
         }
     }
@@ -138,7 +138,7 @@ final class UntakenAnswersTest {
     private static final class Body implements ResponseBody {
         @Override
         public int size() {
-            return ANSWER_BYTES;
+            return RESPONSE_BYTES;
         }
 
         @Override

@@ -5,8 +5,8 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 import io.netty.handler.codec.http.HttpResponseStatus;
 import java.io.ByteArrayOutputStream;
 
-/** Keeps the body of an answer. */
-final class CollectedAnswer implements HttpAnswer {
+/** Keeps the body of a response. */
+final class CollectedResponse implements HttpResponder {
     final ByteArrayOutputStream body = new ByteArrayOutputStream();
     boolean isFinished;
 
@@ -15,7 +15,7 @@ final class CollectedAnswer implements HttpAnswer {
     }
 
     @Override
-    public void reply(HttpResponseStatus status, String contentType, byte[] whole) {
+    public void respond(HttpResponseStatus status, String contentType, byte[] whole) {
         chunk(whole, true);
         finish();
     }

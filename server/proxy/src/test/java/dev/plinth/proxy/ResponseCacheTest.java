@@ -10,8 +10,8 @@ import dev.plinth.api.etcdserverpb.ResponseHeader;
 import dev.plinth.server.observe.Metrics;
 import org.junit.jupiter.api.Test;
 
-class AnswerCacheTest {
-    private final AnswerCache cache = new AnswerCache(new ProxyMetrics(new Metrics()));
+class ResponseCacheTest {
+    private final ResponseCache cache = new ResponseCache(new ProxyMetrics(new Metrics()));
 
     private static ByteString bytes(String text) {
         return ByteString.copyFromUtf8(text);
@@ -56,7 +56,7 @@ class AnswerCacheTest {
     }
 
     @Test
-    void usersDoNotShareAnswers() {
+    void usersDoNotShareResponses() {
         cache.add("alice", read("a", ""), at(5));
         assertThat(cache.get("alice", read("a", ""))).isNotNull();
         assertThat(cache.get("bob", read("a", ""))).isNull();
@@ -76,8 +76,8 @@ class AnswerCacheTest {
     }
 
     @Test
-    void oldestAnswersAreDroppedFirst() {
-        for (int i = 0; i <= AnswerCache.ANSWERS_MAX; i++) {
+    void oldestResponsesAreDroppedFirst() {
+        for (int i = 0; i <= ResponseCache.RESPONSES_MAX; i++) {
             cache.add("", read("k" + i, ""), at(7));
         }
         assertThat(holds("k0", "")).isFalse();

@@ -16,15 +16,15 @@ import java.util.Set;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Caches answers to serializable reads. Such an answer may be old, but never older than a write
+ * Caches answers to serializable reads. Such a response may be old, but never older than a write
  * that went through this proxy. Each user has separate answers, because rights differ. Thread-safe.
  *
- * <p>A read's answer may arrive after that of a later write. Its revision shows this, and it is
+ * <p>A read's response may arrive after that of a later write. Its revision shows this, and it is
  * then not cached. A write costs one look-up, and a comparison with each cached range.
  */
-final class AnswerCache {
+final class ResponseCache {
     /** The same number as in etcd's proxy. */
-    static final int ANSWERS_MAX = 2048;
+    static final int RESPONSES_MAX = 2048;
 
     /** If answers are large, those that were not used for the longest time are dropped earlier. */
     private static final long BYTES_MAX = 64L << 20;
@@ -33,7 +33,7 @@ final class AnswerCache {
             ByteString.unsignedLexicographicalComparator();
 
     /**
-     * A read by one user. {@code token} identifies the user. The answer to a linearizable read is
+     * A read by one user. {@code token} identifies the user. The response to a linearizable read is
      * kept as well, for later serializable ones.
      */
     private record Question(String token, RangeRequest request) {
@@ -53,7 +53,7 @@ final class AnswerCache {
     private final ProxyMetrics metrics;
 
     /** In the order of their last use. */
-    private final Map<Question, RangeResponse> answers = new LinkedHashMap<>(64, 0.75f, true);
+    private final Map<Question, RangeResponse> responses = new LinkedHashMap<>(64, 0.75f, true);
 
     /**
      * What a write may make outdated: reads of single keys, by key, and reads of ranges. Reads at a
@@ -66,7 +66,7 @@ final class AnswerCache {
     private long writtenRevision;
     private long compactedRevision = -1;
 
-    AnswerCache(ProxyMetrics metrics) {
+    ResponseCache(ProxyMetrics metrics) {
         this.metrics = metrics;
     }
 
@@ -82,27 +82,27 @@ final class AnswerCache {
             metrics.hits().add(1);
             throw EtcdError.COMPACTED.status().asRuntimeException();
         }
-        RangeResponse answer = answers.get(question);
-        (answer == null ? metrics.misses() : metrics.hits()).add(1);
-        return answer;
+        RangeResponse response = responses.get(question);
+        (response == null ? metrics.misses() : metrics.hits()).add(1);
+        return response;
     }
 
     /**
-     * Caches an answer. As in etcd, once a client has compacted through this proxy, answers to
+     * Caches a response. As in etcd, once a client has compacted through this proxy, answers to
      * reads without a revision are no longer cached.
      */
-    synchronized void add(String token, RangeRequest request, RangeResponse answer) {
+    synchronized void add(String token, RangeRequest request, RangeResponse response) {
         Question question = Question.of(token, request);
         boolean isOld =
                 request.getRevision() <= compactedRevision
                         || (question.isOfThePresent()
-                                && answer.getHeader().getRevision() < writtenRevision);
-        if (isOld || answer.getSerializedSize() > BYTES_MAX) {
+                                && response.getHeader().getRevision() < writtenRevision);
+        if (isOld || response.getSerializedSize() > BYTES_MAX) {
             return;
         }
         remove(question);
-        answers.put(question, answer);
-        bytes += answer.getSerializedSize();
+        responses.put(question, response);
+        bytes += response.getSerializedSize();
         if (question.isOfThePresent()) {
             if (question.isOfOneKey()) {
                 ofKeys.computeIfAbsent(request.getKey(), _ -> new HashSet<>()).add(question);
@@ -110,19 +110,19 @@ final class AnswerCache {
                 ofRanges.add(question);
             }
         }
-        metrics.cached().set(answers.size());
-        while (answers.size() > ANSWERS_MAX || bytes > BYTES_MAX) {
-            remove(answers.keySet().iterator().next());
+        metrics.cached().set(responses.size());
+        while (responses.size() > RESPONSES_MAX || bytes > BYTES_MAX) {
+            remove(responses.keySet().iterator().next());
         }
     }
 
     private void remove(Question question) {
-        RangeResponse answer = answers.remove(question);
-        if (answer == null) {
+        RangeResponse response = responses.remove(question);
+        if (response == null) {
             return;
         }
-        bytes -= answer.getSerializedSize();
-        metrics.cached().set(answers.size());
+        bytes -= response.getSerializedSize();
+        metrics.cached().set(responses.size());
         if (!ofRanges.remove(question)) {
             ofKeys.computeIfPresent(
                     question.request().getKey(),
@@ -134,7 +134,7 @@ final class AnswerCache {
     }
 
     /**
-     * Drops the answers that a write has made outdated.
+     * Drops the responses that a write has made outdated.
      *
      * @param revision of the write; 0 if unknown
      */
@@ -174,9 +174,9 @@ final class AnswerCache {
         compactedRevision = Math.max(compactedRevision, revision);
     }
 
-    /** Drops all answers, because users' rights may have changed. */
+    /** Drops all responses, because users' rights may have changed. */
     synchronized void clear() {
-        answers.clear();
+        responses.clear();
         ofKeys.clear();
         ofRanges.clear();
         bytes = 0;

@@ -10,10 +10,10 @@ import java.util.List;
 import java.util.stream.LongStream;
 import org.junit.jupiter.api.Test;
 
-class HeldAnswersTest {
+class HeldResponsesTest {
     private final List<Long> completed = new ArrayList<>();
-    private final HeldAnswers answers =
-            new HeldAnswers(
+    private final HeldResponses responses =
+            new HeldResponses(
                     new Waiters() {
                         @Override
                         public boolean isWaiting(long requestId) {
@@ -31,38 +31,38 @@ class HeldAnswersTest {
     void eachResultGoesOutOnceWhenItIsReleased() {
         hold(1, 0);
         hold(2, 0);
-        assertThat(answers.isWaiting(1)).isTrue();
-        answers.release();
-        answers.release();
+        assertThat(responses.isWaiting(1)).isTrue();
+        responses.release();
+        responses.release();
         assertThat(completed).containsExactly(1L, 2L);
     }
 
     @Test
     void aFullGroupGoesOutByItself() {
-        LongStream.rangeClosed(1, HeldAnswers.GROUP_MAX + 1).forEach(id -> hold(id, 0));
+        LongStream.rangeClosed(1, HeldResponses.GROUP_MAX + 1).forEach(id -> hold(id, 0));
         assertThat(completed)
-                .isEqualTo(LongStream.rangeClosed(1, HeldAnswers.GROUP_MAX).boxed().toList());
+                .isEqualTo(LongStream.rangeClosed(1, HeldResponses.GROUP_MAX).boxed().toList());
     }
 
     @Test
     void slowEntriesDoNotWaitForAFullGroup() {
         hold(1, 5);
-        hold(2, 4 + HeldAnswers.HOLD_NANOS_MAX);
+        hold(2, 4 + HeldResponses.HOLD_NANOS_MAX);
         assertThat(completed).isEmpty();
-        hold(3, 5 + HeldAnswers.HOLD_NANOS_MAX);
-        hold(4, 6 + HeldAnswers.HOLD_NANOS_MAX);
+        hold(3, 5 + HeldResponses.HOLD_NANOS_MAX);
+        hold(4, 6 + HeldResponses.HOLD_NANOS_MAX);
         assertThat(completed).containsExactly(1L, 2L, 3L);
     }
 
     @Test
     void aResultThatIsNotHeldDoesNotOvertakeEarlierOnes() {
         hold(1, 0);
-        answers.complete(2, resultOf(2));
+        responses.complete(2, resultOf(2));
         assertThat(completed).containsExactly(1L, 2L);
     }
 
     private void hold(long id, long startNanos) {
-        answers.completeSoon(id, resultOf(id), startNanos);
+        responses.completeSoon(id, resultOf(id), startNanos);
     }
 
     private static ApplyResult resultOf(long id) {

@@ -15,13 +15,13 @@ import java.util.List;
  * Estimates how much memory a response will need, before creating it. For ranges, it uses the
  * number of keys from the index; if pairs are copied, it uses their sizes. Stateless.
  */
-final class AnswerSizes {
+final class ResponseSizes {
     /** Memory per key that a range has found, doubled because the arrays grow. */
     static final int FOUND_BYTES = 96;
 
     private static final int SORTED_BYTES = 64;
 
-    private AnswerSizes() {}
+    private ResponseSizes() {}
 
     /** Memory needed to find the pairs of a range, without the pairs themselves. */
     static long found(RangeQuery query, ReadView view) {

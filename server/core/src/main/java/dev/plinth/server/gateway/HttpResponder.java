@@ -2,10 +2,10 @@ package dev.plinth.server.gateway;
 
 import io.netty.handler.codec.http.HttpResponseStatus;
 
-/** The response to an HTTP request: either a single {@link #reply}, or a stream. Any thread. */
-public interface HttpAnswer {
+/** The response to an HTTP request: either a single {@link #respond}, or a stream. Any thread. */
+public interface HttpResponder {
     /** Sends the whole response. */
-    void reply(HttpResponseStatus status, String contentType, byte[] body);
+    void respond(HttpResponseStatus status, String contentType, byte[] body);
 
     /** Starts a chunked response. */
     void begin(HttpResponseStatus status, String contentType);
