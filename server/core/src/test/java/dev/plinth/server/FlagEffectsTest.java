@@ -3,8 +3,8 @@ package dev.plinth.server;
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import dev.plinth.server.config.Flag;
 import dev.plinth.server.config.FlagTable;
+import dev.plinth.server.config.ServerFlag;
 import dev.plinth.walio.peers.Launcher;
 import java.io.IOException;
 import java.io.InputStream;
@@ -34,20 +34,21 @@ class FlagEffectsTest {
         }
     }
 
-    private static List<Flag> flags() {
+    private static List<ServerFlag> flags() {
         return FlagTable.standard().all().stream()
-                .filter(flag -> flag.group() != Flag.Group.HIDDEN)
+                .filter(flag -> flag.group() != ServerFlag.Group.HIDDEN)
                 .toList();
     }
 
     @Test
     void everyFlagHasAnEffectAndATest() throws IOException {
         assertThat(rows().stream().map(row -> row[0]))
-                .containsExactlyInAnyOrderElementsOf(flags().stream().map(Flag::name).toList());
+                .containsExactlyInAnyOrderElementsOf(
+                        flags().stream().map(ServerFlag::name).toList());
         Set<String> unseen = new TreeSet<>();
         rows().stream().filter(row -> row[2].equals("-")).forEach(row -> unseen.add(row[0]));
         flags().stream()
-                .filter(flag -> flag.standing() instanceof Flag.Standing.Inert)
+                .filter(flag -> flag.standing() instanceof ServerFlag.Standing.Inert)
                 .forEach(flag -> unseen.remove(flag.name()));
         assertThat(unseen).isEmpty();
     }
@@ -96,8 +97,8 @@ class FlagEffectsTest {
             }
         }
         List<String> unread = new ArrayList<>();
-        for (Flag flag : flags()) {
-            if (!(flag.standing() instanceof Flag.Standing.Inert)
+        for (ServerFlag flag : flags()) {
+            if (!(flag.standing() instanceof ServerFlag.Standing.Inert)
                     && sources.indexOf('"' + flag.name() + '"') < 0) {
                 unread.add(flag.name());
             }

@@ -17,7 +17,7 @@ final class ClientStream {
     /** With this many unanswered requests, the proxy stops reading further ones. */
     private static final int UNANSWERED_MAX = 256;
 
-    private final Caller caller;
+    private final ClientIdentity caller;
     private final ServerCallStreamObserver<WatchResponse> client;
     private final Map<Long, ClientWatch> watches = new HashMap<>();
 
@@ -40,12 +40,12 @@ final class ClientStream {
 
     private boolean isEnded;
 
-    ClientStream(Caller caller, ServerCallStreamObserver<WatchResponse> client) {
+    ClientStream(ClientIdentity caller, ServerCallStreamObserver<WatchResponse> client) {
         this.caller = caller;
         this.client = client;
     }
 
-    Caller caller() {
+    ClientIdentity caller() {
         return caller;
     }
 

@@ -12,8 +12,8 @@ import dev.plinth.server.api.CallMetrics;
 import dev.plinth.server.call.MemoryBudget;
 import dev.plinth.server.config.ListenUrl;
 import dev.plinth.server.discovery.SrvClients;
+import dev.plinth.server.gateway.GeneratedPages;
 import dev.plinth.server.gateway.HttpListener;
-import dev.plinth.server.gateway.Pages;
 import dev.plinth.server.listener.ClientListener;
 import dev.plinth.server.listener.ListenerOptions;
 import dev.plinth.server.metrics.ProcessMetrics;
@@ -56,7 +56,8 @@ final class GrpcProxyCommand {
 
     /**
      * The proxy reads requests of up to this size, which is gRPC's default, or more if {@code
-     * --max-send-bytes} is higher. {@link Caller.Outgoing} rejects those above that flag's limit.
+     * --max-send-bytes} is higher. {@link ClientIdentity.Outgoing} rejects those above that flag's
+     * limit.
      */
     private static final int REQUEST_BYTES_MAX = 4 << 20;
 
@@ -128,7 +129,7 @@ final class GrpcProxyCommand {
         int sendBytesMax = (int) Math.min(flags.number("max-send-bytes"), Integer.MAX_VALUE);
         Channel cluster =
                 ClientInterceptors.intercept(
-                        parts.cluster().direct(), new Caller.Outgoing(sendBytesMax));
+                        parts.cluster().direct(), new ClientIdentity.Outgoing(sendBytesMax));
         KeySpace keys = new KeySpace(ByteString.copyFromUtf8(flags.text("namespace")));
         List<ServerServiceDefinition> services =
                 new ProxyServices(
@@ -138,7 +139,7 @@ final class GrpcProxyCommand {
                                 scheduler(parts.background()))
                         .definitions(parts.proxies());
         calls.announce(services);
-        Pages pages =
+        GeneratedPages pages =
                 new ProxyPages(cluster, parts.self().direct(), memberMetrics(parts), metrics)
                         .pages(parts.background());
         InetSocketAddress address = new InetSocketAddress(listen.host(), listen.port());
@@ -179,8 +180,8 @@ final class GrpcProxyCommand {
                 null);
     }
 
-    private @Nullable HttpListener metricsListener(ParsedFlags flags, Parts parts, Pages pages)
-            throws IOException {
+    private @Nullable HttpListener metricsListener(
+            ParsedFlags flags, Parts parts, GeneratedPages pages) throws IOException {
         String text = flags.text("metrics-addr");
         if (text.isEmpty()) {
             return null;
@@ -227,7 +228,7 @@ final class GrpcProxyCommand {
                         pingNanos > 0 ? pingNanos : Long.MAX_VALUE,
                         flags.nanos("dial-keepalive-timeout"),
                         flags.isOn("permit-without-stream"),
-                        0, // Caller.Outgoing limits the requests
+                        0, // ClientIdentity.Outgoing limits the requests
                         (int) Math.min(flags.number("max-recv-bytes"), Integer.MAX_VALUE),
                         tls,
                         "",
@@ -301,10 +302,10 @@ final class GrpcProxyCommand {
         }
     }
 
-    private static MemberMetrics memberMetrics(Parts parts) throws IOException {
+    private static MemberMetricsReader memberMetrics(Parts parts) throws IOException {
         TlsFiles tls = parts.tls().cluster();
         try {
-            return MemberMetrics.ofOne(
+            return MemberMetricsReader.ofOne(
                     parts.cluster().settings().endpoints(),
                     tls == null ? null : (JdkSslContext) tls.context(),
                     tls != null && tls.skipsVerification(),

@@ -42,7 +42,7 @@ final class KvProxy extends KVGrpc.KVImplBase {
 
     @Override
     public void range(RangeRequest request, StreamObserver<RangeResponse> client) {
-        String token = Caller.current().token();
+        String token = ClientIdentity.current().token();
         if (request.getSerializable()) {
             RangeResponse known;
             try {
@@ -103,7 +103,7 @@ final class KvProxy extends KVGrpc.KVImplBase {
 
     @Override
     public void txn(TxnRequest request, StreamObserver<TxnResponse> client) {
-        String token = Caller.current().token();
+        String token = ClientIdentity.current().token();
         call(
                 KVGrpc.getTxnMethod(),
                 request,

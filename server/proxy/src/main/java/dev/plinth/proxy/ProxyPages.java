@@ -7,8 +7,8 @@ import dev.plinth.api.etcdserverpb.WatchCreateRequest;
 import dev.plinth.api.etcdserverpb.WatchGrpc;
 import dev.plinth.api.etcdserverpb.WatchRequest;
 import dev.plinth.api.etcdserverpb.WatchResponse;
-import dev.plinth.server.gateway.Pages;
-import dev.plinth.server.gateway.Pages.Page;
+import dev.plinth.server.gateway.GeneratedPages;
+import dev.plinth.server.gateway.GeneratedPages.Page;
 import dev.plinth.server.json.JsonStrings;
 import dev.plinth.server.observe.Metrics;
 import dev.plinth.server.observe.TextForm;
@@ -33,7 +33,7 @@ final class ProxyPages {
 
     private final Channel cluster;
     private final Channel self;
-    private final MemberMetrics members;
+    private final MemberMetricsReader members;
     private final Metrics metrics;
 
     /**
@@ -41,15 +41,15 @@ final class ProxyPages {
      * @param members reads the metrics of a member
      * @param metrics the proxy's own metrics
      */
-    ProxyPages(Channel cluster, Channel self, MemberMetrics members, Metrics metrics) {
+    ProxyPages(Channel cluster, Channel self, MemberMetricsReader members, Metrics metrics) {
         this.cluster = cluster;
         this.self = self;
         this.members = members;
         this.metrics = metrics;
     }
 
-    Pages pages(Executor background) {
-        return new Pages(
+    GeneratedPages pages(Executor background) {
+        return new GeneratedPages(
                 Map.of(
                         "/metrics",
                         members::page,

@@ -44,7 +44,7 @@ final class ProxyServices {
     private final RenewalProxy renewals;
 
     /**
-     * @param cluster makes calls in the name of {@link Caller#current()}
+     * @param cluster makes calls in the name of {@link ClientIdentity#current()}
      */
     ProxyServices(Channel cluster, KeySpace keys, ProxyMetrics metrics, Scheduler scheduler) {
         this.cluster = cluster;
@@ -81,7 +81,8 @@ final class ProxyServices {
                         service(ElectionGrpc.getServiceDescriptor()),
                         service(LockGrpc.getServiceDescriptor()))
                 .stream()
-                .map(service -> ServerInterceptors.intercept(service, new Caller.Incoming()))
+                .map(service ->
+                        ServerInterceptors.intercept(service, new ClientIdentity.Incoming()))
                 .toList();
     }
 

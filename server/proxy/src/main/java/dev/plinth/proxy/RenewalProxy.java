@@ -20,8 +20,8 @@ import java.util.concurrent.TimeUnit;
 
 /**
  * Renews the leases of many clients over few streams to the cluster. All clients with the same
- * {@link Caller} share a stream. If several of them renew the same lease at the same time, the
- * cluster gets one request. If a stream breaks because a member failed, a new one repeats the
+ * {@link ClientIdentity} share a stream. If several of them renew the same lease at the same time,
+ * the cluster gets one request. If a stream breaks because a member failed, a new one repeats the
  * requests that have no response yet.
  *
  * <p>The lock of this object guards all state, including that of the inner classes. gRPC calls back
@@ -40,7 +40,7 @@ final class RenewalProxy extends LeaseGrpc.LeaseImplBase {
 
     private final Channel cluster;
     private final Scheduler scheduler;
-    private final Map<Caller, ClusterStream> clusterStreams = new HashMap<>();
+    private final Map<ClientIdentity, ClusterStream> clusterStreams = new HashMap<>();
 
     RenewalProxy(Channel cluster, Scheduler scheduler) {
         this.cluster = cluster;
@@ -52,7 +52,7 @@ final class RenewalProxy extends LeaseGrpc.LeaseImplBase {
             StreamObserver<LeaseKeepAliveResponse> responses) {
         Client client =
                 new Client(
-                        Caller.current(),
+                        ClientIdentity.current(),
                         (ServerCallStreamObserver<LeaseKeepAliveResponse>) responses);
         client.start();
         return client;
@@ -130,7 +130,7 @@ final class RenewalProxy extends LeaseGrpc.LeaseImplBase {
 
     /** A stream to the cluster, shared by all clients with the same caller. */
     private final class ClusterStream {
-        private final Caller caller;
+        private final ClientIdentity caller;
         private final Set<Client> clients = new HashSet<>();
 
         /** The clients that wait for the renewal of each lease. */
@@ -138,7 +138,7 @@ final class RenewalProxy extends LeaseGrpc.LeaseImplBase {
 
         private final ClientCall<LeaseKeepAliveRequest, LeaseKeepAliveResponse> call;
 
-        ClusterStream(Caller caller) {
+        ClusterStream(ClientIdentity caller) {
             this.caller = caller;
             this.call =
                     caller.newCall(
@@ -179,7 +179,7 @@ final class RenewalProxy extends LeaseGrpc.LeaseImplBase {
 
     /** A client's stream to the proxy. */
     private final class Client implements StreamObserver<LeaseKeepAliveRequest> {
-        private final Caller caller;
+        private final ClientIdentity caller;
         private final ServerCallStreamObserver<LeaseKeepAliveResponse> responses;
         private int unanswered;
 
@@ -189,7 +189,7 @@ final class RenewalProxy extends LeaseGrpc.LeaseImplBase {
         private boolean hasSentAll;
         private boolean hasEnded;
 
-        Client(Caller caller, ServerCallStreamObserver<LeaseKeepAliveResponse> responses) {
+        Client(ClientIdentity caller, ServerCallStreamObserver<LeaseKeepAliveResponse> responses) {
             this.caller = caller;
             this.responses = responses;
         }

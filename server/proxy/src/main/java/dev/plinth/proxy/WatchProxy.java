@@ -49,7 +49,7 @@ final class WatchProxy extends WatchGrpc.WatchImplBase implements WatchUpstream.
     private final KeySpace keys;
     private final ProxyMetrics metrics;
     private final Scheduler scheduler;
-    private final Map<Caller, WatchUpstream> upstreams = new HashMap<>();
+    private final Map<ClientIdentity, WatchUpstream> upstreams = new HashMap<>();
     private final Map<Group, Set<SharedWatch>> groups = new HashMap<>();
 
     /** The newest header from the cluster, for responses that the proxy itself creates. */
@@ -71,7 +71,7 @@ final class WatchProxy extends WatchGrpc.WatchImplBase implements WatchUpstream.
     public StreamObserver<WatchRequest> watch(StreamObserver<WatchResponse> responses) {
         ServerCallStreamObserver<WatchResponse> client =
                 (ServerCallStreamObserver<WatchResponse>) responses;
-        ClientStream stream = new ClientStream(Caller.current(), client);
+        ClientStream stream = new ClientStream(ClientIdentity.current(), client);
         client.disableAutoRequest();
         client.setOnReadyThreshold(WAITING_BYTES_MAX);
         client.setOnReadyHandler(() -> onReady(stream));
@@ -166,7 +166,7 @@ final class WatchProxy extends WatchGrpc.WatchImplBase implements WatchUpstream.
 
     // ---------------------------------------------------------------- watches of the cluster
 
-    private WatchUpstream upstream(Caller caller) {
+    private WatchUpstream upstream(ClientIdentity caller) {
         return upstreams.computeIfAbsent(
                 caller, _ -> new WatchUpstream(cluster, caller, false, keys, this));
     }

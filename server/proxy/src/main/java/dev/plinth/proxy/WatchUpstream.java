@@ -34,7 +34,7 @@ final class WatchUpstream {
         void onClose(WatchUpstream upstream, Status status);
     }
 
-    private final Caller caller;
+    private final ClientIdentity caller;
     private final boolean isPaced;
     private final KeySpace keys;
     private final ClientCall<WatchRequest, WatchResponse> call;
@@ -56,7 +56,8 @@ final class WatchUpstream {
      * @param caller determines the rights
      * @param isPaced whether to read each message only after {@link #readNext}
      */
-    WatchUpstream(Channel cluster, Caller caller, boolean isPaced, KeySpace keys, Owner owner) {
+    WatchUpstream(
+            Channel cluster, ClientIdentity caller, boolean isPaced, KeySpace keys, Owner owner) {
         this.caller = caller;
         this.isPaced = isPaced;
         this.keys = keys;
@@ -84,7 +85,7 @@ final class WatchUpstream {
         call.request(1);
     }
 
-    Caller caller() {
+    ClientIdentity caller() {
         return caller;
     }
 

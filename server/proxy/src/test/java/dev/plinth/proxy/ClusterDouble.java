@@ -38,14 +38,16 @@ final class ClusterDouble implements AutoCloseable {
     /** Serves as the cluster; the channel is for the proxy. */
     Channel cluster(BindableService played) throws IOException {
         return ClientInterceptors.intercept(
-                connect(start("cluster", played)), new Caller.Outgoing(1 << 20));
+                connect(start("cluster", played)), new ClientIdentity.Outgoing(1 << 20));
     }
 
     Server start(String name, BindableService service) throws IOException {
         Server server =
                 InProcessServerBuilder.forName(name + System.identityHashCode(this))
                         .executor(tasks::add)
-                        .addService(ServerInterceptors.intercept(service, new Caller.Incoming()))
+                        .addService(
+                                ServerInterceptors.intercept(
+                                        service, new ClientIdentity.Incoming()))
                         .build()
                         .start();
         ends.add(server::shutdownNow);

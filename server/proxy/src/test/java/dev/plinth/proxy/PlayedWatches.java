@@ -74,7 +74,7 @@ final class PlayedWatches extends WatchGrpc.WatchImplBase {
 
     @Override
     public StreamObserver<WatchRequest> watch(StreamObserver<WatchResponse> responses) {
-        Line line = new Line(Caller.current().token(), responses, new ArrayList<>());
+        Line line = new Line(ClientIdentity.current().token(), responses, new ArrayList<>());
         lines.add(line);
         return new StreamObserver<>() {
             @Override

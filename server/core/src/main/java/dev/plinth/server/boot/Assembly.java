@@ -17,7 +17,7 @@ import dev.plinth.server.consensus.ConsensusMember;
 import dev.plinth.server.consensus.EntryLog;
 import dev.plinth.server.formation.FirstElection;
 import dev.plinth.server.gateway.DiskWatchdog;
-import dev.plinth.server.gateway.Endpoints;
+import dev.plinth.server.gateway.StatusEndpoints;
 import dev.plinth.server.maintenance.Downgrades;
 import dev.plinth.server.member.ClusterCalls;
 import dev.plinth.server.member.LocalMember;
@@ -180,7 +180,7 @@ final class Assembly {
         // Stops after the client listeners, which first wait for the calls in progress.
         parts.onClose("proposals", consensus);
         parts.onClose("client listeners", clients);
-        clients.serveMetrics(new Endpoints(services.state(), metrics, watchdog));
+        clients.serveMetrics(new StatusEndpoints(services.state(), metrics, watchdog));
         parts.onClose(
                 "leadership",
                 new LeadershipOnStop(

@@ -10,15 +10,15 @@ import dev.plinth.server.concurrency.ConcurrencyServices;
 import dev.plinth.server.config.FlagValues;
 import dev.plinth.server.config.ListenUrl;
 import dev.plinth.server.config.ServerConfig;
-import dev.plinth.server.gateway.Console;
 import dev.plinth.server.gateway.DebugEndpoints;
 import dev.plinth.server.gateway.DiskWatchdog;
-import dev.plinth.server.gateway.Endpoints;
 import dev.plinth.server.gateway.HttpGateway;
 import dev.plinth.server.gateway.HttpListener;
 import dev.plinth.server.gateway.HttpOptions;
 import dev.plinth.server.gateway.MetricsHttp;
 import dev.plinth.server.gateway.Site;
+import dev.plinth.server.gateway.StatusEndpoints;
+import dev.plinth.server.gateway.WebConsole;
 import dev.plinth.server.listener.ClientListener;
 import dev.plinth.server.listener.ListenerOptions;
 import dev.plinth.server.listener.PlainHttp;
@@ -138,7 +138,7 @@ final class ClientPort implements AutoCloseable {
     }
 
     /** Starts the listeners for metrics and health. */
-    synchronized void serveMetrics(Endpoints endpoints) throws StartException {
+    synchronized void serveMetrics(StatusEndpoints endpoints) throws StartException {
         for (ListenUrl url : config.listeners().metrics()) {
             if (!isClosed) {
                 // Probes must get a response even while clients use up their connections.
@@ -185,7 +185,7 @@ final class ClientPort implements AutoCloseable {
         HttpGateway gateway =
                 new HttpGateway(
                         inProcess.channel(),
-                        new Endpoints(context.state(), metrics, watchdog),
+                        new StatusEndpoints(context.state(), metrics, watchdog),
                         httpOptions(messageBytesMax),
                         context.state().auth()::isEnabled,
                         sites(context),
@@ -268,7 +268,7 @@ final class ClientPort implements AutoCloseable {
                         context.threads().background()));
         if (flags.bool("enable-console")) {
             try {
-                sites.add(new Console());
+                sites.add(new WebConsole());
             } catch (IOException e) {
                 throw new StartException(String.valueOf(e.getMessage()), e);
             }

@@ -292,8 +292,8 @@ public final class ConfigFile {
     }
 
     private void set(String key, String name, Node value) throws ConfigException {
-        Flag flag = values.table().find(name);
-        if (flag == null || flag.group() == Flag.Group.HIDDEN) {
+        ServerFlag flag = values.table().find(name);
+        if (flag == null || flag.group() == ServerFlag.Group.HIDDEN) {
             return;
         }
         try {
@@ -318,12 +318,12 @@ public final class ConfigFile {
         }
     }
 
-    private static String text(Flag flag, Node node) {
+    private static String text(ServerFlag flag, Node node) {
         if (node.isRecursive()) {
             throw new IllegalArgumentException("contains itself");
         }
         // A list stands for its items with commas between them. No flag takes several durations.
-        if (node instanceof SequenceNode list && !(flag.type() instanceof FlagType.Time)) {
+        if (node instanceof SequenceNode list && !(flag.type() instanceof FlagSyntax.Time)) {
             List<String> items = new ArrayList<>();
             for (Node item : list.getValue()) {
                 items.add(text(flag, item));
@@ -338,19 +338,19 @@ public final class ConfigFile {
             return "";
         }
         return switch (flag.type()) {
-            case FlagType.Time() ->
+            case FlagSyntax.Time() ->
                     GoDuration.format(
                             YamlValues.asWhole(value)
                                     .filter(nanos -> nanos.bitLength() < Long.SIZE)
                                     .orElseThrow(() -> refused(scalar))
                                     .longValue());
-            case FlagType.Whole(var _, var _) ->
+            case FlagSyntax.Whole(var _, var _) ->
                     value instanceof String quoted
                             ? quoted
                             : YamlValues.asWhole(value)
                                     .orElseThrow(() -> refused(scalar))
                                     .toString();
-            case FlagType.Bool() -> value.toString();
+            case FlagSyntax.Bool() -> value.toString();
             // etcd rejects a number or boolean here. We use it as it was written.
             default -> scalar.getValue();
         };
@@ -360,20 +360,20 @@ public final class ConfigFile {
         return new IllegalArgumentException("\"" + scalar.getValue() + "\" does not fit");
     }
 
-    private static String accepted(FlagType type) {
+    private static String accepted(FlagSyntax type) {
         return switch (type) {
-            case FlagType.Bool() -> "true or false, also yes, no, on, off";
-            case FlagType.Whole(var min, var max) ->
+            case FlagSyntax.Bool() -> "true or false, also yes, no, on, off";
+            case FlagSyntax.Whole(var min, var max) ->
                     String.format(
                             Locale.ROOT,
                             "a whole number from %d to %d, as 8000000000, 8_000_000_000 or 8e9",
                             min,
                             max);
-            case FlagType.Time() -> "nanoseconds as a number, 5000000000 or 5e9 for 5s";
-            case FlagType.Choice(var words) -> String.join(", ", words);
-            case FlagType.Urls() -> "URLs separated by commas";
-            case FlagType.Gates() -> "Name=true,Name=false";
-            case FlagType.Text(), FlagType.Words() -> "a text";
+            case FlagSyntax.Time() -> "nanoseconds as a number, 5000000000 or 5e9 for 5s";
+            case FlagSyntax.Choice(var words) -> String.join(", ", words);
+            case FlagSyntax.Urls() -> "URLs separated by commas";
+            case FlagSyntax.Gates() -> "Name=true,Name=false";
+            case FlagSyntax.Text(), FlagSyntax.Words() -> "a text";
         };
     }
 }

@@ -102,7 +102,7 @@ public final class FeatureGates {
 
     private static boolean truth(String name, String value) {
         try {
-            return new FlagType.Bool().check(value).equals("true");
+            return new FlagSyntax.Bool().check(value).equals("true");
         } catch (IllegalArgumentException _) {
             throw new IllegalArgumentException(
                     "invalid value of " + name + ": " + value + ", err: not a truth value");

@@ -47,7 +47,7 @@ public final class FlagParser {
             }
             int equals = body.indexOf('=');
             String name = equals < 0 ? body : body.substring(0, equals);
-            Flag flag = table.find(name);
+            ServerFlag flag = table.find(name);
             if (flag == null) {
                 if (name.equals("help") || name.equals("h")) {
                     return new Result(values, List.of(), true);
@@ -67,7 +67,8 @@ public final class FlagParser {
         return new Result(values, List.copyOf(arguments.subList(at, arguments.size())), false);
     }
 
-    private static void setBool(FlagValues values, Flag flag, String text) throws FlagException {
+    private static void setBool(FlagValues values, ServerFlag flag, String text)
+            throws FlagException {
         try {
             values.set(flag, text);
         } catch (IllegalArgumentException e) {
@@ -77,7 +78,8 @@ public final class FlagParser {
         }
     }
 
-    private static void setValue(FlagValues values, Flag flag, String text) throws FlagException {
+    private static void setValue(FlagValues values, ServerFlag flag, String text)
+            throws FlagException {
         try {
             values.set(flag, text);
         } catch (IllegalArgumentException e) {

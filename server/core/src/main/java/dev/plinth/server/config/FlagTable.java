@@ -1,15 +1,15 @@
 package dev.plinth.server.config;
 
-import dev.plinth.server.config.Flag.Group;
-import dev.plinth.server.config.Flag.Standing;
-import dev.plinth.server.config.FlagType.Bool;
-import dev.plinth.server.config.FlagType.Choice;
-import dev.plinth.server.config.FlagType.Gates;
-import dev.plinth.server.config.FlagType.Text;
-import dev.plinth.server.config.FlagType.Time;
-import dev.plinth.server.config.FlagType.Urls;
-import dev.plinth.server.config.FlagType.Whole;
-import dev.plinth.server.config.FlagType.Words;
+import dev.plinth.server.config.FlagSyntax.Bool;
+import dev.plinth.server.config.FlagSyntax.Choice;
+import dev.plinth.server.config.FlagSyntax.Gates;
+import dev.plinth.server.config.FlagSyntax.Text;
+import dev.plinth.server.config.FlagSyntax.Time;
+import dev.plinth.server.config.FlagSyntax.Urls;
+import dev.plinth.server.config.FlagSyntax.Whole;
+import dev.plinth.server.config.FlagSyntax.Words;
+import dev.plinth.server.config.ServerFlag.Group;
+import dev.plinth.server.config.ServerFlag.Standing;
 import java.util.Collection;
 import java.util.Collections;
 import java.util.LinkedHashMap;
@@ -28,7 +28,7 @@ public final class FlagTable {
     private static final String LOCAL_CLIENT = "http://localhost:2379";
     private static final String LOCAL_PEER = "http://localhost:2380";
 
-    private final Map<String, Flag> flags = new LinkedHashMap<>();
+    private final Map<String, ServerFlag> flags = new LinkedHashMap<>();
 
     /** The group of the flags that are added next. */
     private Group group = Group.MEMBER;
@@ -52,12 +52,12 @@ public final class FlagTable {
     }
 
     /** Finds a flag by name; null if there is none. */
-    public @Nullable Flag find(String name) {
+    public @Nullable ServerFlag find(String name) {
         return flags.get(name);
     }
 
     /** All flags in the order of the help text. */
-    public Collection<Flag> all() {
+    public Collection<ServerFlag> all() {
         return Collections.unmodifiableCollection(flags.values());
     }
 
@@ -431,7 +431,7 @@ public final class FlagTable {
                         "warning-unary-request-duration",
                         "watch-progress-notify-interval",
                         "max-learners")) {
-            Flag current = required(name);
+            ServerFlag current = required(name);
             hidden("experimental-" + name, current.type(), new Standing.Alias(name));
         }
         gate("experimental-compact-hash-check-enabled", "CompactHashCheck");
@@ -464,8 +464,8 @@ public final class FlagTable {
         }
     }
 
-    private Flag required(String name) {
-        Flag flag = flags.get(name);
+    private ServerFlag required(String name) {
+        ServerFlag flag = flags.get(name);
         if (flag == null) {
             throw new IllegalStateException("no flag " + name);
         }
@@ -476,7 +476,7 @@ public final class FlagTable {
         hidden(name, new Bool(), new Standing.GateAlias(gate));
     }
 
-    private void hidden(String name, FlagType type, Standing standing) {
+    private void hidden(String name, FlagSyntax type, Standing standing) {
         group = Group.HIDDEN;
         add(name, type, "", "", standing);
     }
@@ -514,13 +514,13 @@ public final class FlagTable {
     }
 
     private void inert(
-            String name, FlagType type, String defaultText, String help, String instead) {
+            String name, FlagSyntax type, String defaultText, String help, String instead) {
         add(name, type, defaultText, help, new Standing.Inert(instead));
     }
 
     private void add(
-            String name, FlagType type, String defaultText, String help, Standing standing) {
-        Flag flag = new Flag(name, type, defaultText, group, help, standing);
+            String name, FlagSyntax type, String defaultText, String help, Standing standing) {
+        ServerFlag flag = new ServerFlag(name, type, defaultText, group, help, standing);
         if (flags.put(name, flag) != null) {
             throw new IllegalStateException("flag given twice: " + name);
         }

@@ -50,20 +50,20 @@ public final class FlagValues {
      *
      * @throws IllegalArgumentException with the reason if the value is invalid
      */
-    void set(Flag flag, String text) {
+    void set(ServerFlag flag, String text) {
         String value = flag.type().check(text);
         switch (flag.standing()) {
-            case Flag.Standing.Ignored() -> ignoredNames.add(flag.name());
-            case Flag.Standing.Alias(String current) -> {
+            case ServerFlag.Standing.Ignored() -> ignoredNames.add(flag.name());
+            case ServerFlag.Standing.Alias(String current) -> {
                 formerNames.add(flag.name());
                 given.put(current, value);
             }
-            case Flag.Standing.GateAlias(String gate) -> {
+            case ServerFlag.Standing.GateAlias(String gate) -> {
                 formerNames.add(flag.name());
                 gates.put(gate, value);
             }
-            case Flag.Standing.Active() -> given.put(flag.name(), value);
-            case Flag.Standing.Inert(String _) -> given.put(flag.name(), value);
+            case ServerFlag.Standing.Active() -> given.put(flag.name(), value);
+            case ServerFlag.Standing.Inert(String _) -> given.put(flag.name(), value);
         }
     }
 
@@ -94,12 +94,12 @@ public final class FlagValues {
 
     /** The value of a flag as text. */
     public String text(String name) {
-        Flag flag = table.find(name);
+        ServerFlag flag = table.find(name);
         if (flag == null) {
             throw new IllegalArgumentException("no flag " + name);
         }
         String value = given.getOrDefault(name, flag.defaultText());
-        boolean isDefault = value.isEmpty() && flag.type() instanceof FlagType.Urls;
+        boolean isDefault = value.isEmpty() && flag.type() instanceof FlagSyntax.Urls;
         return isDefault ? flag.defaultText() : value;
     }
 

@@ -38,7 +38,7 @@ public final class HttpGateway implements DispatchedHttp {
     private static final String METADATA_PREFIX = "grpc-metadata-";
 
     private final Channel services;
-    private final Endpoints endpoints;
+    private final StatusEndpoints endpoints;
     private final HttpOptions options;
     private final BooleanSupplier isAuthEnabled;
     private final List<Site> sites;
@@ -53,7 +53,7 @@ public final class HttpGateway implements DispatchedHttp {
      */
     public HttpGateway(
             Channel services,
-            Endpoints endpoints,
+            StatusEndpoints endpoints,
             HttpOptions options,
             BooleanSupplier isAuthEnabled,
             List<Site> sites,

@@ -9,10 +9,10 @@ import org.jspecify.annotations.Nullable;
 
 /** The listeners of {@code --listen-metrics-urls}, which only offer metrics and health. */
 public final class MetricsHttp implements DispatchedHttp {
-    private final Endpoints endpoints;
+    private final StatusEndpoints endpoints;
 
     /** Offers the given endpoints. */
-    public MetricsHttp(Endpoints endpoints) {
+    public MetricsHttp(StatusEndpoints endpoints) {
         this.endpoints = endpoints;
     }
 

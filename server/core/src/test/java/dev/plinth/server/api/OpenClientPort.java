@@ -2,11 +2,11 @@ package dev.plinth.server.api;
 
 import dev.plinth.server.call.MemoryBudget;
 import dev.plinth.server.call.ServiceLimits;
-import dev.plinth.server.gateway.Console;
 import dev.plinth.server.gateway.DebugEndpoints;
-import dev.plinth.server.gateway.Endpoints;
 import dev.plinth.server.gateway.HttpGateway;
 import dev.plinth.server.gateway.HttpOptions;
+import dev.plinth.server.gateway.StatusEndpoints;
+import dev.plinth.server.gateway.WebConsole;
 import dev.plinth.server.listener.ClientListener;
 import dev.plinth.server.listener.ListenerOptions;
 import dev.plinth.server.observe.Metrics;
@@ -59,12 +59,13 @@ abstract class OpenClientPort {
         HttpGateway gateway =
                 new HttpGateway(
                         inProcess.channel(),
-                        new Endpoints(around.context.state(), new Metrics(), () -> diskComplaint),
+                        new StatusEndpoints(
+                                around.context.state(), new Metrics(), () -> diskComplaint),
                         new HttpOptions(true, Set.of("*"), Set.of("*"), false, messageBytesMax),
                         () -> false,
                         List.of(
                                 new DebugEndpoints(member, true, List.of("etcd"), background),
-                                new Console()),
+                                new WebConsole()),
                         background);
         listener =
                 ClientListener.start(

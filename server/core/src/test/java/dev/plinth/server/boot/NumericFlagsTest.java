@@ -5,13 +5,13 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import dev.plinth.server.config.ConfigException;
 import dev.plinth.server.config.ConfigRules;
-import dev.plinth.server.config.Flag;
 import dev.plinth.server.config.FlagException;
 import dev.plinth.server.config.FlagParser;
+import dev.plinth.server.config.FlagSyntax;
 import dev.plinth.server.config.FlagTable;
-import dev.plinth.server.config.FlagType;
 import dev.plinth.server.config.GoDuration;
 import dev.plinth.server.config.ServerConfig;
+import dev.plinth.server.config.ServerFlag;
 import dev.plinth.server.member.StartException;
 import dev.plinth.server.observe.LogLevel;
 import dev.plinth.server.observe.LogSink;
@@ -61,18 +61,18 @@ class NumericFlagsTest {
 
     @TempDir Path dir;
 
-    private static List<Flag> numeric() {
+    private static List<ServerFlag> numeric() {
         return FlagTable.standard().all().stream()
-                .filter(flag -> flag.standing() instanceof Flag.Standing.Active)
+                .filter(flag -> flag.standing() instanceof ServerFlag.Standing.Active)
                 .filter(flag ->
-                        flag.type() instanceof FlagType.Whole
-                                || flag.type() instanceof FlagType.Time)
+                        flag.type() instanceof FlagSyntax.Whole
+                                || flag.type() instanceof FlagSyntax.Time)
                 .toList();
     }
 
-    private static String value(Flag flag, End end) {
+    private static String value(ServerFlag flag, End end) {
         return switch (flag.type()) {
-            case FlagType.Whole(BigInteger min, BigInteger max) ->
+            case FlagSyntax.Whole(BigInteger min, BigInteger max) ->
                     switch (end) {
                         case LEAST -> min.toString();
                         case ZERO -> "0";
@@ -91,7 +91,7 @@ class NumericFlagsTest {
     @EnumSource
     void memberServesWithAllAcceptedValues(End end) throws Exception {
         List<String> accepted = new ArrayList<>(List.of("--auto-repair"));
-        for (Flag flag : numeric()) {
+        for (ServerFlag flag : numeric()) {
             String setting = "--" + flag.name() + "=" + value(flag, end);
             try {
                 conclude(List.of(setting, "--enable-distributed-tracing"));
@@ -171,10 +171,10 @@ class NumericFlagsTest {
 
     @Test
     void valuesOutOfRangeAreRefused() {
-        for (Flag flag : numeric()) {
+        for (ServerFlag flag : numeric()) {
             List<String> beyond =
                     switch (flag.type()) {
-                        case FlagType.Whole(BigInteger min, BigInteger max) ->
+                        case FlagSyntax.Whole(BigInteger min, BigInteger max) ->
                                 List.of(
                                         min.subtract(BigInteger.ONE).toString(),
                                         max.add(BigInteger.ONE).toString());

@@ -18,7 +18,7 @@ class FlagTableTest {
         List<String> wrong = new ArrayList<>();
         for (String line : expected()) {
             String[] parts = line.split(" ", 3);
-            Flag flag = table.find(parts[0]);
+            ServerFlag flag = table.find(parts[0]);
             String expected = parts[1] + " " + (parts.length > 2 ? parts[2] : "");
             String actual = flag == null ? "missing" : kind(flag.type()) + " " + flag.defaultText();
             if (!actual.equals(expected)) {
@@ -36,7 +36,7 @@ class FlagTableTest {
 
     @Test
     void defaultsAreValid() {
-        for (Flag flag : FlagTable.standard().all()) {
+        for (ServerFlag flag : FlagTable.standard().all()) {
             if (!flag.defaultText().isEmpty()) {
                 assertThat(flag.type().check(flag.defaultText()))
                         .as(flag.name())
@@ -49,23 +49,23 @@ class FlagTableTest {
     void helpShowsEveryFlagThatIsNotHidden() {
         FlagTable table = FlagTable.standard();
         String help = FlagHelp.flags(table);
-        for (Flag flag : table.all()) {
-            if (flag.group() != Flag.Group.HIDDEN) {
+        for (ServerFlag flag : table.all()) {
+            if (flag.group() != ServerFlag.Group.HIDDEN) {
                 assertThat(help).contains("--" + flag.name());
             }
         }
     }
 
-    private static String kind(FlagType type) {
+    private static String kind(FlagSyntax type) {
         return switch (type) {
-            case FlagType.Text() -> "text";
-            case FlagType.Bool() -> "bool";
-            case FlagType.Whole(var _, var _) -> "whole";
-            case FlagType.Time() -> "time";
-            case FlagType.Choice(var _) -> "choice";
-            case FlagType.Urls() -> "urls";
-            case FlagType.Words() -> "words";
-            case FlagType.Gates() -> "gates";
+            case FlagSyntax.Text() -> "text";
+            case FlagSyntax.Bool() -> "bool";
+            case FlagSyntax.Whole(var _, var _) -> "whole";
+            case FlagSyntax.Time() -> "time";
+            case FlagSyntax.Choice(var _) -> "choice";
+            case FlagSyntax.Urls() -> "urls";
+            case FlagSyntax.Words() -> "words";
+            case FlagSyntax.Gates() -> "gates";
         };
     }
 }

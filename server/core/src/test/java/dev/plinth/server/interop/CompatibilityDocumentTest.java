@@ -3,8 +3,8 @@ package dev.plinth.server.interop;
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import dev.plinth.server.config.Flag;
 import dev.plinth.server.config.FlagTable;
+import dev.plinth.server.config.ServerFlag;
 import dev.plinth.server.gateway.HttpRoute;
 import dev.plinth.server.peer.PeerRoute;
 import dev.plinth.walio.peers.Launcher;
@@ -85,8 +85,8 @@ class CompatibilityDocumentTest {
         }
         text.append("\n### Flags of the server\n\n");
         text.append("| flag | default | effect | |\n|---|---|---|---|\n");
-        for (Flag flag : FlagTable.standard().all()) {
-            if (flag.group() != Flag.Group.HIDDEN) {
+        for (ServerFlag flag : FlagTable.standard().all()) {
+            if (flag.group() != ServerFlag.Group.HIDDEN) {
                 row(
                         text,
                         code("--" + flag.name()),
@@ -102,11 +102,11 @@ class CompatibilityDocumentTest {
         return text.append('\n').toString();
     }
 
-    private static String verdict(Map<String, String> gaps, Flag flag) {
-        if (flag.group() == Flag.Group.PLINTH) {
+    private static String verdict(Map<String, String> gaps, ServerFlag flag) {
+        if (flag.group() == ServerFlag.Group.PLINTH) {
             return "beyond";
         }
-        return flag.standing() instanceof Flag.Standing.Inert(String instead)
+        return flag.standing() instanceof ServerFlag.Standing.Inert(String instead)
                 ? "different: taken, " + instead
                 : verdict(gaps, "--" + flag.name());
     }

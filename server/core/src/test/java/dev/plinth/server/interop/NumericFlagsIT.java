@@ -2,11 +2,11 @@ package dev.plinth.server.interop;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import dev.plinth.server.config.Flag;
 import dev.plinth.server.config.FlagException;
 import dev.plinth.server.config.FlagParser;
+import dev.plinth.server.config.FlagSyntax;
 import dev.plinth.server.config.FlagTable;
-import dev.plinth.server.config.FlagType;
+import dev.plinth.server.config.ServerFlag;
 import dev.plinth.walio.peers.Peers;
 import java.math.BigInteger;
 import java.util.ArrayList;
@@ -31,9 +31,9 @@ class NumericFlagsIT {
     @Test
     void valuesAreAcceptedAndRefusedAsInEtcd() throws Exception {
         int tried = 0;
-        Set<FlagType> types = new HashSet<>();
+        Set<FlagSyntax> types = new HashSet<>();
         List<String> different = new ArrayList<>();
-        for (Flag flag : FlagTable.standard().all()) {
+        for (ServerFlag flag : FlagTable.standard().all()) {
             for (String value : values(flag.type(), types.add(flag.type()))) {
                 String setting = "--" + flag.name() + "=" + value;
                 String response = etcds(setting);
@@ -52,16 +52,16 @@ class NumericFlagsIT {
         assertThat(different).isEmpty();
     }
 
-    private static List<String> values(FlagType type, boolean isFirstOfType) {
+    private static List<String> values(FlagSyntax type, boolean isFirstOfType) {
         List<String> values = new ArrayList<>(isFirstOfType ? ANY : List.of());
         switch (type) {
-            case FlagType.Whole(BigInteger min, BigInteger max) -> {
+            case FlagSyntax.Whole(BigInteger min, BigInteger max) -> {
                 values.add(min.toString());
                 values.add(min.subtract(BigInteger.ONE).toString());
                 values.add(max.toString());
                 values.add(max.add(BigInteger.ONE).toString());
             }
-            case FlagType.Time _ -> {
+            case FlagSyntax.Time _ -> {
                 values.add("9223372036854775807ns");
                 values.add("9223372036854775808ns");
             }

@@ -56,13 +56,13 @@ public final class BoltTool {
                 .version("bbolt version dev")
                 .exactNames()
                 .add(
-                        new BenchCommand(context).command(),
+                        new BoltBenchCommand(context).command(),
                         new BucketsCommand(context).command(),
-                        new CheckCommand(context).command(),
+                        new BoltCheckCommand(context).command(),
                         new CompactCommand(context).command(),
                         new DumpCommand(context).command(),
                         new GetCommand(context).command(),
-                        new HelpCommand(context).command(),
+                        new BoltHelpCommand(context).command(),
                         new InfoCommand(context).command(),
                         new InspectCommand(context).command(),
                         new KeysCommand(context).command(),

@@ -324,8 +324,8 @@ public final class DumpLogs {
                         types,
                         unknown -> context.log(unknown + " is not a valid entry-type, ignored"));
         int printed = 0;
-        try (StreamDecoder decoder =
-                decoderCommand.isEmpty() ? null : new StreamDecoder(decoderCommand)) {
+        try (DecoderProgram decoder =
+                decoderCommand.isEmpty() ? null : new DecoderProgram(decoderCommand)) {
             for (LogEntry entry : entries) {
                 EntryContent content = EntryContent.of(entry);
                 if (filter.passes(content)) {

@@ -81,7 +81,7 @@ public final class UtilTool {
                 new Command("snapshot <subcommand>", "Manages etcd node snapshots")
                         .add(
                                 new SnapshotRestore(context).command(),
-                                new SnapshotStatus(context).command()),
+                                new SnapshotSummary(context).command()),
                 new VerifyCommand(context).command(),
                 version(context.console()));
     }

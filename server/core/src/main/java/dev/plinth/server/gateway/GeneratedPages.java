@@ -11,7 +11,7 @@ import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
 /** Pages at fixed paths. Each request creates the page again. */
-public final class Pages implements DispatchedHttp {
+public final class GeneratedPages implements DispatchedHttp {
     /**
      * A page.
      *
@@ -26,7 +26,7 @@ public final class Pages implements DispatchedHttp {
      * @param pages create the pages, by path; they may block
      * @param background runs them
      */
-    public Pages(Map<String, Supplier<Page>> pages, Executor background) {
+    public GeneratedPages(Map<String, Supplier<Page>> pages, Executor background) {
         this.pages = Map.copyOf(pages);
         this.background = background;
     }

@@ -6,8 +6,8 @@ import java.util.ArrayList;
 import java.util.List;
 
 /** {@code help}: another way to ask for a command's help. */
-final class HelpCommand extends BoltCommand {
-    HelpCommand(BoltContext context) {
+final class BoltHelpCommand extends BoltCommand {
+    BoltHelpCommand(BoltContext context) {
         super(
                 context,
                 new Command("help [command]", "Help about any command")

@@ -14,7 +14,7 @@ import java.util.Map;
  * the logged-in user. So it can do nothing that this user may not do, and it sends no requests that
  * change anything. Its headers tell the browser to load nothing from other sites.
  */
-public final class Console implements Site {
+public final class WebConsole implements Site {
     private record Asset(String type, byte[] content) {}
 
     private static final String POLICY =
@@ -35,7 +35,7 @@ public final class Console implements Site {
      *
      * @throws IOException if files are missing from the program
      */
-    public Console() throws IOException {
+    public WebConsole() throws IOException {
         assets.put(PAGE, asset("index.html", HTML));
         assets.put(PAGE + "/console.css", asset("console.css", CSS));
         for (String script : SCRIPTS) {
@@ -44,7 +44,7 @@ public final class Console implements Site {
     }
 
     private static Asset asset(String name, String type) throws IOException {
-        try (InputStream in = Console.class.getResourceAsStream("/console/" + name)) {
+        try (InputStream in = WebConsole.class.getResourceAsStream("/console/" + name)) {
             if (in == null) {
                 throw new IOException("the program lacks console/" + name);
             }

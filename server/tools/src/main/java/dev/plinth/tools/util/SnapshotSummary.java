@@ -34,10 +34,10 @@ import java.util.zip.CRC32C;
 import org.jspecify.annotations.Nullable;
 
 /** {@code snapshot status}: checks a snapshot file and prints a summary. */
-final class SnapshotStatus {
+final class SnapshotSummary {
     private final UtilContext context;
 
-    SnapshotStatus(UtilContext context) {
+    SnapshotSummary(UtilContext context) {
         this.context = context;
     }
 

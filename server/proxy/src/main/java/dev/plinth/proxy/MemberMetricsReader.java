@@ -1,6 +1,6 @@
 package dev.plinth.proxy;
 
-import dev.plinth.server.gateway.Pages.Page;
+import dev.plinth.server.gateway.GeneratedPages.Page;
 import dev.plinth.tools.client.PageConnection;
 import io.netty.handler.ssl.JdkSslContext;
 import java.io.IOException;
@@ -19,10 +19,10 @@ import org.jspecify.annotations.Nullable;
  * @param tls settings for the connection; null for plain HTTP
  * @param skipsVerification whether to accept any certificate
  */
-record MemberMetrics(URI url, @Nullable JdkSslContext tls, boolean skipsVerification) {
+record MemberMetricsReader(URI url, @Nullable JdkSslContext tls, boolean skipsVerification) {
     private static final int TIMEOUT_MILLIS = 10_000;
 
-    static MemberMetrics ofOne(
+    static MemberMetricsReader ofOne(
             List<String> endpoints,
             @Nullable JdkSslContext tls,
             boolean skipsVerification,
@@ -32,7 +32,7 @@ record MemberMetrics(URI url, @Nullable JdkSslContext tls, boolean skipsVerifica
                 endpoint.startsWith("http")
                         ? endpoint.replaceFirst("/$", "")
                         : (tls == null ? "http://" : "https://") + endpoint;
-        return new MemberMetrics(URI.create(server + "/metrics"), tls, skipsVerification);
+        return new MemberMetricsReader(URI.create(server + "/metrics"), tls, skipsVerification);
     }
 
     Page page() {

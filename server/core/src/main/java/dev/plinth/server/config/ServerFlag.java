@@ -10,9 +10,9 @@ package dev.plinth.server.config;
  * @param help one sentence
  * @param standing what the flag does
  */
-public record Flag(
+public record ServerFlag(
         String name,
-        FlagType type,
+        FlagSyntax type,
         String defaultText,
         Group group,
         String help,
@@ -78,6 +78,6 @@ public record Flag(
     }
 
     boolean isBool() {
-        return type instanceof FlagType.Bool;
+        return type instanceof FlagSyntax.Bool;
     }
 }

@@ -19,11 +19,11 @@ import java.util.concurrent.atomic.LongAdder;
  * {@code bench}: runs the same synthetic load as bbolt's command. Profiles are Java Flight Recorder
  * files; the three profile flags differ only in the file name.
  */
-final class BenchCommand extends BoltCommand {
+final class BoltBenchCommand extends BoltCommand {
     private static final Set<String> WRITE_MODES = Set.of("seq", "rnd", "seq-nest", "rnd-nest");
     private static final long NANOS_PER_SECOND = 1_000_000_000L;
 
-    BenchCommand(BoltContext context) {
+    BoltBenchCommand(BoltContext context) {
         super(
                 context,
                 new Command("bench", "run synthetic benchmark against bbolt")

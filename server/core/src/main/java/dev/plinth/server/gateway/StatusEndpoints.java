@@ -32,7 +32,7 @@ import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
 /** The fixed paths: health, liveness, readiness, version, metrics. Nothing here blocks. */
-public final class Endpoints {
+public final class StatusEndpoints {
     private static final String LIVEZ = "/livez";
     private static final String READYZ = "/readyz";
 
@@ -74,7 +74,7 @@ public final class Endpoints {
     private final HealthMetrics health;
 
     /** Creates the endpoints for a member. */
-    public Endpoints(MemberState state, Metrics metrics, DiskWatchdog watchdog) {
+    public StatusEndpoints(MemberState state, Metrics metrics, DiskWatchdog watchdog) {
         this.state = state;
         this.member = state.member();
         this.metrics = metrics;

@@ -12,7 +12,7 @@ import java.util.List;
  * Decodes payloads with a program that the user provides. The program receives one line of
  * hexadecimal digits for each entry and answers with a line {@code STATUS|DATA}.
  */
-final class StreamDecoder implements AutoCloseable {
+final class DecoderProgram implements AutoCloseable {
     private static final String NO_FORMAT =
             "decoder output format is not right, print output anyway";
     private static final String AMBIGUOUS =
@@ -23,7 +23,7 @@ final class StreamDecoder implements AutoCloseable {
     private final BufferedReader responses;
 
     /** Starts the program. Its error stream is that of this process. */
-    StreamDecoder(String command) throws IOException {
+    DecoderProgram(String command) throws IOException {
         ProcessBuilder builder =
                 new ProcessBuilder(List.of(command.strip().split("\\s+")))
                         .redirectError(ProcessBuilder.Redirect.INHERIT);

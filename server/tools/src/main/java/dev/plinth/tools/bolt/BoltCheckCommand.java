@@ -8,13 +8,13 @@ import dev.plinth.tools.cli.CommandFailure;
 import dev.plinth.tools.cli.Flag;
 
 /** {@code plinth bolt check}: looks for damage in the structure of a database file. */
-final class CheckCommand extends BoltCommand {
+final class BoltCheckCommand extends BoltCommand {
     /** What bbolt prints after the findings, whatever they are. */
     private static final String BBOLT_FAILURE = "invalid value";
 
     private long findings;
 
-    CheckCommand(BoltContext context) {
+    BoltCheckCommand(BoltContext context) {
         super(
                 context,
                 new Command("check <bbolt-file>", "verify integrity of bbolt database data")

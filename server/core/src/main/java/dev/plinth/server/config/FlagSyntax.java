@@ -10,7 +10,7 @@ import java.util.Set;
  * How to check the value of a flag. The messages of the exceptions are those of Go's flag package
  * and of etcd, because operators' scripts may depend on them.
  */
-public sealed interface FlagType {
+public sealed interface FlagSyntax {
     /**
      * Checks a value.
      *
@@ -20,7 +20,7 @@ public sealed interface FlagType {
     String check(String text);
 
     /** Any text. */
-    record Text() implements FlagType {
+    record Text() implements FlagSyntax {
         @Override
         public String check(String text) {
             return text;
@@ -28,7 +28,7 @@ public sealed interface FlagType {
     }
 
     /** A boolean. On the command line, its value can only follow after {@code =}. */
-    record Bool() implements FlagType {
+    record Bool() implements FlagSyntax {
         private static final Set<String> TRUE = Set.of("1", "t", "T", "TRUE", "true", "True");
         private static final Set<String> FALSE = Set.of("0", "f", "F", "FALSE", "false", "False");
 
@@ -47,7 +47,7 @@ public sealed interface FlagType {
     /**
      * An integer within limits, in decimal or with the prefix {@code 0x}, {@code 0o} or {@code 0b}.
      */
-    record Whole(BigInteger min, BigInteger max) implements FlagType {
+    record Whole(BigInteger min, BigInteger max) implements FlagSyntax {
         static final Whole INT64 = signed(64);
         static final Whole UINT64 = unsigned(64);
         static final Whole UINT32 = unsigned(32);
@@ -88,7 +88,7 @@ public sealed interface FlagType {
     }
 
     /** A duration with units. */
-    record Time() implements FlagType {
+    record Time() implements FlagSyntax {
         @Override
         public String check(String text) {
             try {
@@ -100,7 +100,7 @@ public sealed interface FlagType {
     }
 
     /** One of several fixed words. */
-    record Choice(List<String> words) implements FlagType {
+    record Choice(List<String> words) implements FlagSyntax {
         @Override
         public String check(String text) {
             if (!words.contains(text)) {
@@ -114,7 +114,7 @@ public sealed interface FlagType {
      * URLs separated by commas, or nothing for the default. {@link ListenUrl#parseList} sorts them,
      * like etcd.
      */
-    record Urls() implements FlagType {
+    record Urls() implements FlagSyntax {
         @Override
         public String check(String text) {
             if (text.isEmpty()) {
@@ -132,7 +132,7 @@ public sealed interface FlagType {
      * Words separated by commas. Any text is accepted, like for {@link Text}; {@link
      * FlagValues#words} splits it.
      */
-    record Words() implements FlagType {
+    record Words() implements FlagSyntax {
         @Override
         public String check(String text) {
             return text;
@@ -140,7 +140,7 @@ public sealed interface FlagType {
     }
 
     /** Feature gates, {@code Name=true,…}. */
-    record Gates() implements FlagType {
+    record Gates() implements FlagSyntax {
         @Override
         public String check(String text) {
             FeatureGates.parse(text);

@@ -21,16 +21,16 @@ import java.util.Objects;
  * @param token the user's token; may be empty
  * @param requiresLeader whether a stream ends when the member loses its leader
  */
-record Caller(String token, boolean requiresLeader) {
-    private static final Caller NOBODY = new Caller("", false);
-    private static final Context.Key<Caller> KEY = Context.keyWithDefault("caller", NOBODY);
+record ClientIdentity(String token, boolean requiresLeader) {
+    private static final ClientIdentity NOBODY = new ClientIdentity("", false);
+    private static final Context.Key<ClientIdentity> KEY = Context.keyWithDefault("caller", NOBODY);
     private static final Metadata.Key<String> TOKEN =
             Metadata.Key.of("token", Metadata.ASCII_STRING_MARSHALLER);
     private static final Metadata.Key<String> HAS_LEADER =
             Metadata.Key.of("hasleader", Metadata.ASCII_STRING_MARSHALLER);
 
     /** The caller of the call that is being handled. */
-    static Caller current() {
+    static ClientIdentity current() {
         return KEY.get();
     }
 
@@ -54,8 +54,8 @@ record Caller(String token, boolean requiresLeader) {
         @Override
         public <Q, A> ServerCall.Listener<Q> interceptCall(
                 ServerCall<Q, A> call, Metadata headers, ServerCallHandler<Q, A> next) {
-            Caller caller =
-                    new Caller(
+            ClientIdentity caller =
+                    new ClientIdentity(
                             Objects.requireNonNullElse(headers.get(TOKEN), ""),
                             "true".equals(headers.get(HAS_LEADER)));
             return Contexts.interceptCall(
@@ -77,7 +77,7 @@ record Caller(String token, boolean requiresLeader) {
         @Override
         public <Q, A> ClientCall<Q, A> interceptCall(
                 MethodDescriptor<Q, A> method, CallOptions options, Channel next) {
-            Caller caller = current();
+            ClientIdentity caller = current();
             return new SimpleForwardingClientCall<>(
                     next.newCall(method, options.withMaxOutboundMessageSize(sendBytesMax))) {
                 @Override
