@@ -4,7 +4,7 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.plinth.server.config.FlagTable;
-import dev.plinth.server.config.ServerFlag;
+import dev.plinth.server.config.GoFlag;
 import dev.plinth.walio.peers.Launcher;
 import java.io.IOException;
 import java.io.InputStream;
@@ -34,21 +34,20 @@ class FlagEffectsTest {
         }
     }
 
-    private static List<ServerFlag> flags() {
+    private static List<GoFlag> flags() {
         return FlagTable.standard().all().stream()
-                .filter(flag -> flag.group() != ServerFlag.Group.HIDDEN)
+                .filter(flag -> flag.group() != GoFlag.Group.HIDDEN)
                 .toList();
     }
 
     @Test
     void everyFlagHasAnEffectAndATest() throws IOException {
         assertThat(rows().stream().map(row -> row[0]))
-                .containsExactlyInAnyOrderElementsOf(
-                        flags().stream().map(ServerFlag::name).toList());
+                .containsExactlyInAnyOrderElementsOf(flags().stream().map(GoFlag::name).toList());
         Set<String> unseen = new TreeSet<>();
         rows().stream().filter(row -> row[2].equals("-")).forEach(row -> unseen.add(row[0]));
         flags().stream()
-                .filter(flag -> flag.standing() instanceof ServerFlag.Standing.Inert)
+                .filter(flag -> flag.standing() instanceof GoFlag.Standing.Inert)
                 .forEach(flag -> unseen.remove(flag.name()));
         assertThat(unseen).isEmpty();
     }
@@ -97,8 +96,8 @@ class FlagEffectsTest {
             }
         }
         List<String> unread = new ArrayList<>();
-        for (ServerFlag flag : flags()) {
-            if (!(flag.standing() instanceof ServerFlag.Standing.Inert)
+        for (GoFlag flag : flags()) {
+            if (!(flag.standing() instanceof GoFlag.Standing.Inert)
                     && sources.indexOf('"' + flag.name() + '"') < 0) {
                 unread.add(flag.name());
             }

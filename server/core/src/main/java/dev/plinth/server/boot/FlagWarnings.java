@@ -1,8 +1,8 @@
 package dev.plinth.server.boot;
 
 import dev.plinth.server.config.FlagValues;
+import dev.plinth.server.config.GoFlag;
 import dev.plinth.server.config.ServerConfig;
-import dev.plinth.server.config.ServerFlag;
 import dev.plinth.server.observe.Log;
 import java.util.Map;
 
@@ -35,7 +35,7 @@ final class FlagWarnings {
         for (String name : flags.ignoredNames()) {
             log.warn("ignoring deprecated flag", "flag", name);
         }
-        for (ServerFlag flag : flags.table().all()) {
+        for (GoFlag flag : flags.table().all()) {
             if (flags.isGiven(flag.name())) {
                 tellOf(flag, log);
             }
@@ -59,11 +59,11 @@ final class FlagWarnings {
         }
     }
 
-    private static void tellOf(ServerFlag flag, Log log) {
+    private static void tellOf(GoFlag flag, Log log) {
         String deprecated = DEPRECATED.get(flag.name());
         if (deprecated != null) {
             log.warn(deprecated);
-        } else if (flag.standing() instanceof ServerFlag.Standing.Inert(String instead)) {
+        } else if (flag.standing() instanceof GoFlag.Standing.Inert(String instead)) {
             log.warn("flag has no effect here", "flag", flag.name(), "instead", instead);
         }
     }

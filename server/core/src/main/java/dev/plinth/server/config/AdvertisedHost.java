@@ -69,7 +69,7 @@ public final class AdvertisedHost {
 
     private static void advertise(
             FlagValues values, String listening, String advertised, String host) {
-        ServerFlag flag = values.table().find(advertised);
+        GoFlag flag = values.table().find(advertised);
         if (flag != null) {
             values.set(flag, url(values, listening, host));
         }

@@ -292,8 +292,8 @@ public final class ConfigFile {
     }
 
     private void set(String key, String name, Node value) throws ConfigException {
-        ServerFlag flag = values.table().find(name);
-        if (flag == null || flag.group() == ServerFlag.Group.HIDDEN) {
+        GoFlag flag = values.table().find(name);
+        if (flag == null || flag.group() == GoFlag.Group.HIDDEN) {
             return;
         }
         try {
@@ -318,7 +318,7 @@ public final class ConfigFile {
         }
     }
 
-    private static String text(ServerFlag flag, Node node) {
+    private static String text(GoFlag flag, Node node) {
         if (node.isRecursive()) {
             throw new IllegalArgumentException("contains itself");
         }

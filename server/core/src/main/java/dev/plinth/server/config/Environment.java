@@ -41,8 +41,8 @@ public final class Environment {
             throws ConfigException {
         List<Note> notes = new ArrayList<>();
         Set<String> byFlag = Set.copyOf(values.givenNames());
-        Map<String, ServerFlag> flagsByVariable = new TreeMap<>();
-        for (ServerFlag flag : values.table().all()) {
+        Map<String, GoFlag> flagsByVariable = new TreeMap<>();
+        for (GoFlag flag : values.table().all()) {
             flagsByVariable.put(flag.variable(), flag);
         }
         if (!variables.getOrDefault("ETCD_VERSION", "").isEmpty()) {
@@ -62,7 +62,7 @@ public final class Environment {
             if (!key.startsWith(PREFIX) || OTHERS.contains(key) || value.isEmpty()) {
                 continue;
             }
-            ServerFlag flag = flagsByVariable.get(key);
+            GoFlag flag = flagsByVariable.get(key);
             if (flag == null) {
                 notes.add(
                         new Note(
@@ -88,8 +88,7 @@ public final class Environment {
         return notes;
     }
 
-    private static void set(FlagValues values, ServerFlag flag, String value)
-            throws ConfigException {
+    private static void set(FlagValues values, GoFlag flag, String value) throws ConfigException {
         try {
             values.set(flag, value);
         } catch (IllegalArgumentException e) {
@@ -99,7 +98,7 @@ public final class Environment {
         }
     }
 
-    private static String shown(ServerFlag flag, String value) {
+    private static String shown(GoFlag flag, String value) {
         return flag.name().contains("password") ? "(hidden)" : value;
     }
 }

@@ -28,12 +28,12 @@ public final class FlagHelp {
     /** All flags by group, with their defaults and descriptions. */
     public static String flags(FlagTable table) {
         StringBuilder out = new StringBuilder();
-        for (ServerFlag.Group group : ServerFlag.Group.values()) {
-            if (group == ServerFlag.Group.HIDDEN) {
+        for (GoFlag.Group group : GoFlag.Group.values()) {
+            if (group == GoFlag.Group.HIDDEN) {
                 continue;
             }
             out.append(out.isEmpty() ? "" : "\n").append(group.heading()).append(":\n");
-            for (ServerFlag flag : table.all()) {
+            for (GoFlag flag : table.all()) {
                 if (flag.group() == group) {
                     append(out, flag);
                 }
@@ -48,7 +48,7 @@ public final class FlagHelp {
         return out.toString();
     }
 
-    private static void append(StringBuilder out, ServerFlag flag) {
+    private static void append(StringBuilder out, GoFlag flag) {
         int start = out.length();
         out.append("  --").append(flag.name());
         if (!flag.isBool() || flag.defaultText().equals("true")) {
@@ -60,7 +60,7 @@ public final class FlagHelp {
             used = 0;
         }
         out.repeat(' ', TEXT_COLUMN - used).append(flag.help());
-        if (flag.standing() instanceof ServerFlag.Standing.Inert(String instead)) {
+        if (flag.standing() instanceof GoFlag.Standing.Inert(String instead)) {
             out.append(" Accepted without effect: ").append(instead).append('.');
         }
         out.append('\n');

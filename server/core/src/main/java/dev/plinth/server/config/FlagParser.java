@@ -47,19 +47,19 @@ public final class FlagParser {
             }
             int equals = body.indexOf('=');
             String name = equals < 0 ? body : body.substring(0, equals);
-            ServerFlag flag = table.find(name);
+            GoFlag flag = table.find(name);
             if (flag == null) {
                 if (name.equals("help") || name.equals("h")) {
                     return new Result(values, List.of(), true);
                 }
                 throw new FlagException("flag provided but not defined: -" + name);
             }
-            if (flag.isBool()) {
-                setBool(values, flag, equals < 0 ? "true" : body.substring(equals + 1));
-            } else if (equals >= 0) {
-                setValue(values, flag, body.substring(equals + 1));
+            if (equals >= 0) {
+                set(values, flag, body.substring(equals + 1));
+            } else if (flag.isBool()) {
+                set(values, flag, "true");
             } else if (at < arguments.size()) {
-                setValue(values, flag, arguments.get(at++));
+                set(values, flag, arguments.get(at++));
             } else {
                 throw new FlagException("flag needs an argument: -" + name);
             }
@@ -67,24 +67,13 @@ public final class FlagParser {
         return new Result(values, List.copyOf(arguments.subList(at, arguments.size())), false);
     }
 
-    private static void setBool(FlagValues values, ServerFlag flag, String text)
-            throws FlagException {
+    private static void set(FlagValues values, GoFlag flag, String text) throws FlagException {
         try {
             values.set(flag, text);
         } catch (IllegalArgumentException e) {
+            String what = flag.isBool() ? "boolean value %s for" : "value %s for flag";
             throw new FlagException(
-                    "invalid boolean value %s for -%s: %s"
-                            .formatted(quoted(text), flag.name(), e.getMessage()));
-        }
-    }
-
-    private static void setValue(FlagValues values, ServerFlag flag, String text)
-            throws FlagException {
-        try {
-            values.set(flag, text);
-        } catch (IllegalArgumentException e) {
-            throw new FlagException(
-                    "invalid value %s for flag -%s: %s"
+                    ("invalid " + what + " -%s: %s")
                             .formatted(quoted(text), flag.name(), e.getMessage()));
         }
     }

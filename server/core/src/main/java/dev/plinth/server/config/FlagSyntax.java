@@ -49,7 +49,7 @@ public sealed interface FlagSyntax {
      */
     record Whole(BigInteger min, BigInteger max) implements FlagSyntax {
         static final Whole INT64 = signed(64);
-        static final Whole UINT64 = unsigned(64);
+        public static final Whole UINT64 = unsigned(64);
         static final Whole UINT32 = unsigned(32);
 
         static Whole signed(int bits) {

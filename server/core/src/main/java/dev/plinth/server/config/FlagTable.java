@@ -8,8 +8,8 @@ import dev.plinth.server.config.FlagSyntax.Time;
 import dev.plinth.server.config.FlagSyntax.Urls;
 import dev.plinth.server.config.FlagSyntax.Whole;
 import dev.plinth.server.config.FlagSyntax.Words;
-import dev.plinth.server.config.ServerFlag.Group;
-import dev.plinth.server.config.ServerFlag.Standing;
+import dev.plinth.server.config.GoFlag.Group;
+import dev.plinth.server.config.GoFlag.Standing;
 import java.util.Collection;
 import java.util.Collections;
 import java.util.LinkedHashMap;
@@ -28,7 +28,7 @@ public final class FlagTable {
     private static final String LOCAL_CLIENT = "http://localhost:2379";
     private static final String LOCAL_PEER = "http://localhost:2380";
 
-    private final Map<String, ServerFlag> flags = new LinkedHashMap<>();
+    private final Map<String, GoFlag> flags = new LinkedHashMap<>();
 
     /** The group of the flags that are added next. */
     private Group group = Group.MEMBER;
@@ -51,13 +51,22 @@ public final class FlagTable {
         return table;
     }
 
+    /** The flags of another program. */
+    public static FlagTable of(GoFlag... flags) {
+        FlagTable table = new FlagTable();
+        for (GoFlag flag : flags) {
+            table.flags.put(flag.name(), flag);
+        }
+        return table;
+    }
+
     /** Finds a flag by name; null if there is none. */
-    public @Nullable ServerFlag find(String name) {
+    public @Nullable GoFlag find(String name) {
         return flags.get(name);
     }
 
     /** All flags in the order of the help text. */
-    public Collection<ServerFlag> all() {
+    public Collection<GoFlag> all() {
         return Collections.unmodifiableCollection(flags.values());
     }
 
@@ -431,7 +440,7 @@ public final class FlagTable {
                         "warning-unary-request-duration",
                         "watch-progress-notify-interval",
                         "max-learners")) {
-            ServerFlag current = required(name);
+            GoFlag current = required(name);
             hidden("experimental-" + name, current.type(), new Standing.Alias(name));
         }
         gate("experimental-compact-hash-check-enabled", "CompactHashCheck");
@@ -464,8 +473,8 @@ public final class FlagTable {
         }
     }
 
-    private ServerFlag required(String name) {
-        ServerFlag flag = flags.get(name);
+    private GoFlag required(String name) {
+        GoFlag flag = flags.get(name);
         if (flag == null) {
             throw new IllegalStateException("no flag " + name);
         }
@@ -520,7 +529,7 @@ public final class FlagTable {
 
     private void add(
             String name, FlagSyntax type, String defaultText, String help, Standing standing) {
-        ServerFlag flag = new ServerFlag(name, type, defaultText, group, help, standing);
+        GoFlag flag = new GoFlag(name, type, defaultText, group, help, standing);
         if (flags.put(name, flag) != null) {
             throw new IllegalStateException("flag given twice: " + name);
         }

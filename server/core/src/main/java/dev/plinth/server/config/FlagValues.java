@@ -50,20 +50,20 @@ public final class FlagValues {
      *
      * @throws IllegalArgumentException with the reason if the value is invalid
      */
-    void set(ServerFlag flag, String text) {
+    void set(GoFlag flag, String text) {
         String value = flag.type().check(text);
         switch (flag.standing()) {
-            case ServerFlag.Standing.Ignored() -> ignoredNames.add(flag.name());
-            case ServerFlag.Standing.Alias(String current) -> {
+            case GoFlag.Standing.Ignored() -> ignoredNames.add(flag.name());
+            case GoFlag.Standing.Alias(String current) -> {
                 formerNames.add(flag.name());
                 given.put(current, value);
             }
-            case ServerFlag.Standing.GateAlias(String gate) -> {
+            case GoFlag.Standing.GateAlias(String gate) -> {
                 formerNames.add(flag.name());
                 gates.put(gate, value);
             }
-            case ServerFlag.Standing.Active() -> given.put(flag.name(), value);
-            case ServerFlag.Standing.Inert(String _) -> given.put(flag.name(), value);
+            case GoFlag.Standing.Active() -> given.put(flag.name(), value);
+            case GoFlag.Standing.Inert(String _) -> given.put(flag.name(), value);
         }
     }
 
@@ -94,7 +94,7 @@ public final class FlagValues {
 
     /** The value of a flag as text. */
     public String text(String name) {
-        ServerFlag flag = table.find(name);
+        GoFlag flag = table.find(name);
         if (flag == null) {
             throw new IllegalArgumentException("no flag " + name);
         }

@@ -8,13 +8,13 @@ import org.jspecify.annotations.Nullable;
  * Reads integers in Go's syntax: decimal, or with the prefix {@code 0x}, {@code 0b}, {@code 0o} or
  * {@code 0}. An underscore may follow the prefix, and separate digits.
  */
-final class GoInteger {
+public final class GoInteger {
     private static final Pattern DIGITS = Pattern.compile("[0-9a-fA-F]+(?:_[0-9a-fA-F]+)*");
 
     private GoInteger() {}
 
     /** Returns null if the text is not an integer. */
-    static @Nullable BigInteger parse(String text) {
+    public static @Nullable BigInteger parse(String text) {
         boolean isSigned = text.startsWith("-") || text.startsWith("+");
         String digits = isSigned ? text.substring(1) : text;
         int radix = 10;

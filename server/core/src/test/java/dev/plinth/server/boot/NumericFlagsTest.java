@@ -10,8 +10,8 @@ import dev.plinth.server.config.FlagParser;
 import dev.plinth.server.config.FlagSyntax;
 import dev.plinth.server.config.FlagTable;
 import dev.plinth.server.config.GoDuration;
+import dev.plinth.server.config.GoFlag;
 import dev.plinth.server.config.ServerConfig;
-import dev.plinth.server.config.ServerFlag;
 import dev.plinth.server.member.StartException;
 import dev.plinth.server.observe.LogLevel;
 import dev.plinth.server.observe.LogSink;
@@ -61,16 +61,16 @@ class NumericFlagsTest {
 
     @TempDir Path dir;
 
-    private static List<ServerFlag> numeric() {
+    private static List<GoFlag> numeric() {
         return FlagTable.standard().all().stream()
-                .filter(flag -> flag.standing() instanceof ServerFlag.Standing.Active)
+                .filter(flag -> flag.standing() instanceof GoFlag.Standing.Active)
                 .filter(flag ->
                         flag.type() instanceof FlagSyntax.Whole
                                 || flag.type() instanceof FlagSyntax.Time)
                 .toList();
     }
 
-    private static String value(ServerFlag flag, End end) {
+    private static String value(GoFlag flag, End end) {
         return switch (flag.type()) {
             case FlagSyntax.Whole(BigInteger min, BigInteger max) ->
                     switch (end) {
@@ -91,7 +91,7 @@ class NumericFlagsTest {
     @EnumSource
     void memberServesWithAllAcceptedValues(End end) throws Exception {
         List<String> accepted = new ArrayList<>(List.of("--auto-repair"));
-        for (ServerFlag flag : numeric()) {
+        for (GoFlag flag : numeric()) {
             String setting = "--" + flag.name() + "=" + value(flag, end);
             try {
                 conclude(List.of(setting, "--enable-distributed-tracing"));
@@ -171,7 +171,7 @@ class NumericFlagsTest {
 
     @Test
     void valuesOutOfRangeAreRefused() {
-        for (ServerFlag flag : numeric()) {
+        for (GoFlag flag : numeric()) {
             List<String> beyond =
                     switch (flag.type()) {
                         case FlagSyntax.Whole(BigInteger min, BigInteger max) ->

@@ -25,6 +25,13 @@ class FlagParserTest {
         assertThat(values.bool("pre-vote")).isFalse();
     }
 
+    @ParameterizedTest
+    @CsvSource({"-raw, true", "-raw=1, true", "-raw=T, true", "-raw=False, false", "-raw=0, false"})
+    void booleansAreWrittenAsInGo(String word, boolean isOn) throws FlagException {
+        FlagTable table = FlagTable.of(new GoFlag("raw", new FlagSyntax.Bool(), "false", ""));
+        assertThat(new FlagParser(table).parse(List.of(word)).values().bool("raw")).isEqualTo(isOn);
+    }
+
     @Test
     void wordAfterABoolFlagEndsTheFlags() throws FlagException {
         FlagParser.Result result = parser.parse(List.of("--pre-vote", "false", "--name", "a"));
@@ -58,7 +65,7 @@ class FlagParserTest {
                 "--max-concurrent-streams=4294967296 | invalid value \"4294967296\" for flag"
                         + " -max-concurrent-streams: strconv.ParseUint: parsing \"4294967296\":"
                         + " value out of range",
-                "--pre-vote=abc | invalid boolean value \"abc\" for -pre-vote: parse error",
+                "--pre-vote=yes | invalid boolean value \"yes\" for -pre-vote: parse error",
                 "--initial-cluster-state=foo | invalid value \"foo\" for flag"
                         + " -initial-cluster-state: invalid value",
                 "--feature-gates=Bad=true | invalid value \"Bad=true\" for flag -feature-gates:"

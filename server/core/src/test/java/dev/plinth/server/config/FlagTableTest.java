@@ -18,7 +18,7 @@ class FlagTableTest {
         List<String> wrong = new ArrayList<>();
         for (String line : expected()) {
             String[] parts = line.split(" ", 3);
-            ServerFlag flag = table.find(parts[0]);
+            GoFlag flag = table.find(parts[0]);
             String expected = parts[1] + " " + (parts.length > 2 ? parts[2] : "");
             String actual = flag == null ? "missing" : kind(flag.type()) + " " + flag.defaultText();
             if (!actual.equals(expected)) {
@@ -36,7 +36,7 @@ class FlagTableTest {
 
     @Test
     void defaultsAreValid() {
-        for (ServerFlag flag : FlagTable.standard().all()) {
+        for (GoFlag flag : FlagTable.standard().all()) {
             if (!flag.defaultText().isEmpty()) {
                 assertThat(flag.type().check(flag.defaultText()))
                         .as(flag.name())
@@ -49,8 +49,8 @@ class FlagTableTest {
     void helpShowsEveryFlagThatIsNotHidden() {
         FlagTable table = FlagTable.standard();
         String help = FlagHelp.flags(table);
-        for (ServerFlag flag : table.all()) {
-            if (flag.group() != ServerFlag.Group.HIDDEN) {
+        for (GoFlag flag : table.all()) {
+            if (flag.group() != GoFlag.Group.HIDDEN) {
                 assertThat(help).contains("--" + flag.name());
             }
         }

@@ -4,7 +4,7 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.plinth.server.config.FlagTable;
-import dev.plinth.server.config.ServerFlag;
+import dev.plinth.server.config.GoFlag;
 import dev.plinth.server.gateway.HttpRoute;
 import dev.plinth.server.peer.PeerRoute;
 import dev.plinth.walio.peers.Launcher;
@@ -85,8 +85,8 @@ class CompatibilityDocumentTest {
         }
         text.append("\n### Flags of the server\n\n");
         text.append("| flag | default | effect | |\n|---|---|---|---|\n");
-        for (ServerFlag flag : FlagTable.standard().all()) {
-            if (flag.group() != ServerFlag.Group.HIDDEN) {
+        for (GoFlag flag : FlagTable.standard().all()) {
+            if (flag.group() != GoFlag.Group.HIDDEN) {
                 row(
                         text,
                         code("--" + flag.name()),
@@ -102,11 +102,11 @@ class CompatibilityDocumentTest {
         return text.append('\n').toString();
     }
 
-    private static String verdict(Map<String, String> gaps, ServerFlag flag) {
-        if (flag.group() == ServerFlag.Group.PLINTH) {
+    private static String verdict(Map<String, String> gaps, GoFlag flag) {
+        if (flag.group() == GoFlag.Group.PLINTH) {
             return "beyond";
         }
-        return flag.standing() instanceof ServerFlag.Standing.Inert(String instead)
+        return flag.standing() instanceof GoFlag.Standing.Inert(String instead)
                 ? "different: taken, " + instead
                 : verdict(gaps, "--" + flag.name());
     }

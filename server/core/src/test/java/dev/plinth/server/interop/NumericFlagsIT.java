@@ -6,7 +6,7 @@ import dev.plinth.server.config.FlagException;
 import dev.plinth.server.config.FlagParser;
 import dev.plinth.server.config.FlagSyntax;
 import dev.plinth.server.config.FlagTable;
-import dev.plinth.server.config.ServerFlag;
+import dev.plinth.server.config.GoFlag;
 import dev.plinth.walio.peers.Peers;
 import java.math.BigInteger;
 import java.util.ArrayList;
@@ -33,7 +33,7 @@ class NumericFlagsIT {
         int tried = 0;
         Set<FlagSyntax> types = new HashSet<>();
         List<String> different = new ArrayList<>();
-        for (ServerFlag flag : FlagTable.standard().all()) {
+        for (GoFlag flag : FlagTable.standard().all()) {
             for (String value : values(flag.type(), types.add(flag.type()))) {
                 String setting = "--" + flag.name() + "=" + value;
                 String response = etcds(setting);

@@ -16,7 +16,7 @@ import dev.plinth.api.etcdserverpb.MemberAddRequest;
 import dev.plinth.api.etcdserverpb.PutRequest;
 import dev.plinth.api.etcdserverpb.RangeRequest;
 import dev.plinth.server.config.FlagTable;
-import dev.plinth.server.config.ServerFlag;
+import dev.plinth.server.config.GoFlag;
 import dev.plinth.server.testing.LimitTable;
 import io.grpc.CallOptions;
 import io.grpc.ManagedChannel;
@@ -182,7 +182,7 @@ class SurfaceIT {
         List<String> log = plinth.log();
         for (String[] expected : rows("flags.txt")) {
             String name = expected[0];
-            ServerFlag flag = flags.find(name);
+            GoFlag flag = flags.find(name);
             table.add(
                     new Row(
                             "flag",

@@ -3,7 +3,7 @@ package dev.plinth.server.testing;
 import static java.nio.charset.StandardCharsets.UTF_8;
 
 import dev.plinth.server.config.FlagTable;
-import dev.plinth.server.config.ServerFlag;
+import dev.plinth.server.config.GoFlag;
 import java.io.IOException;
 import java.io.InputStream;
 import java.io.UncheckedIOException;
@@ -31,7 +31,7 @@ public final class LimitTable {
         public String found() {
             try {
                 if (source.startsWith("--")) {
-                    ServerFlag flag = FlagTable.standard().find(source.substring(2));
+                    GoFlag flag = FlagTable.standard().find(source.substring(2));
                     return flag == null ? "missing" : flag.defaultText();
                 }
                 int hash = source.indexOf('#');

@@ -3,12 +3,12 @@ package dev.plinth.tools.bolt;
 import dev.plinth.pagestore.Database;
 import dev.plinth.pagestore.options.Durability;
 import dev.plinth.pagestore.options.Options;
+import dev.plinth.server.config.GoDuration;
 import dev.plinth.tools.cli.Command;
 import dev.plinth.tools.cli.CommandFailure;
 import dev.plinth.tools.cli.Flag;
 import dev.plinth.tools.cli.FlagType;
 import dev.plinth.tools.cli.GoNumbers;
-import dev.plinth.tools.cli.GoText;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.util.Locale;
@@ -183,8 +183,8 @@ final class BoltBenchCommand extends BoltCommand {
                                 "%s\t%d(ops)\t%s\t(%s/op)\t(%d op/sec)",
                                 name,
                                 result.operations,
-                                GoText.duration(result.nanos),
-                                GoText.duration(result.nanosEach()),
+                                GoDuration.format(result.nanos),
+                                GoDuration.format(result.nanosEach()),
                                 result.perSecond()));
     }
 

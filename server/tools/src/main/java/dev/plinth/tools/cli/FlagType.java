@@ -1,5 +1,6 @@
 package dev.plinth.tools.cli;
 
+import dev.plinth.server.config.FlagSyntax;
 import dev.plinth.server.config.GoDuration;
 
 /** The type of a flag's value, with pflag's name for it. */
@@ -67,14 +68,11 @@ public enum FlagType {
 
     /** Parses a boolean like Go. */
     static boolean parseBool(String value) {
-        return switch (value) {
-            case "1", "t", "T", "true", "TRUE", "True" -> true;
-            case "0", "f", "F", "false", "FALSE", "False" -> false;
-            default ->
-                    throw new IllegalArgumentException(
-                            "strconv.ParseBool: parsing "
-                                    + GoText.quote(value)
-                                    + ": invalid syntax");
-        };
+        try {
+            return Boolean.parseBoolean(new FlagSyntax.Bool().check(value));
+        } catch (IllegalArgumentException e) {
+            throw new IllegalArgumentException(
+                    "strconv.ParseBool: parsing " + GoText.quote(value) + ": invalid syntax", e);
+        }
     }
 }

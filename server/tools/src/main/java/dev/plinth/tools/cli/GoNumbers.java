@@ -1,88 +1,44 @@
 package dev.plinth.tools.cli;
 
+import dev.plinth.server.config.GoInteger;
 import java.math.BigInteger;
-import java.util.Locale;
+import org.jspecify.annotations.Nullable;
 
 /** Parses numbers like Go's package {@code strconv}, with the same error messages. */
 public final class GoNumbers {
-    private static final BigInteger UINT64_MAX =
-            BigInteger.ONE.shiftLeft(64).subtract(BigInteger.ONE);
-    private static final BigInteger UINT32_MAX =
-            BigInteger.ONE.shiftLeft(32).subtract(BigInteger.ONE);
+    /** The base of a number whose prefix names its base, as in Go. */
+    private static final int BY_PREFIX = 0;
 
     private GoNumbers() {}
 
     /** Parses an unsigned 64-bit number in decimal, as in arguments. */
     public static long parseDecimalUint(String text) throws CommandFailure {
-        if (!text.matches("[0-9]+")) {
-            throw syntax("ParseUint", text);
-        }
-        return ranged("ParseUint", text, new BigInteger(text), BigInteger.ZERO, UINT64_MAX);
+        return parseUint(text, 10);
+    }
+
+    /** Parses a signed 64-bit number that may have a prefix for its base, as in flags. */
+    public static long parseInt(String text) throws CommandFailure {
+        return parseInt(text, BY_PREFIX);
     }
 
     /** Parses a signed 64-bit number in a given base, without a prefix. */
     public static long parseInt(String text, int base) throws CommandFailure {
-        boolean isSigned = text.startsWith("-") || text.startsWith("+");
-        BigInteger magnitude = digits("ParseInt", text, isSigned ? text.substring(1) : text, base);
-        return ranged(
-                "ParseInt",
-                text,
-                text.startsWith("-") ? magnitude.negate() : magnitude,
-                BigInteger.valueOf(Long.MIN_VALUE),
-                BigInteger.valueOf(Long.MAX_VALUE));
+        return parse("ParseInt", text, base, Long.SIZE - 1);
+    }
+
+    /** Parses an unsigned 64-bit number that may have a prefix for its base. */
+    public static long parseUint(String text) throws CommandFailure {
+        return parseUint(text, BY_PREFIX);
     }
 
     /** Parses an unsigned 64-bit number in a given base, without a prefix. */
     public static long parseUint(String text, int base) throws CommandFailure {
-        return ranged(
-                "ParseUint",
-                text,
-                digits("ParseUint", text, text, base),
-                BigInteger.ZERO,
-                UINT64_MAX);
-    }
-
-    private static BigInteger digits(String function, String text, String digits, int base)
-            throws CommandFailure {
-        boolean isSound =
-                !digits.isEmpty()
-                        && digits.chars().allMatch(c -> c < 0x80 && Character.digit(c, base) >= 0);
-        if (!isSound) {
-            throw syntax(function, text);
-        }
-        return new BigInteger(digits, base);
-    }
-
-    /** Parses an unsigned 64-bit number that may have a prefix for its base, as in flags. */
-    public static long parseUint(String text) throws CommandFailure {
-        return ranged("ParseUint", text, unsigned("ParseUint", text), BigInteger.ZERO, UINT64_MAX);
+        return parse("ParseUint", text, base, Long.SIZE);
     }
 
     /** Parses an unsigned 32-bit number that may have a prefix for its base. */
     public static long parseUint32(String text) throws CommandFailure {
-        return ranged("ParseUint", text, unsigned("ParseUint", text), BigInteger.ZERO, UINT32_MAX);
-    }
-
-    /** Parses a signed 64-bit number that may have a prefix for its base. */
-    public static long parseInt(String text) throws CommandFailure {
-        boolean isNegative = text.startsWith("-");
-        boolean isSigned = isNegative || text.startsWith("+");
-        String digits = isSigned ? text.substring(1) : text;
-        if (digits.startsWith("-") || digits.startsWith("+")) {
-            throw syntax("ParseInt", text);
-        }
-        BigInteger magnitude;
-        try {
-            magnitude = unsigned("ParseInt", digits);
-        } catch (CommandFailure e) {
-            throw syntax("ParseInt", text);
-        }
-        return ranged(
-                "ParseInt",
-                text,
-                isNegative ? magnitude.negate() : magnitude,
-                BigInteger.valueOf(Long.MIN_VALUE),
-                BigInteger.valueOf(Long.MAX_VALUE));
+        return parse("ParseUint", text, BY_PREFIX, Integer.SIZE);
     }
 
     /** Parses a 64-bit floating-point number. */
@@ -97,44 +53,28 @@ public final class GoNumbers {
         }
     }
 
-    private static BigInteger unsigned(String function, String text) throws CommandFailure {
-        String lower = text.toLowerCase(Locale.ROOT);
-        int base = 10;
-        String digits = lower;
-        if (lower.startsWith("0x")) {
-            base = 16;
-            digits = lower.substring(2);
-        } else if (lower.startsWith("0b")) {
-            base = 2;
-            digits = lower.substring(2);
-        } else if (lower.startsWith("0o")) {
-            base = 8;
-            digits = lower.substring(2);
-        } else if (lower.length() > 1 && lower.startsWith("0")) {
-            base = 8;
-            digits = lower.substring(1);
-        }
-        // An underscore may stand between two digits, or between the prefix and a digit.
-        boolean hasPrefix = digits.length() < lower.length();
-        if (!(hasPrefix ? digits : "_" + digits).matches("(_?[0-9a-f])+")) {
-            throw syntax(function, text);
-        }
-        try {
-            return new BigInteger(digits.replace("_", ""), base);
-        } catch (NumberFormatException e) {
-            throw syntax(function, text);
-        }
-    }
-
-    private static long ranged(
-            String function, String text, BigInteger value, BigInteger min, BigInteger max)
+    private static long parse(String function, String text, int base, int bitsWithoutSign)
             throws CommandFailure {
-        if (value.compareTo(min) < 0 || value.compareTo(max) > 0) {
+        boolean hasSign = text.startsWith("-") || text.startsWith("+");
+        BigInteger value = base == BY_PREFIX ? GoInteger.parse(text) : inBase(text, base);
+        if (value == null || (hasSign && function.equals("ParseUint"))) {
+            throw syntax(function, text);
+        }
+        if (value.bitLength() > bitsWithoutSign) {
             throw new CommandFailure(
                     "strconv.%s: parsing %s: value out of range"
                             .formatted(function, GoText.quote(text)));
         }
         return value.longValue();
+    }
+
+    private static @Nullable BigInteger inBase(String text, int base) {
+        try {
+            // Java also accepts the digits of other scripts.
+            return text.chars().allMatch(c -> c < 0x80) ? new BigInteger(text, base) : null;
+        } catch (NumberFormatException _) {
+            return null;
+        }
     }
 
     private static CommandFailure syntax(String function, String text) {

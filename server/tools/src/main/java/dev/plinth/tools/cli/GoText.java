@@ -113,40 +113,4 @@ public final class GoText {
         }
         return json.append('"').toString();
     }
-
-    /** Formats a duration: {@code 1.5s}, {@code 340µs}, {@code 1h2m3s}. */
-    public static String duration(long nanos) {
-        if (nanos == 0) {
-            return "0s";
-        }
-        String sign = nanos < 0 ? "-" : "";
-        long magnitude = Math.abs(nanos);
-        if (magnitude < 1_000L) {
-            return sign + magnitude + "ns";
-        }
-        if (magnitude < 1_000_000L) {
-            return sign + fraction(magnitude, 1_000L) + "µs";
-        }
-        if (magnitude < 1_000_000_000L) {
-            return sign + fraction(magnitude, 1_000_000L) + "ms";
-        }
-        long minutes = magnitude / 60_000_000_000L;
-        String seconds = fraction(magnitude % 60_000_000_000L, 1_000_000_000L) + "s";
-        if (minutes == 0) {
-            return sign + seconds;
-        }
-        String hours = minutes >= 60 ? minutes / 60 + "h" : "";
-        return sign + hours + minutes % 60 + "m" + seconds;
-    }
-
-    private static String fraction(long value, long unit) {
-        long rest = value % unit;
-        if (rest == 0) {
-            return Long.toString(value / unit);
-        }
-        int digits = Long.toString(unit).length() - 1;
-        String decimals =
-                String.format(Locale.ROOT, "%0" + digits + "d", rest).replaceAll("0+$", "");
-        return value / unit + "." + decimals;
-    }
 }

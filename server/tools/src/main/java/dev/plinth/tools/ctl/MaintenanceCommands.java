@@ -9,10 +9,10 @@ import dev.plinth.api.etcdserverpb.MaintenanceGrpc;
 import dev.plinth.api.etcdserverpb.MoveLeaderRequest;
 import dev.plinth.api.etcdserverpb.StatusRequest;
 import dev.plinth.api.etcdserverpb.StatusResponse;
+import dev.plinth.server.config.GoDuration;
 import dev.plinth.tools.cli.Command;
 import dev.plinth.tools.cli.CommandFailure;
 import dev.plinth.tools.cli.GoNumbers;
-import dev.plinth.tools.cli.GoText;
 import dev.plinth.tools.cli.ParsedFlags;
 import dev.plinth.tools.cli.ToolFailure;
 import dev.plinth.tools.client.CallFailure;
@@ -116,7 +116,7 @@ final class MaintenanceCommands {
     }
 
     private static String since(long startNanos) {
-        return GoText.duration(System.nanoTime() - startNanos);
+        return GoDuration.format(System.nanoTime() - startNanos);
     }
 
     // ---------------------------------------------------------------- move-leader

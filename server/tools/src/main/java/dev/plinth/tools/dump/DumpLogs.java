@@ -5,7 +5,13 @@ import com.google.protobuf.WireFormat;
 import dev.plinth.raft.ConfState;
 import dev.plinth.raft.RaftDecodeException;
 import dev.plinth.server.cluster.ConfStateJson;
-import dev.plinth.tools.cli.GoFlags;
+import dev.plinth.server.config.FlagException;
+import dev.plinth.server.config.FlagParser;
+import dev.plinth.server.config.FlagSyntax;
+import dev.plinth.server.config.FlagTable;
+import dev.plinth.server.config.FlagValues;
+import dev.plinth.server.config.GoFlag;
+import dev.plinth.tools.cli.GoText;
 import dev.plinth.walio.LogEntry;
 import dev.plinth.walio.LogState;
 import dev.plinth.walio.Replay;
@@ -37,47 +43,42 @@ public final class DumpLogs {
     private static final String DECODER = "stream-decoder";
     private static final String RAW = "raw";
 
+    /** In the order of the usage. */
+    private static final FlagTable FLAGS =
+            FlagTable.of(
+                    index(END, "The index to stop dumping before; 0 for none"),
+                    new GoFlag(TYPE, new FlagSyntax.Text(), EntryFilter.DEFAULT, EntryFilter.USAGE),
+                    new GoFlag(
+                            RAW,
+                            new FlagSyntax.Bool(),
+                            "false",
+                            "Print each record, even if the log is damaged"),
+                    index(START, "The index after which to start dumping"),
+                    text(SNAP, "The base name of snapshot file to start dumping"),
+                    text(
+                            DECODER,
+                            "The program that decodes requests: it reads one line of hexadecimal digits for\n"
+                                    + "each entry and answers with one line \"status|data\""),
+                    text(
+                            WAL,
+                            "If set, dumps the log in this folder instead of 'data-dir/member/wal'"));
+
     private final DumpContext context;
     private final PrintStream out;
-    private final GoFlags flags;
+    private final FlagValues flags;
 
-    private DumpLogs(DumpContext context) {
+    private DumpLogs(DumpContext context, FlagValues flags) {
         this.context = context;
         this.out = context.out();
-        this.flags =
-                new GoFlags("dump-logs")
-                        .declare(
-                                SNAP,
-                                GoFlags.Kind.STRING,
-                                "",
-                                "The base name of snapshot file to start dumping")
-                        .declare(
-                                START,
-                                GoFlags.Kind.UINT,
-                                "0",
-                                "The index after which to start dumping")
-                        .declare(
-                                END,
-                                GoFlags.Kind.UINT,
-                                "0",
-                                "The index to stop dumping before; 0 for none")
-                        .declare(
-                                WAL,
-                                GoFlags.Kind.STRING,
-                                "",
-                                "If set, dumps the log in this folder instead of 'data-dir/member/wal'")
-                        .declare(TYPE, GoFlags.Kind.STRING, EntryFilter.DEFAULT, EntryFilter.USAGE)
-                        .declare(
-                                DECODER,
-                                GoFlags.Kind.STRING,
-                                "",
-                                "The program that decodes requests: it reads one line of hexadecimal digits for\n"
-                                        + "each entry and answers with one line \"status|data\"")
-                        .declare(
-                                RAW,
-                                GoFlags.Kind.BOOL,
-                                "false",
-                                "Print each record, even if the log is damaged");
+        this.flags = flags;
+    }
+
+    private static GoFlag index(String name, String help) {
+        return new GoFlag(name, FlagSyntax.Whole.UINT64, "0", help);
+    }
+
+    private static GoFlag text(String name, String help) {
+        return new GoFlag(name, new FlagSyntax.Text(), "", help);
     }
 
     /** Ends the dump early. The tool prints the message and exits with code 1. */
@@ -100,53 +101,63 @@ public final class DumpLogs {
     /** Runs a command line and returns the exit code. */
     public static int run(DumpContext context, List<String> words) {
         try {
-            return new DumpLogs(context).execute(words);
+            FlagParser.Result parsed = new FlagParser(FLAGS).parse(words);
+            if (parsed.isHelpAsked()) {
+                context.out()
+                        .println(
+                                "Usage: plinth dump-logs [flags] DATA_DIR\n\nPrints the write-ahead log of a member as text.\n");
+                printUsage(context.out());
+            } else {
+                new DumpLogs(context, parsed.values()).dump(parsed.rest());
+            }
+            return 0;
+        } catch (FlagException e) {
+            context.err().println(e.getMessage());
+            printUsage(context.err());
+            return 2;
+        } catch (Refusal e) {
+            context.out().flush();
+            context.log(String.valueOf(e.getMessage()));
+            return 1;
         } finally {
             context.out().flush();
             context.err().flush();
         }
     }
 
-    private int execute(List<String> words) {
-        try {
-            flags.parse(words);
-        } catch (GoFlags.UsageException e) {
-            context.err().println(e.getMessage());
-            flags.printUsage(context.err());
-            return 2;
-        }
-        if (flags.isHelpAsked()) {
-            out.println(
-                    "Usage: plinth dump-logs [flags] DATA_DIR\n\nPrints the write-ahead log of a member as text.\n");
-            flags.printUsage(out);
-            return 0;
-        }
-        try {
-            dump();
-            return 0;
-        } catch (Refusal e) {
-            out.flush();
-            context.log(String.valueOf(e.getMessage()));
-            return 1;
+    /** Lists the flags like Go's flag package. */
+    private static void printUsage(PrintStream to) {
+        to.println("Usage of dump-logs:");
+        for (GoFlag flag : FLAGS.all()) {
+            boolean isText = flag.type() instanceof FlagSyntax.Text;
+            String label = isText ? " string" : flag.name().equals(RAW) ? "" : " uint";
+            String initial =
+                    isText && !flag.defaultText().isEmpty()
+                            ? " (default " + GoText.quote(flag.defaultText()) + ")"
+                            : "";
+            to.println("  -" + flag.name() + label);
+            to.println("    \t" + flag.help().replace("\n", "\n    \t") + initial);
         }
     }
 
-    private void dump() throws Refusal {
-        if (flags.arguments().size() != 1) {
+    private long unsigned(String flag) {
+        return Long.parseUnsignedLong(flags.text(flag));
+    }
+
+    private void dump(List<String> arguments) throws Refusal {
+        if (arguments.size() != 1) {
             throw new Refusal(
-                    "Must provide data-dir argument (got ["
-                            + String.join(" ", flags.arguments())
-                            + "])");
+                    "Must provide data-dir argument (got [" + String.join(" ", arguments) + "])");
         }
-        if (!flags.text(SNAP).isEmpty() && flags.number(START) != 0) {
+        if (!flags.text(SNAP).isEmpty() && unsigned(START) != 0) {
             throw new Refusal("start-snap and start-index flags cannot be used together.");
         }
-        Path member = context.directory().resolve(flags.arguments().getFirst()).resolve("member");
+        Path member = context.directory().resolve(arguments.getFirst()).resolve("member");
         Path wal =
                 flags.text(WAL).isEmpty()
                         ? member.resolve("wal")
                         : context.directory().resolve(flags.text(WAL));
-        if (flags.isOn(RAW)) {
+        if (flags.bool(RAW)) {
             dumpRaw(wal);
         } else {
             dumpEntries(wal, member.resolve("snap"));
@@ -159,7 +170,7 @@ public final class DumpLogs {
                     "flags --start-snap, --entry-type, --stream-decoder cannot be used in the RAW mode.");
         }
         try {
-            new RawLog(context, flags.number(START)).print(wal);
+            new RawLog(context, unsigned(START)).print(wal);
         } catch (IOException e) {
             throw new Refusal("Error: Failed to read directory content: " + e.getMessage());
         }
@@ -188,12 +199,12 @@ public final class DumpLogs {
     }
 
     private boolean isBeforeEnd(LogEntry entry) {
-        long end = flags.number(END);
+        long end = unsigned(END);
         return end == 0 || Long.compareUnsigned(entry.index(), end) < 0;
     }
 
     private SnapshotMark markOfIndex(Path wal) throws Refusal {
-        long index = flags.number(START);
+        long index = unsigned(START);
         out.println("Start dumping log entries from index " + Long.toUnsignedString(index) + ".");
         try {
             return SnapshotMarks.valid(context.disk(), wal).stream()

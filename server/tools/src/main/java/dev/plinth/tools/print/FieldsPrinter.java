@@ -25,6 +25,7 @@ import dev.plinth.api.etcdserverpb.TxnResponse;
 import dev.plinth.api.etcdserverpb.WatchResponse;
 import dev.plinth.api.mvccpb.Event;
 import dev.plinth.api.mvccpb.KeyValue;
+import dev.plinth.server.config.GoDuration;
 import dev.plinth.tools.cli.GoText;
 import dev.plinth.tools.text.Console;
 import java.util.List;
@@ -195,7 +196,7 @@ final class FieldsPrinter extends Printer {
         for (EndpointHealth health : responses) {
             text("Endpoint", health.endpoint());
             line("Health", health.isHealthy());
-            line("Took", GoText.duration(health.tookNanos()));
+            line("Took", GoDuration.format(health.tookNanos()));
             line("Error", health.error());
             console.println("");
         }

@@ -16,7 +16,7 @@ import dev.plinth.api.etcdserverpb.MemberUpdateResponse;
 import dev.plinth.api.etcdserverpb.ResponseHeader;
 import dev.plinth.api.etcdserverpb.WatchResponse;
 import dev.plinth.api.mvccpb.Event;
-import dev.plinth.tools.cli.GoText;
+import dev.plinth.server.config.GoDuration;
 import dev.plinth.tools.text.Console;
 import java.util.List;
 import java.util.Locale;
@@ -203,7 +203,7 @@ final class JsonPrinter extends Printer {
                     .append(",\"health\":")
                     .append(health.isHealthy())
                     .append(",\"took\":\"")
-                    .append(GoText.duration(health.tookNanos()))
+                    .append(GoDuration.format(health.tookNanos()))
                     .append('"');
             if (!health.error().isEmpty()) {
                 json.append(",\"error\":").append(GoJson.string(health.error()));

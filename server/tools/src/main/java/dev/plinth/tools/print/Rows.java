@@ -2,7 +2,7 @@ package dev.plinth.tools.print;
 
 import dev.plinth.api.etcdserverpb.Member;
 import dev.plinth.api.etcdserverpb.StatusResponse;
-import dev.plinth.tools.cli.GoText;
+import dev.plinth.server.config.GoDuration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Locale;
@@ -50,7 +50,7 @@ public final class Rows {
         return List.of(
                 health.endpoint(),
                 String.valueOf(health.isHealthy()),
-                GoText.duration(health.tookNanos()),
+                GoDuration.format(health.tookNanos()),
                 health.error());
     }
 

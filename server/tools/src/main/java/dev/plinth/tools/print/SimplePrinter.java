@@ -32,7 +32,7 @@ import dev.plinth.api.etcdserverpb.TxnResponse;
 import dev.plinth.api.etcdserverpb.WatchResponse;
 import dev.plinth.api.mvccpb.Event;
 import dev.plinth.api.mvccpb.KeyValue;
-import dev.plinth.tools.cli.GoText;
+import dev.plinth.server.config.GoDuration;
 import dev.plinth.tools.text.Console;
 import dev.plinth.tools.text.RawText;
 import java.util.HexFormat;
@@ -233,7 +233,7 @@ final class SimplePrinter extends Printer {
                 console.println(
                         health.endpoint()
                                 + " is healthy: successfully committed proposal: took = "
-                                + GoText.duration(health.tookNanos()));
+                                + GoDuration.format(health.tookNanos()));
             } else {
                 console.error(
                         health.endpoint()

@@ -1,7 +1,7 @@
 package dev.plinth.server.config;
 
 /**
- * A flag of the server.
+ * A flag in the syntax of Go's flag package, which the server and {@code dump-logs} use.
  *
  * @param name without dashes
  * @param type how to check its value
@@ -10,13 +10,18 @@ package dev.plinth.server.config;
  * @param help one sentence
  * @param standing what the flag does
  */
-public record ServerFlag(
+public record GoFlag(
         String name,
         FlagSyntax type,
         String defaultText,
         Group group,
         String help,
         Standing standing) {
+
+    /** Creates an ordinary flag for a program whose help text has no groups. */
+    public GoFlag(String name, FlagSyntax type, String defaultText, String help) {
+        this(name, type, defaultText, Group.OTHER, help, new Standing.Active());
+    }
 
     /** The groups in the help text, in this order. */
     public enum Group {
