@@ -112,6 +112,7 @@ class ArchitectureTest {
                 .that()
                 .resideInAnyPackage(
                         "dev.plinth.server.consensus",
+                        "dev.plinth.server.reconfiguration",
                         "dev.plinth.server.member",
                         "dev.plinth.server.cluster",
                         "dev.plinth.server.maintenance")
@@ -132,6 +133,7 @@ class ArchitectureTest {
                 .that()
                 .resideInAnyPackage(
                         "dev.plinth.server.consensus",
+                        "dev.plinth.server.reconfiguration",
                         "dev.plinth.server.apply",
                         "dev.plinth.server.cluster",
                         "dev.plinth.server.maintenance",

@@ -11,7 +11,6 @@ import dev.plinth.server.call.ServiceContext;
 import dev.plinth.server.cluster.MemberIds;
 import dev.plinth.server.config.GoDuration;
 import dev.plinth.server.config.ServerConfig;
-import dev.plinth.server.consensus.ClusterOperations;
 import dev.plinth.server.consensus.Consensus;
 import dev.plinth.server.consensus.ConsensusMember;
 import dev.plinth.server.consensus.EntryLog;
@@ -36,6 +35,7 @@ import dev.plinth.server.peer.PromotionEndpoint;
 import dev.plinth.server.peer.RejoinEndpoint;
 import dev.plinth.server.peer.RemoteCluster;
 import dev.plinth.server.peer.http.PeerHttp;
+import dev.plinth.server.reconfiguration.ClusterOperations;
 import dev.plinth.server.repair.Rejoining;
 import dev.plinth.server.socket.SocketLoops;
 import dev.plinth.server.storage.DataDir;
@@ -107,7 +107,7 @@ final class Assembly {
         Consensus consensus = core.consensus();
         NettyPeerTransport transport =
                 peerPort.transport(
-                        engine.membership(), consensus.raftLoop(), core.states(), transfers);
+                        engine.membership(), consensus.receiver(), core.states(), transfers);
         AuthStore auth = core.auth();
         tellMetrics(engine, consensus, core.quota());
         String clusterVersion = engine.membership().view().version();

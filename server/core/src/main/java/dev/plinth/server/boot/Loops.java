@@ -2,13 +2,13 @@ package dev.plinth.server.boot;
 
 import dev.plinth.server.agent.Agent;
 import dev.plinth.server.agent.AgentThread;
+import dev.plinth.server.agent.RaftTurns;
 import dev.plinth.server.agent.SharedAgent;
 import dev.plinth.server.agent.TurnAgent;
 import dev.plinth.server.consensus.ApplyLoop;
 import dev.plinth.server.consensus.Consensus;
 import dev.plinth.server.consensus.PeerTransport;
 import dev.plinth.server.consensus.RaftLoop;
-import dev.plinth.server.consensus.RaftTurns;
 import dev.plinth.server.consensus.WalWriter;
 import dev.plinth.server.observe.Metrics;
 import dev.plinth.server.threads.CommitTurn;

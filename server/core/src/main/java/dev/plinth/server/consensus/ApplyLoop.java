@@ -2,7 +2,6 @@ package dev.plinth.server.consensus;
 
 import dev.plinth.mvcc.backend.Backend;
 import dev.plinth.raft.ConfChange;
-import dev.plinth.raft.ConfChangeType;
 import dev.plinth.raft.Entry;
 import dev.plinth.raft.Message;
 import dev.plinth.raft.RaftDecodeException;
@@ -14,15 +13,11 @@ import dev.plinth.server.cluster.ClusterView;
 import dev.plinth.server.cluster.MemberIds;
 import dev.plinth.server.cluster.Membership;
 import dev.plinth.server.maintenance.Versions;
-import dev.plinth.server.member.ClusterMember;
 import dev.plinth.server.member.RefusedException;
 import dev.plinth.server.observe.Log;
-import java.util.ArrayList;
 import java.util.List;
 import java.util.Locale;
-import java.util.Map;
 import java.util.OptionalLong;
-import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.ConcurrentSkipListMap;
 import java.util.function.BooleanSupplier;
 import java.util.function.IntSupplier;
@@ -74,34 +69,18 @@ public final class ApplyLoop implements Agent {
         void apply(byte[] data, int offset, int length, boolean isNewer);
     }
 
-    /** Receives the result of a membership change. */
-    public interface MemberChangeWaiter {
-        /** The change took effect. These are the members now. */
-        void applied(List<ClusterMember> members);
-
-        /** The change was rejected, or there was no result in time. */
-        void failed(RefusedException reason);
-    }
-
     private sealed interface Work {
         record Entries(Message message) implements Work {}
 
         record Install(Snapshot snapshot, Runnable done) implements Work {}
     }
 
-    private record WaitingChange(MemberChangeWaiter waiter, long deadlineNanos) {}
-
     private final SnapshotInstaller installer;
     private final Membership membership;
     private final AppliedIndex applied;
     private final Log log;
     private final MpscQueue<Work> queue = new MpscQueue<>(QUEUE_MAX);
-    private final Map<Long, WaitingChange> changes = new ConcurrentHashMap<>();
-
-    /** Membership changes in the current message, whose clients get a response after its end. */
-    private final List<AppliedChange> appliedChanges = new ArrayList<>();
-
-    private record AppliedChange(ConfChangeType type, Runnable done) {}
+    private final MemberChanges changes;
 
     /**
      * The cluster's state after certain entries, for snapshots at an index lower than the applied
@@ -132,9 +111,11 @@ public final class ApplyLoop implements Agent {
             Backend backend,
             Membership membership,
             AppliedIndex applied,
+            MemberChanges changes,
             SnapshotInstaller installer,
             Log log) {
         this.backend = backend;
+        this.changes = changes;
         this.installer = installer;
         this.membership = membership;
         this.applied = applied;
@@ -192,11 +173,6 @@ public final class ApplyLoop implements Agent {
         waker.run();
     }
 
-    /** Index of the last applied entry. Any thread. */
-    long appliedIndex() {
-        return applied.get();
-    }
-
     /** Term of the last applied entry; 0 before the first one since the start. Any thread. */
     long appliedTerm() {
         return appliedTerm;
@@ -236,39 +212,6 @@ public final class ApplyLoop implements Agent {
         if (floor != null) {
             facts.headMap(floor).clear();
         }
-    }
-
-    /** Registers a waiter for a membership change. */
-    void register(long changeId, MemberChangeWaiter waiter, long deadlineNanos) {
-        changes.put(changeId, new WaitingChange(waiter, deadlineNanos));
-    }
-
-    /** Whether a waiter exists for this change and its deadline has not passed. */
-    boolean isChangeInTime(long changeId, long nowNanos) {
-        WaitingChange waiting = changes.get(changeId);
-        return waiting != null && waiting.deadlineNanos() - nowNanos > 0;
-    }
-
-    /** Fails the waiter for a change, if it is still waiting. */
-    void failChange(long changeId, RefusedException reason) {
-        WaitingChange waiting = changes.remove(changeId);
-        if (waiting != null) {
-            waiting.waiter().failed(reason);
-        }
-    }
-
-    /** Fails the waiters for all changes. */
-    void failAllChanges(RefusedException reason) {
-        changes.keySet().forEach(id -> failChange(id, reason));
-    }
-
-    /** Fails the waiters whose deadline has passed. */
-    void expireChanges(long nowNanos, RefusedException reason) {
-        changes.forEach((id, waiting) -> {
-            if (waiting.deadlineNanos() - nowNanos <= 0) {
-                failChange(id, reason);
-            }
-        });
     }
 
     @Override
@@ -316,8 +259,7 @@ public final class ApplyLoop implements Agent {
         release.run();
         advance(entries.getLast().index());
         raft().step(message.responses());
-        appliedChanges.forEach(change -> raft().completeConfChange(change.type(), change.done()));
-        appliedChanges.clear();
+        changes.batchApplied();
         return entries.size();
     }
 
@@ -362,7 +304,7 @@ public final class ApplyLoop implements Agent {
         terms.clear();
         terms.put(index, snapshot.term());
         advance(index);
-        raft().restored(view.confState());
+        changes.restored(view.confState());
         events().restored(snapshot, installed, view);
     }
 
@@ -438,26 +380,14 @@ public final class ApplyLoop implements Agent {
             throw new IllegalStateException("conf change in entry " + entry.index(), e);
         }
         RefusedException refusal = membership.validate(change);
-        long id = change.id();
         if (refusal != null) {
-            // Node 0 stands for a change without effect.
-            raft().applyConfChange(entry.index(), ConfChange.of(change.type(), 0));
-            appliedChanges.add(new AppliedChange(change.type(), () -> failChange(id, refusal)));
+            changes.rejected(entry.index(), change, refusal);
             return;
         }
         membership.apply(change);
         ClusterView view = membership.view();
         events().membersChanged(change, view);
-        raft().applyConfChange(entry.index(), change);
-        appliedChanges.add(
-                new AppliedChange(
-                        change.type(),
-                        () -> {
-                            if (change.type() == ConfChangeType.REMOVE_NODE) {
-                                events().removalDurable();
-                            }
-                            completeChange(id, view);
-                        }));
+        changes.applied(entry.index(), change, view, events()::removalDurable);
         log.info(
                 "applied a configuration change through raft",
                 "local-member-id",
@@ -466,13 +396,6 @@ public final class ApplyLoop implements Agent {
                 change.type().toString(),
                 "raft-conf-change-node-id",
                 MemberIds.text(change.nodeId()));
-    }
-
-    private void completeChange(long id, ClusterView view) {
-        WaitingChange waiting = changes.remove(id);
-        if (waiting != null) {
-            waiting.waiter().applied(view.list());
-        }
     }
 
     private EntryApplier applier() {

@@ -16,6 +16,7 @@ import dev.plinth.raft.Snapshot;
 import dev.plinth.raft.SnapshotMetadata;
 import dev.plinth.raft.StorageException;
 import dev.plinth.raft.WireForm;
+import dev.plinth.server.agent.RaftWaker;
 import dev.plinth.server.apply.Waiters;
 import dev.plinth.server.cluster.ClusterView;
 import dev.plinth.server.cluster.Membership;
@@ -134,6 +135,8 @@ public final class Consensus implements AutoCloseable {
     private final ReadIndexer reads;
     private final WalWriter wal;
     private final ApplyLoop apply;
+    private final MemberChanges changes;
+    private final PeerInput peers;
     private final RaftLoop raft;
     private final SnapshotKeeper snapshots;
     private final MemoryStorage storage;
@@ -156,6 +159,8 @@ public final class Consensus implements AutoCloseable {
             throws RaftException {
         this.parts = parts;
         Clock clock = surroundings.clock();
+        Log log = surroundings.log();
+        Log raftLog = log.named("raft");
         Membership membership = parts.membership();
         long localId = membership.localId();
         storage = storage(recovered, membership.view(), parts.backend());
@@ -171,7 +176,7 @@ public final class Consensus implements AutoCloseable {
                                 .checkQuorum(true)
                                 .preVote(settings.isPreVote())
                                 .wireForm(settings.form())
-                                .logger(new RaftLoggerAdapter(surroundings.log().named("raft")))
+                                .logger(new RaftLoggerAdapter(raftLog))
                                 .build());
         if (!recovered.firstMembers().isEmpty()) {
             node.bootstrap(recovered.firstMembers());
@@ -192,30 +197,38 @@ public final class Consensus implements AutoCloseable {
                         hooks::synced,
                         snapshotOrder);
         reads = new ReadIndexer(ids, applied);
+        RaftInbox inbox = new RaftInbox(node, raftLog);
+        StatusPublisher publisher = new StatusPublisher(node, localId, confState, clock, raftLog);
+        if (settings.drivesWorkers()) {
+            publisher.addListener(inbox::follow);
+        }
+        changes = new MemberChanges(inbox, publisher, wal);
         apply =
                 new ApplyLoop(
-                        parts.backend(),
-                        membership,
-                        applied,
-                        parts.installer(),
-                        surroundings.log());
+                        parts.backend(), membership, applied, changes, parts.installer(), log);
+        departure = new Departure(inbox, hooks::removedFromCluster);
+        peers =
+                new PeerInput(
+                        inbox,
+                        publisher,
+                        wal,
+                        new EndedLeader(settings.isPreVote()),
+                        departure,
+                        clock);
+        ProposalQueue proposals = new ProposalQueue(waiters, membership::isRemoved, clock);
+        LateHeartbeats heartbeats =
+                new LateHeartbeats(settings.tickNanos(), hooks::heartbeatLate, log);
         raft =
                 new RaftLoop(
-                        new RaftLoop.Start(node, confState, storage.hardState().commit()),
-                        new RaftLoop.Settings(
-                                localId,
-                                settings.tickNanos(),
-                                settings.electionTicks(),
-                                settings.isPreVote(),
-                                settings.drivesWorkers()),
-                        clock,
-                        surroundings.log(),
+                        node,
+                        storage.hardState().commit(),
+                        new RaftLoop.Timing(clock, settings.tickNanos(), settings.electionTicks()),
+                        new RaftLoop.Input(inbox, peers, proposals, changes, reads),
+                        new RaftOutput(wal, apply, publisher, heartbeats, clock),
+                        publisher,
                         wal,
-                        apply,
-                        new ProposalQueue(waiters, membership::isRemoved, clock),
-                        reads,
-                        new LateHeartbeats(
-                                settings.tickNanos(), hooks::heartbeatLate, surroundings.log()));
+                        applied,
+                        raftLog);
         snapshots =
                 new SnapshotKeeper(
                         settings.snapshots(),
@@ -224,8 +237,7 @@ public final class Consensus implements AutoCloseable {
                         apply,
                         snapshotOrder,
                         raft::progress,
-                        surroundings.log());
-        departure = new Departure(raft, hooks::removedFromCluster);
+                        log);
         member =
                 new ConsensusMember(
                         new ConsensusMember.Identity(
@@ -234,7 +246,7 @@ public final class Consensus implements AutoCloseable {
                                 clock,
                                 settings.requestTimeoutNanos(),
                                 settings.electionTicks() * settings.tickNanos()),
-                        new ConsensusMember.Requests(applied, waiters, ids),
+                        new ConsensusMember.Requests(applied, waiters, changes, ids),
                         apply,
                         raft,
                         departure);
@@ -389,18 +401,12 @@ public final class Consensus implements AutoCloseable {
      * Connects the loops with each other, with the other members, and with the threads that run
      * them.
      *
-     * @param peers sends messages to the other members; it gives theirs to {@link #raftLoop}
+     * @param sender sends messages to the other members; it gives theirs to {@link #receiver}
      */
     public void connect(
-            PeerTransport peers, RaftWaker wakeRaft, Runnable wakeWal, Runnable wakeApply) {
-        transport = peers;
-        raft.connect(
-                transport,
-                wakeRaft,
-                now -> {
-                    member.expire(now);
-                    departure.tick(now);
-                });
+            PeerTransport sender, RaftWaker wakeRaft, Runnable wakeWal, Runnable wakeApply) {
+        transport = sender;
+        raft.connect(transport, wakeRaft, member::expire);
         wal.connect(raft::step, transport::send, apply::install, wakeWal);
         apply.connect(raft, wakeApply);
     }
@@ -436,6 +442,15 @@ public final class Consensus implements AutoCloseable {
     /** This member's requests that wait for their entry to be applied. */
     public Waiters waiters() {
         return responses;
+    }
+
+    /** Receives the other members' messages. */
+    public MessageReceiver receiver() {
+        return peers;
+    }
+
+    MemberChanges memberChanges() {
+        return changes;
     }
 
     /** The loop that owns the raft node. */

@@ -68,15 +68,18 @@ public final class ConsensusMember implements LocalMember {
      *
      * @param applied reads that wait for an entry to be applied
      * @param proposals proposals that wait for their result
+     * @param changes membership changes that wait for theirs
      * @param ids numbers the proposals
      */
-    record Requests(AppliedIndex applied, WaitRegistry proposals, RequestIds ids) {}
+    record Requests(
+            AppliedIndex applied, WaitRegistry proposals, MemberChanges changes, RequestIds ids) {}
 
     private final Identity identity;
     private final Membership membership;
     private final Timeouts timeouts;
     private final AppliedIndex applied;
     private final WaitRegistry waiters;
+    private final MemberChanges changes;
     private final RequestIds ids;
     private final ApplyLoop apply;
     private final RaftLoop raft;
@@ -96,6 +99,7 @@ public final class ConsensusMember implements LocalMember {
         this.timeouts = timeouts;
         this.applied = requests.applied();
         this.waiters = requests.proposals();
+        this.changes = requests.changes();
         this.ids = requests.ids();
         this.apply = apply;
         this.raft = raft;
@@ -206,19 +210,19 @@ public final class ConsensusMember implements LocalMember {
      * @param change the change; its id is ignored
      * @param waiter receives the result, exactly once
      */
-    public void changeMembers(ConfChange change, ApplyLoop.MemberChangeWaiter waiter) {
+    public void changeMembers(ConfChange change, MemberChanges.Waiter waiter) {
         if (refusesRequests()) {
             waiter.failed(RefusedException.of(EtcdError.STOPPED));
             return;
         }
         long id = ids.next();
-        apply.register(id, waiter, timeouts.deadline());
-        raft.proposeConfChange(
+        changes.propose(
                 new ConfChange(id, change.type(), change.nodeId(), change.context()),
-                reason -> apply.failChange(id, reason));
+                waiter,
+                timeouts.deadline());
         if (isStopped) {
             // stop() may have failed all waiters just before this one was registered.
-            apply.failChange(id, RefusedException.of(EtcdError.STOPPED));
+            changes.failAll(RefusedException.of(EtcdError.STOPPED));
         }
     }
 
@@ -313,7 +317,7 @@ public final class ConsensusMember implements LocalMember {
     void expire(long nowNanos) {
         waiters.expire(nowNanos, startNanos -> timeoutReason(startNanos));
         applied.expire(nowNanos);
-        apply.expireChanges(nowNanos, RefusedException.of(EtcdError.TIMEOUT));
+        changes.expire(nowNanos);
     }
 
     /**
@@ -340,7 +344,7 @@ public final class ConsensusMember implements LocalMember {
         RefusedException stopped = RefusedException.of(EtcdError.STOPPED);
         waiters.failAll(stopped);
         applied.failAll(stopped);
-        apply.failAllChanges(stopped);
+        changes.failAll(stopped);
         leaderWaits.failAll(stopped);
     }
 }

@@ -1,5 +1,7 @@
 package dev.plinth.server.consensus;
 
+import dev.plinth.raft.RawNode;
+
 /**
  * Stops a member that was removed from the cluster, once the others no longer need it.
  *
@@ -17,9 +19,11 @@ final class Departure {
     static final long STAY_NANOS_MIN = 1_000_000_000L;
     static final long STAY_NANOS_MAX = 60_000_000_000L;
 
-    private final RaftLoop raft;
+    private final RaftInbox inbox;
     private final Runnable leave;
     private volatile boolean isRemoved;
+    private boolean isTold;
+    private boolean isReleased;
     private boolean isCounting;
     private long removedNanos;
     private boolean isGone;
@@ -27,15 +31,22 @@ final class Departure {
     /**
      * @param leave stops the member
      */
-    Departure(RaftLoop raft, Runnable leave) {
-        this.raft = raft;
+    Departure(RaftInbox inbox, Runnable leave) {
+        this.inbox = inbox;
         this.leave = leave;
     }
 
     /** Call this when this member has applied its own removal. Any thread. */
     void begin() {
         isRemoved = true;
-        raft.leaveVoters();
+        // From now on, it only votes to help the others continue without it.
+        inbox.add(RawNode::removed);
+    }
+
+    /** A peer says that this member was removed. After a learner, voters may still need it. */
+    void told(boolean isByVoter) {
+        isTold = true;
+        isReleased |= isByVoter;
     }
 
     boolean isBegun() {
@@ -44,7 +55,7 @@ final class Departure {
 
     /** Stops the member if it is time. */
     void tick(long nowNanos) {
-        if (isGone || !(isRemoved || raft.isToldRemoved())) {
+        if (isGone || !(isRemoved || isTold)) {
             return;
         }
         if (!isCounting) {
@@ -52,7 +63,7 @@ final class Departure {
             removedNanos = nowNanos;
         }
         long stayed = nowNanos - removedNanos;
-        if (stayed >= (raft.isReleased() ? STAY_NANOS_MIN : STAY_NANOS_MAX)) {
+        if (stayed >= (isReleased ? STAY_NANOS_MIN : STAY_NANOS_MAX)) {
             isGone = true;
             leave.run();
         }

@@ -1,6 +1,7 @@
 package dev.plinth.server.consensus;
 
 import dev.plinth.raft.ConfState;
+import dev.plinth.raft.ProgressStatus;
 import dev.plinth.raft.RawNode;
 import dev.plinth.raft.Role;
 import dev.plinth.raft.SoftState;
@@ -8,12 +9,14 @@ import dev.plinth.server.cluster.MemberIds;
 import dev.plinth.server.observe.Log;
 import dev.plinth.walio.io.Clock;
 import java.util.ArrayList;
+import java.util.Collections;
 import java.util.List;
+import java.util.SortedMap;
 import java.util.function.Consumer;
 
 /**
  * Tells the rest of the member who leads in which term. Only the raft loop uses this, except for
- * {@link #status}.
+ * {@link #status} and {@link #progress}.
  */
 final class StatusPublisher {
     private final RawNode node;
@@ -23,6 +26,7 @@ final class StatusPublisher {
     private final List<Consumer<RaftStatus>> listeners = new ArrayList<>();
     private ConfState members;
     private volatile RaftStatus status = RaftStatus.INITIAL;
+    private volatile SortedMap<Long, ProgressStatus> progress = Collections.emptySortedMap();
 
     StatusPublisher(RawNode node, long localId, ConfState members, Clock clock, Log log) {
         this.node = node;
@@ -40,6 +44,14 @@ final class StatusPublisher {
     /** Any thread. */
     RaftStatus status() {
         return status;
+    }
+
+    SortedMap<Long, ProgressStatus> progress() {
+        return progress;
+    }
+
+    void publishProgress() {
+        progress = status.isLeader() ? node.status().progress() : Collections.emptySortedMap();
     }
 
     ConfState members() {

@@ -10,9 +10,6 @@
  * <p>Each loop is an {@link dev.plinth.server.agent.Agent}. It owns its state, does a limited
  * amount of work in {@code doWork}, and never blocks, except for the log writer's disk calls.
  * Either a thread or a test runs it. Time comes from a clock, and nothing here starts a thread.
- *
- * <p>{@link dev.plinth.server.consensus.ClusterOperations} changes the members of a running
- * cluster, after checks that protect its quorum.
  */
 @NullMarked
 package dev.plinth.server.consensus;

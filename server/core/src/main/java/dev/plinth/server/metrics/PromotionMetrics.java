@@ -1,11 +1,11 @@
 package dev.plinth.server.metrics;
 
 import dev.plinth.server.call.ErrorMapping;
-import dev.plinth.server.consensus.ClusterOperations;
 import dev.plinth.server.member.RefusedException;
 import dev.plinth.server.observe.Counter;
 import dev.plinth.server.observe.Labeled;
 import dev.plinth.server.observe.Metrics;
+import dev.plinth.server.reconfiguration.ClusterOperations;
 
 /** Counts the learners that this member has promoted as the leader, or refused to promote. */
 public final class PromotionMetrics implements ClusterOperations.PromotionListener {

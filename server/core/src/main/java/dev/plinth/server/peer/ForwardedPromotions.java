@@ -1,7 +1,6 @@
 package dev.plinth.server.peer;
 
 import dev.plinth.server.cluster.MemberJson;
-import dev.plinth.server.consensus.ClusterOperations;
 import dev.plinth.server.error.EtcdError;
 import dev.plinth.server.member.ClusterMember;
 import dev.plinth.server.member.LocalMember;
@@ -9,6 +8,7 @@ import dev.plinth.server.member.RefusedException;
 import dev.plinth.server.peer.http.PeerDialer;
 import dev.plinth.server.peer.http.PeerHttp;
 import dev.plinth.server.peer.http.PeerUrl;
+import dev.plinth.server.reconfiguration.ClusterOperations;
 import io.netty.buffer.Unpooled;
 import io.netty.handler.codec.http.HttpHeaderNames;
 import java.util.List;

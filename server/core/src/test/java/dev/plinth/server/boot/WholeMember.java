@@ -15,7 +15,6 @@ import dev.plinth.server.config.FlagException;
 import dev.plinth.server.config.FlagParser;
 import dev.plinth.server.config.FlagTable;
 import dev.plinth.server.config.ServerConfig;
-import dev.plinth.server.consensus.ClusterOperations;
 import dev.plinth.server.consensus.Consensus;
 import dev.plinth.server.consensus.ConsensusMember;
 import dev.plinth.server.consensus.EntryLog;
@@ -35,6 +34,7 @@ import dev.plinth.server.member.StartException;
 import dev.plinth.server.metrics.PromotionMetrics;
 import dev.plinth.server.observe.Log;
 import dev.plinth.server.observe.Metrics;
+import dev.plinth.server.reconfiguration.ClusterOperations;
 import dev.plinth.server.storage.DataDir;
 import dev.plinth.server.storage.EngineOptions;
 import dev.plinth.server.storage.FoundLog;
@@ -271,7 +271,7 @@ public final class WholeMember {
                         around.removal());
         PeerTransport transport =
                 around.network()
-                        .connect(core.consensus().raftLoop(), core.states(), core.received());
+                        .connect(core.consensus().receiver(), core.states(), core.received());
         ConsensusMember member = core.consensus().member();
         LeaseReaper reaper =
                 new LeaseReaper(

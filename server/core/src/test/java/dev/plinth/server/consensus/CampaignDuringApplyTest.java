@@ -29,7 +29,7 @@ final class CampaignDuringApplyTest {
 
     private static void arrive(OneMember member, Message.Builder message) {
         Message arriving = message.from(OTHER).to(OneMember.id(0)).term(TERM).build();
-        assertThat(member.consensus.raftLoop().receive(List.of(arriving), () -> {})).isTrue();
+        assertThat(member.consensus.receiver().receive(List.of(arriving), () -> {})).isTrue();
     }
 
     private static Entry entry(long index) {
@@ -60,7 +60,7 @@ final class CampaignDuringApplyTest {
             member.raftTurn();
             arrive(member, Message.of(MessageType.TIMEOUT_NOW));
             member.consensus.applyLoop().doWork();
-            assertThat(member.consensus.applyLoop().appliedIndex()).isEqualTo(last + ENTRIES);
+            assertThat(member.consensus.member().appliedIndex()).isEqualTo(last + ENTRIES);
             member.raftTurn();
             assertThat(member.consensus.raftLoop().status().leaderId()).isZero();
         }

@@ -32,7 +32,7 @@ final class ChangeWithoutLeaderTest {
                     .member()
                     .changeMembers(
                             ConfChange.of(ConfChangeType.ADD_LEARNER_NODE, 77),
-                            new ApplyLoop.MemberChangeWaiter() {
+                            new MemberChanges.Waiter() {
                                 @Override
                                 public void applied(List<ClusterMember> members) {
                                     responses.add("applied");
@@ -50,7 +50,7 @@ final class ChangeWithoutLeaderTest {
             for (MessageType vote : List.of(MessageType.PRE_VOTE_RESP, MessageType.VOTE_RESP)) {
                 Message yes =
                         Message.of(vote).from(OneMember.id(1)).to(OneMember.id(0)).term(2).build();
-                assertThat(member.consensus.raftLoop().receive(List.of(yes), () -> {})).isTrue();
+                assertThat(member.consensus.receiver().receive(List.of(yes), () -> {})).isTrue();
                 member.settle();
             }
             Entry last = log.durableEntries().getLast();

@@ -103,7 +103,7 @@ class ConsensusTest {
                     .member()
                     .changeMembers(
                             ConfChange.of(ConfChangeType.REMOVE_NODE, OneMember.id(0)),
-                            new ApplyLoop.MemberChangeWaiter() {
+                            new MemberChanges.Waiter() {
                                 @Override
                                 public void applied(List<ClusterMember> members) {
                                     throw new AssertionError("the member has stopped");

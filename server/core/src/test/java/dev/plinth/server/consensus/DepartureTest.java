@@ -98,7 +98,7 @@ final class DepartureTest {
             cluster.addLearner(removed);
             removeUnnoticed(cluster, removed);
             cluster.stop(left);
-            cluster.at(removed).consensus.raftLoop().removed(MemberCluster.LEARNER);
+            cluster.at(removed).consensus.receiver().removed(MemberCluster.LEARNER);
             cluster.pass(4 * ELECTION_NANOS);
             assertThat(cluster.at(removed).hasLeft).isFalse();
             cluster.wire.clear();

@@ -35,7 +35,7 @@ final class EndedLeaderTest {
     private void reportEnded() {
         for (int place = 0; place < 3; place++) {
             if (place != leader) {
-                cluster.at(place).consensus.raftLoop().ended(OneMember.id(leader));
+                cluster.at(place).consensus.receiver().ended(OneMember.id(leader));
             }
         }
         cluster.settle();
@@ -63,7 +63,7 @@ final class EndedLeaderTest {
     @Test
     void aLeaderThatIsHeardStays() {
         long term = cluster.at(leader).consensus.raftLoop().status().term();
-        cluster.at(follower).consensus.raftLoop().ended(OneMember.id(leader));
+        cluster.at(follower).consensus.receiver().ended(OneMember.id(leader));
         cluster.pass(30 * OneMember.TICK_NANOS);
         assertThat(cluster.leaderSeenBy(follower)).isEqualTo(leader);
         assertThat(cluster.at(leader).consensus.raftLoop().status().term()).isEqualTo(term);

@@ -36,9 +36,12 @@ final class HungFollowerTest {
         MemoryLog log = new MemoryLog();
         try (OneMember member = new OneMember(dir.resolve("db"), log, FOUNDERS, false)) {
             member.settle();
-            RaftLoop loop = member.consensus.raftLoop();
             for (int i = 0; i < 20_000; i++) {
-                assertThat(loop.receive(List.of(append(List.of())), () -> {})).isTrue();
+                assertThat(
+                                member.consensus
+                                        .receiver()
+                                        .receive(List.of(append(List.of())), () -> {}))
+                        .isTrue();
                 member.raftTurn();
             }
             member.settle();
@@ -46,7 +49,11 @@ final class HungFollowerTest {
             Entry next =
                     Entry.of(
                             TERM, FOUNDERS + 1, EntryType.NORMAL, Bytes.wrap(new byte[Long.BYTES]));
-            assertThat(loop.receive(List.of(append(List.of(next))), () -> {})).isTrue();
+            assertThat(
+                            member.consensus
+                                    .receiver()
+                                    .receive(List.of(append(List.of(next))), () -> {}))
+                    .isTrue();
             member.settle();
             assertThat(log.durableIndex()).isEqualTo(FOUNDERS + 1);
         }

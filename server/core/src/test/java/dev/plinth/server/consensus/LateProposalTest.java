@@ -119,9 +119,9 @@ final class LateProposalTest {
     void writesDuringAHangOfTheDiskDoNotEndTheLeader() {
         MemoryLog log = new MemoryLog();
         try (OneMember member = only(log)) {
-            RaftLoop loop = member.consensus.raftLoop();
             for (int i = 0; i < 20_000; i++) {
-                assertThat(loop.receive(List.of(forwarded()), () -> {})).isTrue();
+                assertThat(member.consensus.receiver().receive(List.of(forwarded()), () -> {}))
+                        .isTrue();
                 member.raftTurn();
             }
             OneMember.Outcome own = member.propose();
@@ -138,12 +138,12 @@ final class LateProposalTest {
         try (OneMember member = only(log)) {
             Message forwarded = forwarded();
             long before = log.durableIndex();
-            assertThat(member.consensus.raftLoop().receive(List.of(forwarded), () -> {})).isTrue();
+            assertThat(member.consensus.receiver().receive(List.of(forwarded), () -> {})).isTrue();
             member.stall(MessageReceiver.PROPOSAL_WAIT_NANOS_MAX);
             member.settle();
             assertThat(log.durableIndex()).isEqualTo(before);
 
-            assertThat(member.consensus.raftLoop().receive(List.of(forwarded), () -> {})).isTrue();
+            assertThat(member.consensus.receiver().receive(List.of(forwarded), () -> {})).isTrue();
             member.settle();
             assertThat(log.durableIndex()).isEqualTo(before + 1);
         }
@@ -159,7 +159,7 @@ final class LateProposalTest {
                     .member()
                     .changeMembers(
                             ConfChange.of(ConfChangeType.REMOVE_NODE, 77),
-                            new ApplyLoop.MemberChangeWaiter() {
+                            new MemberChanges.Waiter() {
                                 @Override
                                 public void applied(List<ClusterMember> members) {}
 

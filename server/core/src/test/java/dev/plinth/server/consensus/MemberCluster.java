@@ -109,7 +109,7 @@ final class MemberCluster implements AutoCloseable {
                         continue;
                     }
                     if (sent.bytes() > 0 && bytesBetween(from, sent.to()) > LINK_BYTES_MAX) {
-                        at(from).consensus.raftLoop().unreachable(message.to());
+                        at(from).consensus.receiver().unreachable(message.to());
                         continue;
                     }
                     wire.add(sent);
@@ -143,7 +143,7 @@ final class MemberCluster implements AutoCloseable {
         if (removed == place) {
             wire.removeIf(this::isClosed);
         } else {
-            at(removed).consensus.raftLoop().removed(OneMember.id(place));
+            at(removed).consensus.receiver().removed(OneMember.id(place));
         }
     }
 
@@ -215,7 +215,7 @@ final class MemberCluster implements AutoCloseable {
                 .member()
                 .changeMembers(
                         change,
-                        new ApplyLoop.MemberChangeWaiter() {
+                        new MemberChanges.Waiter() {
                             @Override
                             public void applied(List<ClusterMember> left) {}
 
@@ -255,7 +255,7 @@ final class MemberCluster implements AutoCloseable {
         List<Sent> arriving = wire.stream().filter(chosen).toList();
         wire.removeAll(arriving);
         for (Sent sent : arriving) {
-            RaftLoop receiver = at(sent.to()).consensus.raftLoop();
+            MessageReceiver receiver = at(sent.to()).consensus.receiver();
             if (!receiver.receive(List.of(sent.message()), () -> {})) {
                 throw new AssertionError("the inbox of " + sent.to() + " is full");
             }

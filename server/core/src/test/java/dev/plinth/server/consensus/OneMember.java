@@ -192,7 +192,7 @@ final class OneMember implements AutoCloseable {
             throw new AssertionError(e);
         }
         consensus.applyWith(this::apply);
-        consensus.connect(transport.apply(consensus.raftLoop()), () -> {}, () -> {}, () -> {});
+        consensus.connect(transport.apply(consensus.receiver()), () -> {}, () -> {}, () -> {});
         consensus.begin();
     }
 

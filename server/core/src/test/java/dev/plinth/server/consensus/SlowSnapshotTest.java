@@ -31,7 +31,7 @@ final class SlowSnapshotTest {
         cluster.stop(slow);
         writeFor(TICKS);
         cluster.wire.removeIf(sent -> sent.to() == slow);
-        leader.consensus.raftLoop().unreachable(OneMember.id(slow));
+        leader.consensus.receiver().unreachable(OneMember.id(slow));
         writeFor(TICKS);
         assertThat(takeSnapshots()).isEqualTo(1);
     }
@@ -65,30 +65,30 @@ final class SlowSnapshotTest {
 
     @Test
     void noSecondSnapshotIsSentDuringTheInstallation() {
-        leader.consensus.raftLoop().snapshotSent(OneMember.id(slow), true);
+        leader.consensus.receiver().snapshotSent(OneMember.id(slow), true);
         writeFor(TICKS);
         assertThat(takeSnapshots()).isZero();
     }
 
     @Test
     void newSnapshotIsSentAfterAReconnect() {
-        leader.consensus.raftLoop().snapshotSent(OneMember.id(slow), true);
+        leader.consensus.receiver().snapshotSent(OneMember.id(slow), true);
         writeFor(TICKS);
-        leader.consensus.raftLoop().connected(OneMember.id(slow));
+        leader.consensus.receiver().connected(OneMember.id(slow));
         writeFor(TICKS);
         assertThat(takeSnapshots()).isPositive();
     }
 
     @Test
     void newSnapshotIsSentIfTheFirstWasNotDelivered() {
-        leader.consensus.raftLoop().snapshotSent(OneMember.id(slow), false);
+        leader.consensus.receiver().snapshotSent(OneMember.id(slow), false);
         writeFor(TICKS);
         assertThat(takeSnapshots()).isPositive();
     }
 
     @Test
     void newSnapshotIsSentAfterATimeout() {
-        leader.consensus.raftLoop().snapshotSent(OneMember.id(slow), true);
+        leader.consensus.receiver().snapshotSent(OneMember.id(slow), true);
         writeFor((int) (SnapshotDeliveries.INSTALL_NANOS_MAX / OneMember.TICK_NANOS) + TICKS);
         assertThat(takeSnapshots()).isPositive();
     }

@@ -54,7 +54,7 @@ final class StalledLeaderTest {
 
     private void arrive(MessageType type, long term) {
         Message message = Message.of(type).from(OTHER).to(OneMember.id(0)).term(term).build();
-        assertThat(member.consensus.raftLoop().receive(List.of(message), () -> {})).isTrue();
+        assertThat(member.consensus.receiver().receive(List.of(message), () -> {})).isTrue();
     }
 
     private void receive(MessageType type, long term) {
@@ -132,7 +132,12 @@ final class StalledLeaderTest {
         loop.onStatus(published::add);
         arrive(MessageType.HEARTBEAT, TERM + 1);
         // A refused change has no effect, but the status is still published.
-        loop.applyConfChange(1, ConfChange.of(ConfChangeType.ADD_NODE, 0));
+        member.consensus
+                .memberChanges()
+                .rejected(
+                        1,
+                        ConfChange.of(ConfChangeType.ADD_NODE, OTHER),
+                        RefusedException.of(EtcdError.TIMEOUT));
         member.settle();
         assertThat(published).isNotEmpty();
         assertThat(published).noneMatch(status -> status.isLeader() && status.term() > TERM);

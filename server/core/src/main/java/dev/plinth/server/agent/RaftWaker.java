@@ -1,4 +1,4 @@
-package dev.plinth.server.consensus;
+package dev.plinth.server.agent;
 
 /**
  * Makes sure that the raft loop has another turn. A turn is often shorter than a switch to the

@@ -1,4 +1,4 @@
-package dev.plinth.server.consensus;
+package dev.plinth.server.reconfiguration;
 
 import dev.plinth.server.cluster.ClusterView;
 import dev.plinth.server.error.EtcdError;

@@ -1,4 +1,4 @@
-package dev.plinth.server.consensus;
+package dev.plinth.server.reconfiguration;
 
 import dev.plinth.raft.Bytes;
 import dev.plinth.raft.ConfChange;
@@ -8,6 +8,9 @@ import dev.plinth.raft.Status;
 import dev.plinth.server.cluster.ClusterView;
 import dev.plinth.server.cluster.MemberIds;
 import dev.plinth.server.cluster.MemberJson;
+import dev.plinth.server.consensus.ConsensusMember;
+import dev.plinth.server.consensus.MemberChanges;
+import dev.plinth.server.consensus.PeerTransport;
 import dev.plinth.server.error.EtcdError;
 import dev.plinth.server.member.ClusterCalls;
 import dev.plinth.server.member.ClusterMember;
@@ -197,7 +200,7 @@ public final class ClusterOperations implements ClusterCalls {
         CompletableFuture<List<ClusterMember>> outcome = new CompletableFuture<>();
         member.changeMembers(
                 new ConfChange(0, type, id, context == null ? null : Bytes.utf8(context)),
-                new ApplyLoop.MemberChangeWaiter() {
+                new MemberChanges.Waiter() {
                     @Override
                     public void applied(List<ClusterMember> members) {
                         outcome.complete(members);

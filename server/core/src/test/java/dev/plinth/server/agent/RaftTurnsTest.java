@@ -1,9 +1,7 @@
-package dev.plinth.server.consensus;
+package dev.plinth.server.agent;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import dev.plinth.server.agent.SharedAgent;
-import dev.plinth.server.agent.TurnAgent;
 import io.netty.util.concurrent.DefaultEventExecutor;
 import io.netty.util.concurrent.EventExecutor;
 import java.util.List;

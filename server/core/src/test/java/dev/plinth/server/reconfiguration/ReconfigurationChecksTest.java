@@ -1,4 +1,4 @@
-package dev.plinth.server.consensus;
+package dev.plinth.server.reconfiguration;
 
 import static org.assertj.core.api.Assertions.assertThat;
 

@@ -1,6 +1,5 @@
-package dev.plinth.server.consensus;
+package dev.plinth.server.agent;
 
-import dev.plinth.server.agent.SharedAgent;
 import io.netty.util.concurrent.EventExecutor;
 import java.util.ArrayList;
 import java.util.List;
