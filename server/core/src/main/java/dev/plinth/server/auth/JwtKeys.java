@@ -1,99 +1,122 @@
 package dev.plinth.server.auth;
 
-import dev.plinth.server.auth.JwtMethod.Family;
+import com.nimbusds.jose.JOSEException;
+import com.nimbusds.jose.JWSAlgorithm;
+import com.nimbusds.jose.JWSHeader;
+import com.nimbusds.jose.JWSSigner;
+import com.nimbusds.jose.JWSVerifier;
+import com.nimbusds.jose.crypto.ECDSASigner;
+import com.nimbusds.jose.crypto.ECDSAVerifier;
+import com.nimbusds.jose.crypto.MACSigner;
+import com.nimbusds.jose.crypto.MACVerifier;
+import com.nimbusds.jose.crypto.RSASSASigner;
+import com.nimbusds.jose.crypto.RSASSAVerifier;
+import com.nimbusds.jose.crypto.opts.AllowWeakRSAKey;
 import dev.plinth.server.pem.PemException;
 import dev.plinth.server.pem.PemKeys;
 import java.security.GeneralSecurityException;
-import java.security.Key;
-import java.security.KeyFactory;
 import java.security.PrivateKey;
 import java.security.PublicKey;
 import java.security.interfaces.ECPrivateKey;
 import java.security.interfaces.ECPublicKey;
-import java.security.interfaces.RSAPrivateCrtKey;
-import java.security.spec.RSAPublicKeySpec;
-import javax.crypto.spec.SecretKeySpec;
+import java.security.interfaces.RSAPrivateKey;
+import java.security.interfaces.RSAPublicKey;
+import java.util.Arrays;
+import java.util.Set;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The keys for a signing method.
+ * A signing method with its keys.
  *
- * @param signing private or secret key; null if tokens can only be verified
- * @param verifying public or secret key
+ * @param signer null if tokens can only be verified
  */
-record JwtKeys(@Nullable Key signing, Key verifying) {
+record JwtKeys(JWSAlgorithm method, @Nullable JWSSigner signer, JWSVerifier verifier) {
+    private static final String MISSING = "auth: missing key data";
     private static final byte[] PROBE = {'p', 'l', 'i', 'n', 't', 'h'};
+    private static final int HMAC_BLOCK_BYTES_MIN = 64;
 
     /**
-     * Reads the keys for a method. Either file may be missing, unless the public key cannot be
-     * derived from the private one.
+     * Reads the keys for a method. One of the files may be missing.
      *
      * @throws JwtException if there is no key, or it does not match the method
      */
-    static JwtKeys read(
-            JwtMethod method, byte @Nullable [] publicFile, byte @Nullable [] privateFile)
+    static JwtKeys read(String method, byte @Nullable [] publicFile, byte @Nullable [] privateFile)
             throws JwtException {
-        if (method.family == Family.HMAC) {
-            if (privateFile == null || privateFile.length == 0) {
-                throw new JwtException("auth: missing key data");
-            }
-            Key secret = new SecretKeySpec(privateFile, "RAW");
-            return new JwtKeys(secret, secret);
-        }
-        String algorithm = method.family == Family.ED25519 ? "Ed25519" : method.family.name();
-        PrivateKey signing;
-        PublicKey verifying;
+        JWSAlgorithm algorithm = JWSAlgorithm.parse(method);
         try {
-            signing = privateFile == null ? null : PemKeys.privateKey(privateFile, algorithm);
-            verifying = publicFile == null ? null : PemKeys.publicKey(publicFile, algorithm);
-        } catch (PemException e) {
-            throw new JwtException(String.valueOf(e.getMessage()), e);
-        }
-        if (verifying == null) {
-            if (signing == null) {
-                throw new JwtException("auth: missing key data");
-            }
-            verifying = derived(signing);
-        } else if (signing != null && !match(method, signing, verifying)) {
-            throw new JwtException("auth: public and private keys don't match");
-        }
-        checkSize(method, verifying);
-        return new JwtKeys(signing, verifying);
-    }
-
-    private static PublicKey derived(PrivateKey signing) throws JwtException {
-        try {
-            return switch (signing) {
-                case RSAPrivateCrtKey rsa ->
-                        KeyFactory.getInstance("RSA")
-                                .generatePublic(
-                                        new RSAPublicKeySpec(
-                                                rsa.getModulus(), rsa.getPublicExponent()));
-                case ECPrivateKey curve -> CurvePoints.publicKey(curve);
-                default -> EdwardsKeys.publicKey(signing);
+            return switch (method.substring(0, 2)) {
+                case "HS" -> ofSecret(algorithm, privateFile);
+                case "RS", "PS" -> ofPair(algorithm, "RSA", publicFile, privateFile);
+                case "ES" -> ofPair(algorithm, "EC", publicFile, privateFile);
+                default -> ofPair(algorithm, "Ed25519", publicFile, privateFile);
             };
+        } catch (PemException | JOSEException e) {
+            throw new JwtException(String.valueOf(e.getMessage()), e);
         } catch (GeneralSecurityException e) {
             throw new JwtException("the public key cannot be had from the private one", e);
         }
     }
 
-    private static boolean match(JwtMethod method, PrivateKey signing, PublicKey verifying)
-            throws JwtException {
-        try {
-            return method.verifies(verifying, PROBE, method.sign(signing, PROBE));
-        } catch (GeneralSecurityException _) {
-            return false;
+    private static JwtKeys ofSecret(JWSAlgorithm method, byte @Nullable [] file)
+            throws JwtException, JOSEException {
+        if (file == null || file.length == 0) {
+            throw new JwtException(MISSING);
         }
+        // etcd accepts short secrets and Nimbus does not. HMAC pads them with zeros anyway.
+        byte[] secret = Arrays.copyOf(file, Math.max(file.length, HMAC_BLOCK_BYTES_MIN));
+        return new JwtKeys(method, new MACSigner(secret), new MACVerifier(secret));
     }
 
-    /** An elliptic curve must be the one that the method requires. */
-    private static void checkSize(JwtMethod method, PublicKey verifying) throws JwtException {
-        if (verifying instanceof ECPublicKey curve) {
-            int bits = curve.getParams().getCurve().getField().getFieldSize();
-            if (bits != method.bits) {
-                throw new JwtException(
-                        "key of " + bits + " bits for the signing method " + method.name());
+    private static JwtKeys ofPair(
+            JWSAlgorithm method,
+            String type,
+            byte @Nullable [] publicFile,
+            byte @Nullable [] privateFile)
+            throws JwtException, PemException, JOSEException, GeneralSecurityException {
+        PrivateKey signing = privateFile == null ? null : PemKeys.privateKey(privateFile, type);
+        PublicKey verifying = publicFile == null ? null : PemKeys.publicKey(publicFile, type);
+        if (signing == null) {
+            if (verifying == null) {
+                throw new JwtException(MISSING);
             }
+            return new JwtKeys(method, null, verifier(method, verifying));
+        }
+        JWSSigner signer =
+                switch (signing) {
+                    case RSAPrivateKey rsa ->
+                            new RSASSASigner(rsa, Set.of(AllowWeakRSAKey.getInstance()));
+                    case ECPrivateKey curve -> new ECDSASigner(curve);
+                    default -> new JdkEd25519(signing);
+                };
+        JWSVerifier verifier =
+                verifier(method, verifying == null ? PublicKeys.of(signing) : verifying);
+        if (verifying != null && !match(new JWSHeader(method), signer, verifier)) {
+            throw new JwtException("auth: public and private keys don't match");
+        }
+        return new JwtKeys(method, signer, verifier);
+    }
+
+    private static JWSVerifier verifier(JWSAlgorithm method, PublicKey key)
+            throws JwtException, JOSEException {
+        JWSVerifier verifier =
+                switch (key) {
+                    case RSAPublicKey rsa -> new RSASSAVerifier(rsa);
+                    case ECPublicKey curve -> new ECDSAVerifier(curve);
+                    default -> new JdkEd25519(key);
+                };
+        if (key instanceof ECPublicKey curve
+                && !verifier.supportedJWSAlgorithms().contains(method)) {
+            int bits = curve.getParams().getCurve().getField().getFieldSize();
+            throw new JwtException("key of " + bits + " bits for the signing method " + method);
+        }
+        return verifier;
+    }
+
+    private static boolean match(JWSHeader header, JWSSigner signer, JWSVerifier verifier) {
+        try {
+            return verifier.verify(header, PROBE, signer.sign(header, PROBE));
+        } catch (JOSEException _) {
+            return false;
         }
     }
 }

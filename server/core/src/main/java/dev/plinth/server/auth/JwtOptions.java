@@ -9,7 +9,8 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * The options in {@code --auth-token jwt,…}: {@code sign-method} (required), {@code pub-key} and
- * {@code priv-key} (files), {@code ttl} (5 minutes by default).
+ * {@code priv-key} (files), {@code ttl} (5 minutes by default). Every start parses them, so this
+ * class must not use Nimbus.
  */
 public record JwtOptions(Map<String, String> values) {
     private static final String INVALID = "auth: invalid auth options";
@@ -73,15 +74,15 @@ public record JwtOptions(Map<String, String> values) {
      */
     public JwtTokens tokens(KeyFile files, Duration durations, LongSupplier wallMillis)
             throws JwtException {
-        JwtMethod method = JwtMethod.named(values.getOrDefault(SIGN_METHOD, ""));
-        if (method == null) {
+        String method = values.getOrDefault(SIGN_METHOD, "");
+        if (!method.matches("(RS|PS|ES|HS)(256|384|512)|EdDSA")) {
             throw new JwtException(INVALID);
         }
         String ttl = values.getOrDefault(TTL, "");
         long ttlMillis =
                 ttl.isEmpty() ? TTL_DEFAULT_MILLIS : durations.nanos(ttl) / NANOS_PER_MILLI;
         JwtKeys keys = JwtKeys.read(method, file(PUBLIC_KEY, files), file(PRIVATE_KEY, files));
-        return new JwtTokens(method, keys, ttlMillis, wallMillis);
+        return new JwtTokens(keys, ttlMillis, wallMillis);
     }
 
     private byte @Nullable [] file(String option, KeyFile files) throws JwtException {

@@ -9,11 +9,16 @@ import java.security.GeneralSecurityException;
 import java.security.Key;
 import java.security.KeyPair;
 import java.security.KeyPairGenerator;
+import java.security.spec.AlgorithmParameterSpec;
 import java.security.spec.ECGenParameterSpec;
+import java.security.spec.NamedParameterSpec;
+import java.security.spec.RSAKeyGenParameterSpec;
 import java.util.Base64;
 import java.util.HashMap;
 import java.util.Map;
 import java.util.concurrent.atomic.AtomicLong;
+import javax.crypto.Mac;
+import javax.crypto.spec.SecretKeySpec;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
@@ -25,23 +30,43 @@ class JwtTokensTest {
     private final AtomicLong nowMillis = new AtomicLong(1_700_000_000_000L);
     private final Map<String, byte[]> files = new HashMap<>();
 
+    /** The methods of RFC 7518 and RFC 8037 that etcd has. */
+    enum JwtMethod {
+        RS256,
+        RS384,
+        RS512,
+        PS256,
+        PS384,
+        PS512,
+        ES256,
+        ES384,
+        ES512,
+        EdDSA,
+        HS256,
+        HS384,
+        HS512
+    }
+
     private static KeyPair pair(JwtMethod method) throws GeneralSecurityException {
-        KeyPairGenerator generator =
-                switch (method.family) {
-                    case RSA -> KeyPairGenerator.getInstance("RSA");
-                    case EC -> KeyPairGenerator.getInstance("EC");
-                    default -> KeyPairGenerator.getInstance("Ed25519");
-                };
-        switch (method.family) {
-            case RSA -> generator.initialize(2048);
-            case EC -> generator.initialize(new ECGenParameterSpec("secp" + method.bits + "r1"));
-            default -> {}
-        }
+        return switch (method) {
+            case ES256 -> pair("EC", new ECGenParameterSpec("secp256r1"));
+            case ES384 -> pair("EC", new ECGenParameterSpec("secp384r1"));
+            case ES512 -> pair("EC", new ECGenParameterSpec("secp521r1"));
+            case EdDSA -> pair("Ed25519", NamedParameterSpec.ED25519);
+            // Below Nimbus's usual minimum, which etcd does not have. Enough for PS512.
+            default -> pair("RSA", new RSAKeyGenParameterSpec(1088, RSAKeyGenParameterSpec.F4));
+        };
+    }
+
+    private static KeyPair pair(String type, AlgorithmParameterSpec size)
+            throws GeneralSecurityException {
+        KeyPairGenerator generator = KeyPairGenerator.getInstance(type);
+        generator.initialize(size);
         return generator.generateKeyPair();
     }
 
     private void writeKeys(JwtMethod method) throws GeneralSecurityException {
-        if (method.family == JwtMethod.Family.HMAC) {
+        if (method.name().startsWith("HS")) {
             files.put("priv", "a secret of some length, in raw bytes".getBytes(UTF_8));
         } else {
             KeyPair pair = pair(method);
@@ -93,6 +118,8 @@ class JwtTokensTest {
         assertInvalid(tokens, otherClaims);
         assertInvalid(tokens, token.substring(0, point));
         assertInvalid(tokens, token.substring(0, point + 1));
+        assertInvalid(tokens, token + "!");
+        assertInvalid(tokens, URL.encodeToString("null".getBytes(UTF_8)) + ".e30.AA");
         assertInvalid(tokens, "");
         assertInvalid(tokens, "..");
     }
@@ -112,6 +139,41 @@ class JwtTokensTest {
         assertThat(verifier.caller(token, 1).user()).isEqualTo("bob");
         assertThatThrownBy(() -> verifier.complete("", "bob", 1))
                 .hasMessage("auth: token signing attempted with verify-only key");
+    }
+
+    private static String signedByHand(String bits, String claims) throws GeneralSecurityException {
+        String header = "{\"alg\":\"HS" + bits + "\",\"typ\":\"JWT\"}";
+        String signed =
+                URL.encodeToString(header.getBytes(UTF_8))
+                        + "."
+                        + URL.encodeToString(claims.getBytes(UTF_8));
+        Mac mac = Mac.getInstance("HmacSHA" + bits);
+        mac.init(new SecretKeySpec("short".getBytes(UTF_8), "RAW"));
+        return signed + "." + URL.encodeToString(mac.doFinal(signed.getBytes(UTF_8)));
+    }
+
+    @ParameterizedTest
+    @CsvSource({"256", "384", "512"})
+    void tokenHasEtcdsFieldsAlsoWithAShortSecret(String bits) throws Exception {
+        files.put("priv", "short".getBytes(UTF_8));
+        assertThat(tokens(",priv-key=priv,sign-method=HS" + bits).complete("", "alice", 7))
+                .isEqualTo(
+                        signedByHand(
+                                bits,
+                                "{\"exp\":1700000300,\"revision\":7,\"username\":\"alice\"}"));
+    }
+
+    @Test
+    void claimsOfAnotherIssuerAreChecked() throws Exception {
+        files.put("priv", "short".getBytes(UTF_8));
+        JwtTokens tokens = tokens(",priv-key=priv,sign-method=HS256");
+        String claims = "{\"username\":\"u\",\"revision\":2,";
+        assertThat(tokens.caller(signedByHand("256", claims + "\"nbf\":1700000000}"), 1))
+                .isEqualTo(new Caller("u", 2));
+        assertInvalid(tokens, signedByHand("256", claims + "\"nbf\":1700000001}"));
+        assertInvalid(tokens, signedByHand("256", claims + "\"exp\":1700000000}"));
+        assertInvalid(tokens, signedByHand("256", claims + "\"exp\":\"never\"}"));
+        assertInvalid(tokens, signedByHand("256", "{\"username\":\"u\"}"));
     }
 
     @Test
