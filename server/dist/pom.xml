@@ -38,20 +38,24 @@
 
   <build>
     <plugins>
-      <!-- Lists all libraries. The script assemble turns the list into plinth.cdx.json, for vulnerability scanners. -->
+      <!-- Lists all libraries, for vulnerability scanners. The script assemble puts the list into the release. -->
       <plugin>
-        <groupId>org.apache.maven.plugins</groupId>
-        <artifactId>maven-dependency-plugin</artifactId>
+        <groupId>org.cyclonedx</groupId>
+        <artifactId>cyclonedx-maven-plugin</artifactId>
+        <version>2.9.3</version>
         <executions>
           <execution>
-            <id>dependencies</id>
             <phase>prepare-package</phase>
             <goals>
-              <goal>list</goal>
+              <goal>makeBom</goal>
             </goals>
             <configuration>
-              <includeScope>runtime</includeScope>
-              <outputFile>${project.build.directory}/dependencies.txt</outputFile>
+              <projectType>application</projectType>
+              <outputFormat>json</outputFormat>
+              <includeProvidedScope>false</includeProvidedScope>
+              <includeBomSerialNumber>false</includeBomSerialNumber>
+              <skipNotDeployed>false</skipNotDeployed>
+              <skipAttach>true</skipAttach>
             </configuration>
           </execution>
         </executions>
