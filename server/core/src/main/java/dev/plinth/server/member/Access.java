@@ -9,7 +9,7 @@ public enum Access {
     /** Any user who is logged in or has a certificate with a user name. */
     USER("any user"),
     /** A user with permissions for the keys in the request. */
-    KEYS("a user with rights on the keys"),
+    KEYS("a user with permission for the keys"),
     /** A user with the root role. */
     ROOT("root"),
     /** Anyone who knows the cluster id. If peers need certificates, only members. */

@@ -68,10 +68,10 @@ public final class EndpointTable {
         }
         text.append("\n### Client port: the rest\n\n");
         text.append(
-                "| path | who may call it | only with | port for metrics |\n|---|---|---|---|\n");
+                "| path | who may call it | only with | also on the metrics port |\n|---|---|---|---|\n");
         for (HttpRoute http : HttpRoute.values()) {
             List<String> cells = new ArrayList<>(cells(http.route()));
-            cells.add(http.isOnMetricsPort() ? "too" : "");
+            cells.add(http.isOnMetricsPort() ? "yes" : "");
             row(text, cells.toArray(String[]::new));
         }
         text.append("\n### Peer port\n\n");
