@@ -9,7 +9,9 @@ import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
+import java.util.Comparator;
 import java.util.List;
+import java.util.regex.Pattern;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
 
@@ -21,7 +23,25 @@ import org.junit.jupiter.api.Test;
 class LimitsTest {
     private static final Path TOP = Launcher.ofProject().resolveSibling("");
     private static final Path DOCUMENT = TOP.resolve("docs/limits.md");
-    private static final String TABLE = "| what | default | from | past it |\n|---|---|---|---|\n";
+    private static final String HEAD =
+            "| limit | default | set by | beyond the limit |\n|---|---|---|---|\n";
+    private static final Pattern TABLE = Pattern.compile(Pattern.quote(HEAD) + "(?:\\|.*\n)*");
+
+    /** The limits that ordinary use can hit. They lead the page, in this order. */
+    private static final List<String> MAIN =
+            List.of(
+                    "ConfigRules.DEFAULT_QUOTA_BYTES",
+                    "--max-request-bytes",
+                    "--max-txn-ops",
+                    "ConsensusMember.APPLY_GAP_MAX",
+                    "ListenerOptions.HEAP_BYTES_PER_STREAM",
+                    "ClientPort.RESERVED_FILES",
+                    "--grpc-keepalive-min-time",
+                    "HeldRevisions.WAIT_NANOS_MAX",
+                    "--auth-token-ttl",
+                    "Passwords.PASSWORD_BYTES_MAX",
+                    "--max-learners",
+                    "--snapshot-catchup-entries");
 
     @Test
     void tableMatchesTheCode() {
@@ -36,34 +56,40 @@ class LimitsTest {
 
     @Test
     void documentMatchesTheTable() throws IOException {
+        List<Limit> main =
+                LimitTable.all().stream()
+                        .filter(limit -> MAIN.contains(source(limit)))
+                        .sorted(Comparator.comparingInt(limit -> MAIN.indexOf(source(limit))))
+                        .toList();
+        assertThat(main).extracting(LimitsTest::source).isEqualTo(MAIN);
+        List<Limit> others = new ArrayList<>(LimitTable.all());
+        others.removeAll(main);
+
         String text = Files.readString(DOCUMENT);
-        int begin = text.indexOf(TABLE) + TABLE.length();
-        assertThat(begin).as("a table with the columns %s", TABLE).isGreaterThan(TABLE.length());
-        int end = text.indexOf("\n\n", begin);
-        String expected = rows();
+        String[] prose = TABLE.split(text, -1);
+        assertThat(prose).as("the text around two tables that begin with %s", HEAD).hasSize(3);
+        String expected = prose[0] + table(main) + prose[1] + table(others) + prose[2];
         if (Boolean.getBoolean("limits.rewrite")) {
-            Files.writeString(
-                    DOCUMENT,
-                    text.substring(0, begin) + expected + (end < 0 ? "" : text.substring(end)));
-            return;
+            Files.writeString(DOCUMENT, expected);
+        } else {
+            assertThat(text).isEqualTo(expected);
         }
-        assertThat(end < 0 ? text.substring(begin).stripTrailing() : text.substring(begin, end))
-                .isEqualTo(expected);
     }
 
-    private static String rows() {
-        List<String> rows = new ArrayList<>();
-        for (Limit limit : LimitTable.all()) {
-            String source = limit.source();
-            String shown =
-                    source.startsWith("--")
-                            ? source
-                            : source.substring(source.lastIndexOf('.') + 1).replace('#', '.');
-            rows.add(
-                    "| %s | %s | `%s` | %s |"
-                            .formatted(limit.name(), limit.readable(), shown, limit.beyond()));
+    private static String table(List<Limit> limits) {
+        StringBuilder text = new StringBuilder(HEAD);
+        for (Limit limit : limits) {
+            text.append(
+                    "| %s | %s | `%s` | %s |\n"
+                            .formatted(
+                                    limit.name(), limit.readable(), source(limit), limit.beyond()));
         }
-        return String.join("\n", rows);
+        return text.toString();
+    }
+
+    /** The flag, or the constant without its package. */
+    private static String source(Limit limit) {
+        return limit.source().substring(limit.source().lastIndexOf('.') + 1).replace('#', '.');
     }
 
     @Test

@@ -22,8 +22,8 @@ import java.util.TreeSet;
 import org.junit.jupiter.api.Test;
 
 /**
- * Checks that the tables in docs/compatibility.md match the lists that {@link SurfaceIT} checks
- * against a running member. {@code -Dtest.args=-Dplinth.docs.rewrite=true} regenerates them.
+ * Checks that the tables in docs/compatibility-list.md match the lists that {@link SurfaceIT}
+ * checks against a running member. {@code -Dtest.args=-Dplinth.docs.rewrite=true} regenerates them.
  */
 class CompatibilityDocumentTest {
     private static final String BEGIN = "<!-- made by CompatibilityDocumentTest: begin -->\n";
@@ -31,7 +31,7 @@ class CompatibilityDocumentTest {
 
     @Test
     void tablesMatchTheTestedLists() throws IOException {
-        Path document = Launcher.ofProject().resolveSibling("docs/compatibility.md");
+        Path document = Launcher.ofProject().resolveSibling("docs/compatibility-list.md");
         String text = Files.readString(document);
         assertThat(text).contains(BEGIN).contains(END);
         String before = text.substring(0, text.indexOf(BEGIN) + BEGIN.length());
@@ -42,6 +42,17 @@ class CompatibilityDocumentTest {
         } else {
             assertThat(text).isEqualTo(expected);
         }
+    }
+
+    @Test
+    void everyDifferenceIsOnTheShortPage() throws IOException {
+        List<String> different =
+                tables().lines()
+                        .filter(row -> row.contains("| different") || row.contains("| missing"))
+                        .map(row -> "`" + row.split("`", -1)[1] + "`")
+                        .toList();
+        assertThat(Files.readString(Launcher.ofProject().resolveSibling("docs/compatibility.md")))
+                .contains(different);
     }
 
     /** {@link EndpointsIT} compares the descriptions with the real etcd. */
@@ -74,7 +85,7 @@ class CompatibilityDocumentTest {
             row(
                     text,
                     code(call[0]),
-                    call[1].equals("-") ? "gRPC alone" : code(call[1].replace(" ", "`, `")),
+                    call[1].equals("-") ? "none" : code(call[1].replace(" ", "`, `")),
                     verdict(gaps, call[0]));
         }
         Map<String, String> effects = new HashMap<>();
@@ -107,7 +118,7 @@ class CompatibilityDocumentTest {
             return "beyond";
         }
         return flag.standing() instanceof GoFlag.Standing.Inert(String instead)
-                ? "different: taken, " + instead
+                ? "different: accepted, but " + instead
                 : verdict(gaps, "--" + flag.name());
     }
 

@@ -27,7 +27,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /**
- * Checks the table of commands in docs/compatibility.md. It shows the commands of etcdctl and
+ * Checks the table of commands in docs/compatibility-list.md. It shows the commands of etcdctl and
  * etcdutl 3.7 (listed in {@code surface/commands.txt}) next to ours. Our commands are those with a
  * manual page. {@code -Dplinth.docs.rewrite=true} updates the table.
  */
@@ -42,7 +42,7 @@ class CommandsDocumentTest {
 
     @Test
     void theTableSaysWhatTheToolsHave() throws IOException {
-        Path document = Launcher.ofProject().resolveSibling("docs/compatibility.md");
+        Path document = Launcher.ofProject().resolveSibling("docs/compatibility-list.md");
         String text = Files.readString(document);
         assertThat(text).contains(BEGIN).contains(END);
         String expected =
