@@ -2,7 +2,7 @@ package dev.plinth.nativebench;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import dev.plinth.server.interop.CommandRun;
+import dev.plinth.server.harness.CommandRun;
 import dev.plinth.walio.peers.Launcher;
 import java.io.IOException;
 import java.nio.file.Files;

@@ -1,7 +1,7 @@
 package dev.plinth.proxy;
 
+import dev.plinth.server.harness.LoopbackPorts;
 import dev.plinth.tools.replay.TestServer;
-import dev.plinth.walio.peers.LoopbackPorts;
 import dev.plinth.walio.peers.Peers;
 import java.io.IOException;
 import java.nio.file.Path;

@@ -2,8 +2,8 @@ package dev.plinth.proxy;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import dev.plinth.server.harness.LoopbackPorts;
 import dev.plinth.tools.replay.TestServer;
-import dev.plinth.walio.peers.LoopbackPorts;
 import java.io.IOException;
 import java.net.InetAddress;
 import java.net.Socket;

@@ -2,12 +2,12 @@ package dev.plinth.proxy;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import dev.plinth.server.interop.CommandRun;
-import dev.plinth.server.interop.Http;
-import dev.plinth.server.interop.NameServer;
-import dev.plinth.server.interop.ServerProcess;
+import dev.plinth.server.harness.CommandRun;
+import dev.plinth.server.harness.Http;
+import dev.plinth.server.harness.LoopbackPorts;
+import dev.plinth.server.harness.NameServer;
+import dev.plinth.server.harness.ServerProcess;
 import dev.plinth.walio.peers.Launcher;
-import dev.plinth.walio.peers.LoopbackPorts;
 import dev.plinth.walio.peers.Peers;
 import java.nio.file.Files;
 import java.nio.file.Path;

@@ -8,7 +8,7 @@ import dev.plinth.client.Range;
 import dev.plinth.client.WatchCursor;
 import dev.plinth.client.WatchSignal;
 import dev.plinth.client.WatchSpec;
-import dev.plinth.server.interop.Http;
+import dev.plinth.server.harness.Http;
 import dev.plinth.server.testing.NamedCall;
 import dev.plinth.tools.replay.TestServer;
 import io.grpc.ManagedChannel;

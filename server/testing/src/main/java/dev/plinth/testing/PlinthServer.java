@@ -5,6 +5,7 @@ import dev.plinth.server.boot.EmbeddedMember;
 import dev.plinth.server.member.StartException;
 import dev.plinth.server.observe.LogLevel;
 import dev.plinth.server.observe.LogSink;
+import dev.plinth.server.ports.FreePorts;
 import java.io.IOException;
 import java.io.OutputStream;
 import java.io.UncheckedIOException;
@@ -39,13 +40,21 @@ public final class PlinthServer implements AutoCloseable {
     private static final class Slot {
         final String name;
         final Path data;
-        final MemberPorts ports;
+        final FreePorts ports;
         @Nullable EmbeddedMember running;
 
-        Slot(String name, Path data, MemberPorts ports) {
+        Slot(String name, Path data, FreePorts ports) {
             this.name = name;
             this.data = data;
             this.ports = ports;
+        }
+
+        String endpoint() {
+            return "127.0.0.1:" + ports.get(0);
+        }
+
+        String peerUrl() {
+            return "http://127.0.0.1:" + ports.get(1);
         }
     }
 
@@ -86,12 +95,12 @@ public final class PlinthServer implements AutoCloseable {
 
     /** Returns the address of the first member, {@code host:port}. */
     public String endpoint() {
-        return slots.getFirst().ports.endpoint();
+        return slots.getFirst().endpoint();
     }
 
     /** Returns the addresses of all members, {@code host:port}, in order of their numbers. */
     public List<String> endpoints() {
-        return slots.stream().map(slot -> slot.ports.endpoint()).toList();
+        return slots.stream().map(slot -> slot.endpoint()).toList();
     }
 
     /**
@@ -170,15 +179,14 @@ public final class PlinthServer implements AutoCloseable {
         boolean isAlone = slots.size() == 1;
         flags.put("name", slot.name);
         flags.put("data-dir", slot.data.toString());
-        flags.put("listen-client-urls", slot.ports.clientUrl());
-        flags.put("advertise-client-urls", slot.ports.clientUrl());
-        flags.put("listen-peer-urls", slot.ports.peerUrl());
-        flags.put("initial-advertise-peer-urls", slot.ports.peerUrl());
+        flags.put("listen-client-urls", "http://" + slot.endpoint());
+        flags.put("advertise-client-urls", "http://" + slot.endpoint());
+        flags.put("listen-peer-urls", slot.peerUrl());
+        flags.put("initial-advertise-peer-urls", slot.peerUrl());
         flags.put(
                 "initial-cluster",
                 String.join(
-                        ",",
-                        slots.stream().map(one -> one.name + "=" + one.ports.peerUrl()).toList()));
+                        ",", slots.stream().map(one -> one.name + "=" + one.peerUrl()).toList()));
         flags.put("initial-cluster-token", root.getFileName().toString());
         // A single member needs no votes; several may have to wait for a CPU core.
         flags.put("heartbeat-interval", isAlone ? "10" : "50");
@@ -218,6 +226,7 @@ public final class PlinthServer implements AutoCloseable {
     @Override
     public void close() {
         stopAll();
+        slots.forEach(slot -> slot.ports.close());
         if (isTemporary) {
             remove(root);
         }
@@ -332,11 +341,15 @@ public final class PlinthServer implements AutoCloseable {
             } catch (IOException e) {
                 throw new UncheckedIOException("no folder for temporary data", e);
             }
-            int number = 0;
-            for (MemberPorts ports : MemberPorts.draw(members)) {
-                number++;
-                String name = "m" + number;
-                server.slots.add(new Slot(name, server.root.resolve(name), ports));
+            try {
+                for (int number = 1; number <= members; number++) {
+                    String name = "m" + number;
+                    server.slots.add(
+                            new Slot(name, server.root.resolve(name), FreePorts.reserve(2)));
+                }
+            } catch (IOException e) {
+                server.close();
+                throw new UncheckedIOException("no free ports on loopback", e);
             }
             return server;
         }

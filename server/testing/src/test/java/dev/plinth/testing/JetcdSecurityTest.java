@@ -6,6 +6,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import dev.plinth.server.boot.EmbeddedMember;
+import dev.plinth.server.harness.LoopbackPorts;
 import dev.plinth.server.observe.LogLevel;
 import dev.plinth.server.observe.LogSink;
 import dev.plinth.server.testing.TestAuthority;
@@ -84,8 +85,9 @@ class JetcdSecurityTest {
         TestAuthority stranger = new TestAuthority(dir, "strange");
         TestAuthority.Identity server = authority.issue("server", "server", "127.0.0.1");
         TestAuthority.Identity client = authority.issue("client", "client");
-        MemberPorts ports = MemberPorts.draw(1).getFirst();
-        String address = "https://" + ports.endpoint();
+        String endpoint = "127.0.0.1:" + LoopbackPorts.free();
+        String peerUrl = "http://127.0.0.1:" + LoopbackPorts.free();
+        String address = "https://" + endpoint;
         LogSink silent =
                 new LogSink(
                         InstantSource.system(),
@@ -97,9 +99,9 @@ class JetcdSecurityTest {
                                 "--data-dir=" + dir.resolve("data"),
                                 "--listen-client-urls=" + address,
                                 "--advertise-client-urls=" + address,
-                                "--listen-peer-urls=" + ports.peerUrl(),
-                                "--initial-advertise-peer-urls=" + ports.peerUrl(),
-                                "--initial-cluster=default=" + ports.peerUrl(),
+                                "--listen-peer-urls=" + peerUrl,
+                                "--initial-advertise-peer-urls=" + peerUrl,
+                                "--initial-cluster=default=" + peerUrl,
                                 "--unsafe-no-fsync",
                                 "--cert-file=" + server.certificate(),
                                 "--key-file=" + server.key(),

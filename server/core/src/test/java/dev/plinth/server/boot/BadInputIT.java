@@ -2,9 +2,9 @@ package dev.plinth.server.boot;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import dev.plinth.server.interop.ServerProcess;
+import dev.plinth.server.harness.LoopbackPorts;
+import dev.plinth.server.harness.ServerProcess;
 import dev.plinth.walio.peers.Launcher;
-import dev.plinth.walio.peers.LoopbackPorts;
 import dev.plinth.walio.peers.Peers;
 import java.io.IOException;
 import java.io.RandomAccessFile;

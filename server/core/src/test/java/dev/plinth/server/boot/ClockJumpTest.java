@@ -17,6 +17,7 @@ import dev.plinth.api.etcdserverpb.WatchGrpc;
 import dev.plinth.api.etcdserverpb.WatchRequest;
 import dev.plinth.api.etcdserverpb.WatchResponse;
 import dev.plinth.api.mvccpb.Event;
+import dev.plinth.server.harness.LoopbackPorts;
 import dev.plinth.server.member.StartException;
 import dev.plinth.server.observe.LogLevel;
 import dev.plinth.server.observe.LogSink;
@@ -25,8 +26,6 @@ import io.grpc.ManagedChannel;
 import io.grpc.netty.NettyChannelBuilder;
 import io.grpc.stub.StreamObserver;
 import java.io.IOException;
-import java.net.InetAddress;
-import java.net.ServerSocket;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.time.InstantSource;
@@ -113,8 +112,8 @@ class ClockJumpTest {
         List<Integer> ports = new ArrayList<>();
         List<String> cluster = new ArrayList<>();
         for (int i = 0; i < 3; i++) {
-            ports.add(freePort());
-            ports.add(freePort());
+            ports.add(LoopbackPorts.free());
+            ports.add(LoopbackPorts.free());
             cluster.add("m%d=http://127.0.0.1:%d".formatted(i, ports.get(2 * i)));
         }
         for (int i = 0; i < 3; i++) {
@@ -273,11 +272,5 @@ class ClockJumpTest {
         assertThat(Duration.ofNanos(System.nanoTime() - begin))
                 .isGreaterThanOrEqualTo(Duration.ofSeconds(SHORT_LEASE_SECONDS));
         watch.onCompleted();
-    }
-
-    private static int freePort() throws IOException {
-        try (ServerSocket socket = new ServerSocket(0, 1, InetAddress.getLoopbackAddress())) {
-            return socket.getLocalPort();
-        }
     }
 }

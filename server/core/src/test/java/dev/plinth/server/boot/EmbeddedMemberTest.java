@@ -3,10 +3,10 @@ package dev.plinth.server.boot;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import dev.plinth.server.harness.LoopbackPorts;
 import dev.plinth.server.observe.LogLevel;
 import dev.plinth.server.observe.LogSink;
 import dev.plinth.server.testing.AwaitedLines;
-import dev.plinth.walio.peers.LoopbackPorts;
 import java.net.ConnectException;
 import java.net.InetAddress;
 import java.net.Socket;

@@ -10,7 +10,7 @@ import dev.plinth.api.etcdserverpb.RangeResponse;
 import dev.plinth.api.etcdserverpb.RequestOp;
 import dev.plinth.api.etcdserverpb.TxnRequest;
 import dev.plinth.api.mvccpb.KeyValue;
-import dev.plinth.server.interop.ServerProcess;
+import dev.plinth.server.harness.ServerProcess;
 import io.grpc.ManagedChannel;
 import io.grpc.StatusRuntimeException;
 import io.grpc.netty.NettyChannelBuilder;

@@ -12,13 +12,12 @@ import dev.plinth.server.config.FlagTable;
 import dev.plinth.server.config.GoDuration;
 import dev.plinth.server.config.GoFlag;
 import dev.plinth.server.config.ServerConfig;
+import dev.plinth.server.harness.LoopbackPorts;
 import dev.plinth.server.member.StartException;
 import dev.plinth.server.observe.LogLevel;
 import dev.plinth.server.observe.LogSink;
 import java.io.IOException;
 import java.math.BigInteger;
-import java.net.InetAddress;
-import java.net.ServerSocket;
 import java.net.URI;
 import java.net.http.HttpClient;
 import java.net.http.HttpRequest;
@@ -141,7 +140,7 @@ class NumericFlagsTest {
 
     /** Starts a member with these flags and returns its response to a put. */
     private String putWith(List<String> given) throws Exception {
-        int port = freePort();
+        int port = LoopbackPorts.free();
         List<String> flags =
                 new ArrayList<>(
                         List.of(
@@ -218,12 +217,6 @@ class NumericFlagsTest {
                         .POST(HttpRequest.BodyPublishers.ofString("{\"key\":\"YQ==\"}"))
                         .build();
         return HTTP.send(request, BodyHandlers.ofString()).body();
-    }
-
-    private static int freePort() throws IOException {
-        try (ServerSocket socket = new ServerSocket(0, 1, InetAddress.getLoopbackAddress())) {
-            return socket.getLocalPort();
-        }
     }
 
     private static LogSink quiet() {

@@ -5,13 +5,13 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import dev.plinth.server.config.ListenUrl;
 import dev.plinth.server.gateway.HttpListener;
+import dev.plinth.server.harness.LoopbackPorts;
 import dev.plinth.server.http2.RequestHandler;
 import dev.plinth.server.listener.PlainHttp;
 import dev.plinth.server.member.StartException;
 import dev.plinth.server.socket.SocketLoops;
 import dev.plinth.server.testing.CapturedLog;
 import dev.plinth.server.testing.QuietLog;
-import dev.plinth.walio.peers.LoopbackPorts;
 import io.netty.channel.ChannelPipeline;
 import java.io.IOException;
 import java.net.InetAddress;

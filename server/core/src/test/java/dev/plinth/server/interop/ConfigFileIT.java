@@ -9,6 +9,7 @@ import dev.plinth.server.config.ConfigException;
 import dev.plinth.server.config.ConfigFile;
 import dev.plinth.server.config.ConfigRules;
 import dev.plinth.server.config.FlagTable;
+import dev.plinth.server.harness.CommandRun;
 import dev.plinth.walio.peers.Peers;
 import java.nio.charset.Charset;
 import java.nio.file.Files;

@@ -4,6 +4,8 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import com.google.protobuf.ByteString;
 import dev.plinth.api.etcdserverpb.RangeRequest;
+import dev.plinth.server.harness.ClusterNode;
+import dev.plinth.server.harness.Http;
 import java.nio.file.Path;
 import java.util.List;
 import org.junit.jupiter.api.AfterEach;

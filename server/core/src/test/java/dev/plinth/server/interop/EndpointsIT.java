@@ -2,7 +2,8 @@ package dev.plinth.server.interop;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import dev.plinth.walio.peers.LoopbackPorts;
+import dev.plinth.server.harness.LoopbackPorts;
+import dev.plinth.server.harness.ServerProcess;
 import java.net.URI;
 import java.net.http.HttpClient;
 import java.net.http.HttpRequest;

@@ -2,6 +2,9 @@ package dev.plinth.server.interop;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import dev.plinth.server.harness.CommandRun;
+import dev.plinth.server.harness.Http;
+import dev.plinth.server.harness.ServerProcess;
 import dev.plinth.walio.peers.Peers;
 import java.nio.file.Files;
 import java.nio.file.Path;

@@ -5,7 +5,10 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import dev.plinth.api.etcdserverpb.DefragmentRequest;
 import dev.plinth.api.etcdserverpb.MaintenanceGrpc;
-import dev.plinth.walio.peers.LoopbackPorts;
+import dev.plinth.server.harness.CommandRun;
+import dev.plinth.server.harness.Http;
+import dev.plinth.server.harness.LoopbackPorts;
+import dev.plinth.server.harness.ServerProcess;
 import io.grpc.ManagedChannel;
 import io.grpc.StatusRuntimeException;
 import io.grpc.health.v1.HealthCheckRequest;

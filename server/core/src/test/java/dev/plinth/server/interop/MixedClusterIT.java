@@ -2,6 +2,10 @@ package dev.plinth.server.interop;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import dev.plinth.server.harness.ClusterNode;
+import dev.plinth.server.harness.CommandRun;
+import dev.plinth.server.harness.Http;
+import dev.plinth.server.harness.SteadyWriter;
 import dev.plinth.walio.peers.Peers;
 import java.nio.file.Path;
 import java.time.Duration;

@@ -2,9 +2,13 @@ package dev.plinth.server.interop;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import dev.plinth.server.harness.Http;
+import dev.plinth.server.harness.LoopbackPorts;
+import dev.plinth.server.harness.NameServer;
+import dev.plinth.server.harness.ServerProcess;
+import dev.plinth.server.harness.TlsContexts;
 import dev.plinth.server.testing.TestAuthority;
 import dev.plinth.walio.peers.Launcher;
-import dev.plinth.walio.peers.LoopbackPorts;
 import dev.plinth.walio.peers.Peers;
 import java.io.IOException;
 import java.net.URI;

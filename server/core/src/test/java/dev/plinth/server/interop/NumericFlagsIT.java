@@ -7,6 +7,7 @@ import dev.plinth.server.config.FlagParser;
 import dev.plinth.server.config.FlagSyntax;
 import dev.plinth.server.config.FlagTable;
 import dev.plinth.server.config.GoFlag;
+import dev.plinth.server.harness.CommandRun;
 import dev.plinth.walio.peers.Peers;
 import java.math.BigInteger;
 import java.util.ArrayList;

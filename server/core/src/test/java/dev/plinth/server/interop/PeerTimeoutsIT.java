@@ -3,6 +3,8 @@ package dev.plinth.server.interop;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.google.protobuf.ByteString;
+import dev.plinth.server.harness.ClusterNode;
+import dev.plinth.server.harness.RawConnection;
 import java.net.URI;
 import java.nio.file.Path;
 import java.util.ArrayList;

@@ -2,6 +2,7 @@ package dev.plinth.server.interop;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import dev.plinth.server.harness.ServerProcess;
 import dev.plinth.walio.peers.Peers;
 import java.net.URI;
 import java.net.http.HttpClient;

@@ -17,6 +17,8 @@ import dev.plinth.api.etcdserverpb.PutRequest;
 import dev.plinth.api.etcdserverpb.RangeRequest;
 import dev.plinth.server.config.FlagTable;
 import dev.plinth.server.config.GoFlag;
+import dev.plinth.server.harness.Http;
+import dev.plinth.server.harness.ServerProcess;
 import dev.plinth.server.testing.LimitTable;
 import io.grpc.CallOptions;
 import io.grpc.ManagedChannel;

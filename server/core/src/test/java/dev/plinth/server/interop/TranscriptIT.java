@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import com.google.gson.JsonObject;
 import com.google.gson.JsonParser;
+import dev.plinth.server.harness.ServerProcess;
 import java.io.IOException;
 import java.net.URISyntaxException;
 import java.net.URL;

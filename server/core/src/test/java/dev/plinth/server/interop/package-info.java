@@ -1,7 +1,6 @@
 /**
  * Compares Plinth with the real programs: runs the same commands against both and lets both use the
- * same data directories. Every test here starts real processes on loopback and stops them through
- * their process handles.
+ * same data directories. The processes come from {@code dev.plinth.server.harness}.
  */
 @NullMarked
 package dev.plinth.server.interop;

@@ -2,6 +2,7 @@ package dev.plinth.server.peer;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import dev.plinth.server.harness.LoopbackPorts;
 import dev.plinth.server.member.ClusterMember;
 import dev.plinth.server.observe.Log;
 import dev.plinth.server.peer.http.PeerDialer;
@@ -17,10 +18,8 @@ import io.netty.channel.MultiThreadIoEventLoopGroup;
 import io.netty.channel.nio.NioIoHandler;
 import io.netty.channel.socket.nio.NioServerSocketChannel;
 import io.netty.channel.socket.nio.NioSocketChannel;
-import java.io.IOException;
 import java.net.InetAddress;
 import java.net.InetSocketAddress;
-import java.net.ServerSocket;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.TimeUnit;
@@ -57,7 +56,7 @@ class RemoteClusterTest {
 
     @Test
     void valuesOfOtherTypesCountAsNoAnswer() throws Exception {
-        int port = freePort();
+        int port = LoopbackPorts.free();
         List<String> urls = List.of("http://127.0.0.1:" + port);
         PeerDialer dialer = new PeerDialer(loops, NioSocketChannel.class, 1000, null);
         RemoteCluster remote = new RemoteCluster(new PeerHttp(dialer));
@@ -78,12 +77,6 @@ class RemoteClusterTest {
                                     3,
                                     TIMEOUT_NANOS))
                     .isNull();
-        }
-    }
-
-    private static int freePort() throws IOException {
-        try (ServerSocket socket = new ServerSocket(0, 1, InetAddress.getLoopbackAddress())) {
-            return socket.getLocalPort();
         }
     }
 }

@@ -10,6 +10,7 @@ import dev.plinth.raft.Snapshot;
 import dev.plinth.raft.SnapshotMetadata;
 import dev.plinth.raft.WireForm;
 import dev.plinth.server.consensus.MessageReceiver;
+import dev.plinth.server.harness.LoopbackPorts;
 import dev.plinth.server.member.SnapshotSink;
 import dev.plinth.server.member.SnapshotSource;
 import dev.plinth.server.observe.Log;
@@ -222,7 +223,7 @@ class SnapshotTransferTest {
     }
 
     private void send(int cuts) throws IOException {
-        int port = freePort();
+        int port = LoopbackPorts.free();
         PeerListener.start(
                 new InetSocketAddress(InetAddress.getLoopbackAddress(), port),
                 loops,
@@ -297,11 +298,5 @@ class SnapshotTransferTest {
                 // There is nothing to close.
             }
         };
-    }
-
-    private static int freePort() throws IOException {
-        try (ServerSocket socket = new ServerSocket(0, 1, InetAddress.getLoopbackAddress())) {
-            return socket.getLocalPort();
-        }
     }
 }

@@ -1,7 +1,7 @@
 package dev.plinth.lab.compare;
 
 import dev.plinth.api.etcdserverpb.StatusResponse;
-import dev.plinth.tools.client.FreePorts;
+import dev.plinth.server.ports.FreePorts;
 import dev.plinth.tools.client.StatusQuery;
 import java.io.IOException;
 import java.nio.file.Path;
@@ -17,8 +17,10 @@ import java.util.concurrent.Future;
  *
  * @param name of the peer
  * @param members one or more
+ * @param ports of the members
  */
-record PeerCluster(String name, List<PeerProcess> members) implements AutoCloseable {
+record PeerCluster(String name, List<PeerProcess> members, FreePorts ports)
+        implements AutoCloseable {
     private static final int STATUS_LIMIT_SECONDS = 30;
 
     /** A figure of a member, to be added up. */
@@ -38,7 +40,7 @@ record PeerCluster(String name, List<PeerProcess> members) implements AutoClosea
             throws IOException, InterruptedException {
         List<String> clients = new ArrayList<>();
         List<String> cluster = new ArrayList<>();
-        List<Integer> ports = FreePorts.find(2 * members);
+        FreePorts ports = FreePorts.reserve(2 * members);
         for (int i = 0; i < members; i++) {
             clients.add("127.0.0.1:" + ports.get(i));
             cluster.add(name + (i + 1) + "=http://127.0.0.1:" + ports.get(members + i));
@@ -59,7 +61,7 @@ record PeerCluster(String name, List<PeerProcess> members) implements AutoClosea
                                         String.join(",", cluster))));
             }
         }
-        return new PeerCluster(name, all(starting));
+        return new PeerCluster(name, all(starting), ports);
     }
 
     /** Waits for all members. If one does not start, it stops the others. */
@@ -158,5 +160,6 @@ record PeerCluster(String name, List<PeerProcess> members) implements AutoClosea
         for (PeerProcess member : members) {
             member.close();
         }
+        ports.close();
     }
 }

@@ -97,7 +97,6 @@ final class Round {
                         plan.limits(),
                         plan.smallDisk(),
                         guardian,
-                        new SplittableRandom(),
                         deaths::died)) {
             long start = System.nanoTime();
             LongSupplier clock = () -> System.nanoTime() - start;

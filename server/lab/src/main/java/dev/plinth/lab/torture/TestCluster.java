@@ -2,6 +2,7 @@ package dev.plinth.lab.torture;
 
 import dev.plinth.client.ClusterMember;
 import dev.plinth.client.EtcdException;
+import dev.plinth.server.ports.FreePorts;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -11,7 +12,6 @@ import java.util.List;
 import java.util.Locale;
 import java.util.Optional;
 import java.util.function.BiConsumer;
-import java.util.random.RandomGenerator;
 import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 
@@ -26,6 +26,7 @@ final class TestCluster implements AutoCloseable {
     private final List<Member> members = new ArrayList<>();
     private final List<PeerProxy> proxies = new ArrayList<>();
     private final @Nullable SmallDisk disk;
+    private final FreePorts ports;
     private final List<String> flags;
     private int generation = 1;
 
@@ -43,7 +44,6 @@ final class TestCluster implements AutoCloseable {
             Limits limits,
             int smallDisk,
             Guardian guardian,
-            RandomGenerator random,
             BiConsumer<Member, String> onDeath)
             throws IOException, InterruptedException {
         this.flags = flags(programs, limits);
@@ -52,14 +52,14 @@ final class TestCluster implements AutoCloseable {
                 smallDisk == RoundPlan.NONE
                         ? null
                         : new SmallDisk(folder.resolve("small-disk"), guardian);
-        int port = Ports.free(programs.size() * PORTS_PER_MEMBER, random);
+        ports = FreePorts.reserve(programs.size() * PORTS_PER_MEMBER);
         for (int i = 0; i < programs.size(); i++) {
             int index = i;
             members.add(
                     new Member(
                             "m" + (i + 1),
                             folder,
-                            port + i * PORTS_PER_MEMBER,
+                            ports.get(i * PORTS_PER_MEMBER),
                             programs.get(i),
                             guardian,
                             i == smallDisk ? disk : null,
@@ -216,6 +216,7 @@ final class TestCluster implements AutoCloseable {
             member.close();
         }
         proxies.forEach(PeerProxy::close);
+        ports.close();
         if (disk != null) {
             disk.close();
         }

@@ -5,7 +5,7 @@ import dev.plinth.server.boot.Main;
 import dev.plinth.server.member.StartException;
 import dev.plinth.server.observe.LogLevel;
 import dev.plinth.server.observe.LogSink;
-import dev.plinth.tools.client.FreePorts;
+import dev.plinth.server.ports.FreePorts;
 import dev.plinth.tools.text.Console;
 import java.io.IOException;
 import java.net.InetAddress;
@@ -19,6 +19,7 @@ import java.util.ArrayList;
 import java.util.Iterator;
 import java.util.List;
 import java.util.stream.Collectors;
+import java.util.stream.IntStream;
 
 /**
  * Runs members under every kind of load for a few seconds: one that is alone, at its first start
@@ -77,7 +78,12 @@ public final class TrainingRun {
     }
 
     private static int train(String folder) throws Exception {
-        Iterator<Integer> ports = FreePorts.find(2 * (1 + MEMBERS)).iterator();
+        try (FreePorts ports = FreePorts.reserve(2 * (1 + MEMBERS))) {
+            return train(folder, IntStream.iterate(ports.get(0), port -> port + 1).iterator());
+        }
+    }
+
+    private static int train(String folder, Iterator<Integer> ports) throws Exception {
         Address alone = Address.of("alone", ports);
         List<String> flags = alone.flags(folder, List.of(alone));
         try (EmbeddedMember first = start(flags)) {

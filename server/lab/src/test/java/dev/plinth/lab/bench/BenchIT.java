@@ -2,11 +2,11 @@ package dev.plinth.lab.bench;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import dev.plinth.server.harness.LoopbackPorts;
 import dev.plinth.tools.replay.TestServer;
 import dev.plinth.tools.text.Console;
 import dev.plinth.walio.io.SystemClock;
 import dev.plinth.walio.peers.Launcher;
-import dev.plinth.walio.peers.LoopbackPorts;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;
 import java.io.InputStream;

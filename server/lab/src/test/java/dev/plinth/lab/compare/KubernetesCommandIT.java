@@ -5,7 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import dev.plinth.client.Bytes;
 import dev.plinth.client.PlinthClient;
 import dev.plinth.client.Range;
-import dev.plinth.server.interop.ServerProcess;
+import dev.plinth.server.harness.ServerProcess;
 import dev.plinth.walio.peers.Launcher;
 import java.nio.file.Path;
 import java.util.ArrayList;

@@ -5,10 +5,9 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import dev.plinth.lab.load.ClosedLoop;
 import dev.plinth.lab.load.Workload;
-import dev.plinth.server.interop.ServerProcess;
+import dev.plinth.server.harness.LoopbackPorts;
+import dev.plinth.server.harness.ServerProcess;
 import java.io.IOException;
-import java.net.InetAddress;
-import java.net.ServerSocket;
 import java.net.URI;
 import java.net.http.HttpClient;
 import java.net.http.HttpRequest;
@@ -35,7 +34,7 @@ class StarvationIT {
 
     @Test
     void everyEventArrivesWhileListsRun() throws Exception {
-        String httpEndpoint = "127.0.0.1:" + freePort();
+        String httpEndpoint = "127.0.0.1:" + LoopbackPorts.free();
         try (ServerProcess server =
                 ServerProcess.plinth(
                         dir.resolve("data"), "--listen-client-http-urls=http://" + httpEndpoint)) {
@@ -52,12 +51,6 @@ class StarvationIT {
             assertThatThrownBy(() -> get("http://" + server.endpoint() + "/health"))
                     .isInstanceOf(IOException.class);
             assertThat(get("http://" + httpEndpoint + "/health")).contains("\"true\"");
-        }
-    }
-
-    private static int freePort() throws IOException {
-        try (ServerSocket socket = new ServerSocket(0, 1, InetAddress.getLoopbackAddress())) {
-            return socket.getLocalPort();
         }
     }
 

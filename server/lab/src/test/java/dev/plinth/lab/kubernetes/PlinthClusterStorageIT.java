@@ -1,6 +1,6 @@
 package dev.plinth.lab.kubernetes;
 
-import dev.plinth.server.interop.ClusterNode;
+import dev.plinth.server.harness.ClusterNode;
 import java.nio.file.Path;
 
 /** Three members of Plinth. */

@@ -2,7 +2,7 @@ package dev.plinth.lab.kubernetes;
 
 import dev.plinth.client.PlinthClient;
 import dev.plinth.client.TlsConfig;
-import dev.plinth.server.interop.ClusterNode;
+import dev.plinth.server.harness.ClusterNode;
 import dev.plinth.server.testing.TestAuthority;
 import java.nio.file.Path;
 import java.util.List;

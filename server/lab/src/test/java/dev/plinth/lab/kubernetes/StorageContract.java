@@ -11,7 +11,7 @@ import dev.plinth.client.Range;
 import dev.plinth.client.WatchCursor;
 import dev.plinth.client.WatchItem;
 import dev.plinth.client.WatchSignal;
-import dev.plinth.server.interop.ClusterNode;
+import dev.plinth.server.harness.ClusterNode;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.time.Instant;

@@ -2,11 +2,11 @@ package dev.plinth.lab.torture;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import dev.plinth.server.harness.LoopbackPorts;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
-import java.util.SplittableRandom;
 import java.util.concurrent.CompletableFuture;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
@@ -38,7 +38,7 @@ class MemberTest {
         Program program =
                 new Program("shell", List.of("/bin/sh", "-c", SCRIPT, pipe.toString()), "", "");
         guardian = new Guardian();
-        int port = Ports.free(3, new SplittableRandom());
+        int port = LoopbackPorts.free(3);
         member = new Member("m1", folder, port, program, guardian, null, death::complete);
         member.start(member.inCluster(), "new", List.of());
     }

@@ -2,6 +2,7 @@ package dev.plinth.lab.torture;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import dev.plinth.server.harness.LoopbackPorts;
 import java.io.IOException;
 import java.io.InputStream;
 import java.net.InetAddress;
@@ -20,7 +21,7 @@ class PeerProxyTest {
 
     private final Network network = new Network();
     private final ServerSocket member = new ServerSocket(0, 5, InetAddress.getLoopbackAddress());
-    private final int port = Ports.free(1, new java.util.SplittableRandom());
+    private final int port = LoopbackPorts.free();
     private final PeerProxy proxy = new PeerProxy(network, "m2", port, member.getLocalPort());
 
     PeerProxyTest() throws IOException {

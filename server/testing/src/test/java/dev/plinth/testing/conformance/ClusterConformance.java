@@ -13,7 +13,7 @@ import dev.plinth.client.WatchCursor;
 import dev.plinth.client.WatchItem;
 import dev.plinth.client.WatchSignal;
 import dev.plinth.client.WatchSpec;
-import dev.plinth.server.interop.ClusterNode;
+import dev.plinth.server.harness.ClusterNode;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;

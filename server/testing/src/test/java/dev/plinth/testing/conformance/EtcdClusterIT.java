@@ -1,6 +1,6 @@
 package dev.plinth.testing.conformance;
 
-import dev.plinth.server.interop.ClusterNode;
+import dev.plinth.server.harness.ClusterNode;
 import java.nio.file.Path;
 
 /** Three members of the real etcd. */

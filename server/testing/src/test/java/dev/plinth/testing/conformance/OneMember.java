@@ -2,7 +2,7 @@ package dev.plinth.testing.conformance;
 
 import dev.plinth.client.Bytes;
 import dev.plinth.client.PlinthClient;
-import dev.plinth.server.interop.ServerProcess;
+import dev.plinth.server.harness.ServerProcess;
 import java.nio.file.Path;
 import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.AfterAll;

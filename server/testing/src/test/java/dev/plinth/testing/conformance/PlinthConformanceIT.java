@@ -1,6 +1,6 @@
 package dev.plinth.testing.conformance;
 
-import dev.plinth.server.interop.ServerProcess;
+import dev.plinth.server.harness.ServerProcess;
 import java.nio.file.Path;
 
 /** The client against a member of Plinth. */

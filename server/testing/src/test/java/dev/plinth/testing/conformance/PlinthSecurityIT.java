@@ -1,7 +1,7 @@
 package dev.plinth.testing.conformance;
 
-import dev.plinth.server.interop.ClusterNode;
-import dev.plinth.server.interop.ServerProcess;
+import dev.plinth.server.harness.ClusterNode;
+import dev.plinth.server.harness.ServerProcess;
 import java.nio.file.Path;
 
 /** Identities and encryption against a member of Plinth. */

@@ -1,6 +1,6 @@
 package dev.plinth.tools.ctl;
 
-import dev.plinth.tools.client.FreePorts;
+import dev.plinth.server.ports.FreePorts;
 import dev.plinth.tools.text.Console;
 import dev.plinth.tools.text.ProcessWords;
 import java.io.ByteArrayInputStream;
@@ -48,9 +48,9 @@ public final class TrainingRun {
      * server's data.
      */
     public static void main(String[] arguments) throws IOException {
-        List<Integer> ports = FreePorts.find(2);
-        String endpoint = "127.0.0.1:" + ports.getFirst();
-        Process server = server(arguments[0], endpoint, "http://127.0.0.1:" + ports.getLast());
+        FreePorts ports = FreePorts.reserve(2);
+        String endpoint = "127.0.0.1:" + ports.get(0);
+        Process server = server(arguments[0], endpoint, "http://127.0.0.1:" + ports.get(1));
         int code = 0;
         try {
             // This waits for the server to start. Only its exit code counts, since some of the
@@ -61,6 +61,7 @@ public final class TrainingRun {
             }
         } finally {
             server.destroyForcibly();
+            ports.close();
         }
         Runtime.getRuntime().halt(code);
     }

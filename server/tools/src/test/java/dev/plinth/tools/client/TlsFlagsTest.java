@@ -6,7 +6,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import dev.plinth.client.PlinthClient;
 import dev.plinth.client.TlsConfig;
 import dev.plinth.client.engine.TlsFiles;
-import dev.plinth.walio.peers.LoopbackPorts;
+import dev.plinth.server.harness.LoopbackPorts;
 import java.io.IOException;
 import java.net.URISyntaxException;
 import java.net.URL;

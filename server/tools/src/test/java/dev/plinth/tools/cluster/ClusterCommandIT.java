@@ -2,9 +2,9 @@ package dev.plinth.tools.cluster;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import dev.plinth.server.interop.CommandRun;
+import dev.plinth.server.harness.CommandRun;
+import dev.plinth.server.harness.LoopbackPorts;
 import dev.plinth.walio.peers.Launcher;
-import dev.plinth.walio.peers.LoopbackPorts;
 import dev.plinth.walio.peers.Peers;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -54,7 +54,7 @@ class ClusterCommandIT {
 
     @Test
     void startsAndStopsThreeMembersAndKeepsTheirData() throws IOException {
-        String port = "--port=" + LoopbackPorts.free();
+        String port = "--port=" + LoopbackPorts.free(3 * LocalCluster.PORT_STEP);
         assertThat(cluster("status").exitCode()).isEqualTo(1);
         CommandRun up = cluster("up", "3", port).succeeded();
         assertThat(up.stdout().lines().filter(line -> line.contains(" leader "))).hasSize(1);
@@ -96,7 +96,8 @@ class ClusterCommandIT {
     void namesAMemberThatExitsAndTheReason() throws IOException {
         Files.createDirectories(folder());
         Files.createFile(folder().resolve("m2"));
-        CommandRun up = cluster("up", "2", "--port=" + LoopbackPorts.free());
+        CommandRun up =
+                cluster("up", "2", "--port=" + LoopbackPorts.free(3 * LocalCluster.PORT_STEP));
         assertThat(up.exitCode()).isEqualTo(1);
         assertThat(up.stderr()).contains("m2 has exited", folder().resolve("m2").toString(), "msg");
     }

@@ -1,6 +1,8 @@
 package dev.plinth.tools.documents;
 
-import dev.plinth.walio.peers.LoopbackPorts;
+import dev.plinth.server.ports.FreePorts;
+import java.io.IOException;
+import java.io.UncheckedIOException;
 import java.util.Map;
 import java.util.regex.Pattern;
 
@@ -11,14 +13,22 @@ final class DocumentPorts implements AutoCloseable {
     private static final int FIRST_OF_CLUSTER = 23790;
     private static final int CLUSTER_DISTANCE = 10;
 
-    private final LoopbackPorts.Block block = LoopbackPorts.freeBlock();
+    private final FreePorts block;
+
+    DocumentPorts() {
+        try {
+            block = FreePorts.reserve(64);
+        } catch (IOException e) {
+            throw new UncheckedIOException(e);
+        }
+    }
 
     private int client() {
-        return block.port(1);
+        return block.get(1);
     }
 
     private int peer() {
-        return block.port(2);
+        return block.get(2);
     }
 
     /** A text with these ports in it. */
@@ -30,7 +40,7 @@ final class DocumentPorts implements AutoCloseable {
         return switch (printed) {
             case "2379" -> client();
             case "2380" -> peer();
-            default -> block.port(CLUSTER_DISTANCE + Integer.parseInt(printed) - FIRST_OF_CLUSTER);
+            default -> block.get(CLUSTER_DISTANCE + Integer.parseInt(printed) - FIRST_OF_CLUSTER);
         };
     }
 

@@ -2,9 +2,9 @@ package dev.plinth.tools.launcher;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import dev.plinth.server.harness.LoopbackPorts;
 import dev.plinth.tools.replay.TestServer;
 import dev.plinth.walio.peers.Launcher;
-import dev.plinth.walio.peers.LoopbackPorts;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;

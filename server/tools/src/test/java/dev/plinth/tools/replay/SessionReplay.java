@@ -6,7 +6,7 @@ import com.google.gson.JsonArray;
 import com.google.gson.JsonElement;
 import com.google.gson.JsonObject;
 import com.google.gson.JsonParser;
-import dev.plinth.walio.peers.LoopbackPorts;
+import dev.plinth.server.ports.FreePorts;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Path;
@@ -43,7 +43,7 @@ final class SessionReplay implements AutoCloseable {
     private final boolean isProxied;
     private final int members;
     private final Names names = new Names();
-    private final LoopbackPorts.Block ports = LoopbackPorts.freeBlock();
+    private final FreePorts ports = FreePorts.reserve(64);
     private final Map<Integer, TestServer> servers = new HashMap<>();
     private final Map<String, ToolRun> background = new HashMap<>();
     private final List<String> failures = new ArrayList<>();
@@ -53,15 +53,15 @@ final class SessionReplay implements AutoCloseable {
     /**
      * @param isProxied whether clients reach the first member through {@code grpc-proxy}
      */
-    SessionReplay(JsonObject header, Path directory, boolean isProxied) {
+    SessionReplay(JsonObject header, Path directory, boolean isProxied) throws IOException {
         this.isProxied = isProxied;
         this.header = header;
         this.directory = directory;
         this.members = header.has("members") ? header.get("members").getAsInt() : 1;
         names.set("DIR", directory.toString());
         for (int i = 1; i <= ENDPOINTS; i++) {
-            names.set("EP" + i, LOOPBACK + ports.port(2 * i));
-            names.set("PEER" + i, LOOPBACK + ports.port(2 * i + 1));
+            names.set("EP" + i, LOOPBACK + ports.get(2 * i));
+            names.set("PEER" + i, LOOPBACK + ports.get(2 * i + 1));
         }
         names.alias("EP", names.get("EP1"));
         List<String> all = new ArrayList<>();
@@ -188,7 +188,7 @@ final class SessionReplay implements AutoCloseable {
 
     /** Where the only member listens if the proxy has its address. */
     private String behindProxy() {
-        return LOOPBACK + ports.port(1);
+        return LOOPBACK + ports.get(1);
     }
 
     private void startProxy() throws IOException, InterruptedException {
