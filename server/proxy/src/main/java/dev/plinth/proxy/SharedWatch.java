@@ -99,11 +99,6 @@ final class SharedWatch {
         watch.setSource(this);
     }
 
-    /** All events before this revision have been passed on; 0 if the position is not known yet. */
-    long next() {
-        return next;
-    }
-
     /**
      * Moves the position forward.
      *

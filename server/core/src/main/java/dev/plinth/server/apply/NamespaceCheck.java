@@ -32,11 +32,6 @@ public final class NamespaceCheck {
         this.quotas = quotas;
     }
 
-    /** Whether there are no quotas. */
-    public boolean isIdle() {
-        return quotas.isEmpty();
-    }
-
     /** Checks a put outside a transaction. */
     public void check(PutRequest request, ReadView view) throws RefusedException {
         byte[] key = quotas.isEmpty() ? null : request.getKey().toByteArray();

@@ -134,8 +134,7 @@ public final class ConfigRules {
                         listeners("listen-client-http-urls"),
                         listeners("listen-peer-urls"),
                         listeners("listen-metrics-urls"),
-                        flags.bool("socket-reuse-port"),
-                        flags.bool("socket-reuse-address"));
+                        flags.bool("socket-reuse-port"));
         checkBindable(listeners.peer());
         checkBindable(listeners.client());
         checkBindable(listeners.clientHttp());

@@ -54,10 +54,6 @@ final class Family {
         series.put(key(labelValues), one);
     }
 
-    void remove(String... labelValues) {
-        series.remove(key(labelValues));
-    }
-
     private List<String> key(String... labelValues) {
         if (labelValues.length != labelNames.size()) {
             throw new IllegalArgumentException(

@@ -21,9 +21,4 @@ public final class Labeled<S> {
     public S with(String... labelValues) {
         return kind.cast(family.series(labelValues));
     }
-
-    /** Removes a series, for example when a peer no longer exists. */
-    public void remove(String... labelValues) {
-        family.remove(labelValues);
-    }
 }

@@ -196,10 +196,6 @@ public final class Command {
         return version;
     }
 
-    @Nullable Command parent() {
-        return parent;
-    }
-
     @Nullable Action action() {
         return action;
     }

@@ -42,11 +42,6 @@ public final class MessageDecoder implements StreamDecoder {
         }
     }
 
-    /** Whether the last message is complete. */
-    boolean isAtBoundary() {
-        return !isInMessage && frames.isAtBoundary();
-    }
-
     public static Message message(byte[] encoded) throws StreamFormatException {
         try {
             return Message.decode(encoded, 0, encoded.length);

@@ -87,9 +87,4 @@ public final class SplitFieldReader {
     private int capacityFor(int needed) {
         return (int) Math.min(payloadLength, Math.max(needed, 2L * payload.length));
     }
-
-    /** Whether no part of the next integer or payload has been read. */
-    boolean isAtBoundary() {
-        return numberFilled == 0 && payloadLength < 0;
-    }
 }
