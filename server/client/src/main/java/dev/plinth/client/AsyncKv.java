@@ -3,6 +3,8 @@ package dev.plinth.client;
 import dev.plinth.api.etcdserverpb.CompactionRequest;
 import dev.plinth.api.etcdserverpb.KVGrpc;
 import dev.plinth.api.etcdserverpb.RangeRequest;
+import dev.plinth.api.etcdserverpb.TxnRequest;
+import dev.plinth.api.etcdserverpb.TxnResponse;
 import io.grpc.Status.Code;
 import java.time.Duration;
 import java.util.Optional;
@@ -134,15 +136,28 @@ public final class AsyncKv {
     }
 
     private CompletableFuture<TxnResult> sendTxn(Txn txn) {
-        boolean isWrite = !txn.isReadOnly();
         return calls.call(
                 KVGrpc.getTxnMethod(),
                 txn.on(namespace),
                 options,
+                response -> noted(TxnResult.of(response, namespace)));
+    }
+
+    CompletableFuture<TxnResponse> rawTxn(TxnRequest request) {
+        return calls.call(
+                KVGrpc.getTxnMethod(),
+                request,
+                options,
                 response -> {
-                    TxnResult result = TxnResult.of(response, namespace);
-                    return isWrite ? noted(result) : result;
+                    if (ordering != null) {
+                        ordering.saw(Header.of(response.getHeader()));
+                    }
+                    return response;
                 });
+    }
+
+    Namespace namespace() {
+        return namespace;
     }
 
     /**
@@ -158,10 +173,7 @@ public final class AsyncKv {
                 response -> Header.of(response.getHeader()));
     }
 
-    /**
-     * Remembers the revision of a write, so that later reads are not older, and returns its result.
-     * {@link OrderingGuard#ordered} does the same for reads.
-     */
+    /** Remembers the revision of a result, so that later reads are not older, and returns it. */
     private <R extends OpResult> R noted(R result) {
         if (ordering != null) {
             ordering.saw(result.header());

@@ -1,5 +1,9 @@
 package dev.plinth.client;
 
+import com.google.protobuf.ByteString;
+import dev.plinth.api.etcdserverpb.TxnRequest;
+import dev.plinth.api.etcdserverpb.TxnResponse;
+import dev.plinth.client.engine.RawKv;
 import java.util.Optional;
 import java.util.Spliterator;
 import java.util.Spliterators;
@@ -14,7 +18,7 @@ import java.util.stream.StreamSupport;
  * was sent but not answered, {@link EtcdException.Cancelled} if the thread is interrupted while it
  * waits, other subclasses depending on the server's response.
  */
-public final class Kv {
+public final class Kv extends RawKv {
     private final AsyncKv async;
 
     Kv(AsyncKv async) {
@@ -95,5 +99,15 @@ public final class Kv {
      */
     public Header compact(long revision, boolean physical) {
         return Await.result(async.compact(revision, physical));
+    }
+
+    @Override
+    protected TxnResponse rawTxn(TxnRequest request) {
+        return Await.result(async.rawTxn(request));
+    }
+
+    @Override
+    protected ByteString rawNamespace() {
+        return async.namespace().prefix().content();
     }
 }

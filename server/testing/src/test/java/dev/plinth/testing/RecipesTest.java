@@ -9,6 +9,7 @@ import dev.plinth.client.EtcdException;
 import dev.plinth.client.KeyValue;
 import dev.plinth.client.PlinthClient;
 import dev.plinth.client.Put;
+import dev.plinth.client.Range;
 import dev.plinth.client.Txn;
 import dev.plinth.client.WatchCursor;
 import dev.plinth.client.recipes.Barrier;
@@ -137,6 +138,27 @@ class RecipesTest {
         }
         try (Session next = Session.open(client)) {
             assertThat(next.mutex(NAME).tryLock()).isPresent();
+        }
+    }
+
+    @Test
+    void aLockInANamespaceWaitsForTheHolderThere(PlinthClient client) throws Exception {
+        PlinthClient inner = client.namespace(Bytes.of("inner/"));
+        try (ExecutorService executor = Executors.newVirtualThreadPerTaskExecutor();
+                Session one = Session.open(inner);
+                Session two = Session.open(inner)) {
+            Mutex.Held first = one.mutex(NAME).lock();
+            assertThat(client.kv().get(Bytes.of("inner/").concat(first.key()))).isPresent();
+            Future<Mutex.Held> second = executor.submit(() -> two.mutex(NAME).lock());
+            awaitContenders(inner, 2);
+            first.close();
+            assertThat(inner.kv().txn(Txn.when(second.get().stillHeld())).succeeded()).isTrue();
+        }
+    }
+
+    private static void awaitContenders(PlinthClient client, int count) {
+        while (client.kv().range(Range.prefix(NAME.concat("/"))).items().size() != count) {
+            Thread.onSpinWait();
         }
     }
 

@@ -3,10 +3,13 @@ package dev.plinth.client.recipes;
 import dev.plinth.client.Bytes;
 import dev.plinth.client.Cmp;
 import dev.plinth.client.EtcdException;
+import dev.plinth.client.KeyRange;
 import dev.plinth.client.KeyValue;
-import dev.plinth.client.Put;
-import dev.plinth.client.Txn;
-import dev.plinth.client.TxnResult;
+import dev.plinth.client.Range;
+import dev.plinth.client.SortOrder;
+import dev.plinth.client.SortTarget;
+import dev.plinth.server.queue.ContenderQueue.Entry;
+import dev.plinth.server.queue.ContenderQueue.Place;
 import java.util.Optional;
 
 /**
@@ -15,11 +18,11 @@ import java.util.Optional;
  */
 public final class Election {
     private final Session session;
-    private final Contender contender;
+    private final Bytes name;
 
     Election(Session session, Bytes name) {
         this.session = session;
-        this.contender = new Contender(session, name);
+        this.name = name;
     }
 
     /**
@@ -31,13 +34,14 @@ public final class Election {
      * @throws EtcdException if the cluster cannot be reached or the thread is interrupted
      */
     public Leadership campaign(Bytes value) {
-        Contender.Place place = contender.enter(value);
-        Leadership leadership = new Leadership(place);
-        if (!place.isNew()) {
+        SessionQueue queue = new SessionQueue(session, name, null);
+        Entry entry = queue.enter(value);
+        Leadership leadership = new Leadership(queue, entry.place());
+        if (!entry.response().getSucceeded()) {
             // This also works while the session waits: it only requires that its key still exists.
             leadership.proclaim(value);
         }
-        if (!place.isFirst() && !contender.awaitTurn(place, null)) {
+        if (!entry.isFirst() && !queue.awaitTurn(entry.place())) {
             throw new IllegalStateException("an endless wait ended");
         }
         return leadership;
@@ -45,19 +49,26 @@ public final class Election {
 
     /** Returns the leader's key and value, if there is a leader. */
     public Optional<KeyValue> leader() {
-        return contender.first();
+        Range oldest =
+                Range.prefix(name.concat("/"))
+                        .sortBy(SortTarget.CREATE_REVISION, SortOrder.ASCENDING)
+                        .limit(1);
+        return session.client().kv().range(oldest).first();
     }
 
     /** Observes the leaders, one after the other. */
     public LeaderCursor observe() {
-        return contender.observe();
+        return new LeaderCursor(
+                session.client().watches().listAndWatch(KeyRange.prefix(name.concat("/"))));
     }
 
     /** The leadership of this session. It lasts until it is closed or the session is lost. */
     public final class Leadership implements AutoCloseable {
-        private final Contender.Place place;
+        private final SessionQueue queue;
+        private final Place place;
 
-        private Leadership(Contender.Place place) {
+        private Leadership(SessionQueue queue, Place place) {
+            this.queue = queue;
             this.place = place;
         }
 
@@ -67,15 +78,7 @@ public final class Election {
          * @throws IllegalStateException if this session no longer leads
          */
         public void proclaim(Bytes value) {
-            TxnResult result =
-                    session.client()
-                            .kv()
-                            .txn(
-                                    Txn.when(stillLeads())
-                                            .then(
-                                                    Put.of(place.key(), value)
-                                                            .lease(session.lease())));
-            if (!result.succeeded()) {
+            if (!queue.proclaim(place, value)) {
                 throw new IllegalStateException("election: not leader");
             }
         }
@@ -92,13 +95,13 @@ public final class Election {
 
         /** A transaction condition that holds only while this session leads. */
         public Cmp stillLeads() {
-            return Contender.stillThere(place);
+            return queue.stillThere(place);
         }
 
         /** Resigns, even if the thread is interrupted. */
         @Override
         public void close() {
-            contender.leave(place);
+            queue.leave(place);
         }
     }
 }

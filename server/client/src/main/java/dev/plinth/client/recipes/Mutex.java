@@ -3,6 +3,8 @@ package dev.plinth.client.recipes;
 import dev.plinth.client.Bytes;
 import dev.plinth.client.Cmp;
 import dev.plinth.client.EtcdException;
+import dev.plinth.server.queue.ContenderQueue.Entry;
+import dev.plinth.server.queue.ContenderQueue.Place;
 import java.time.Duration;
 import java.util.Optional;
 import org.jspecify.annotations.Nullable;
@@ -12,12 +14,12 @@ import org.jspecify.annotations.Nullable;
  * lock gets it again at once, so threads that exclude each other need separate sessions.
  */
 public final class Mutex {
-    private final Contender contender;
     private final Session session;
+    private final Bytes name;
 
     Mutex(Session session, Bytes name) {
         this.session = session;
-        this.contender = new Contender(session, name);
+        this.name = name;
     }
 
     /**
@@ -33,11 +35,12 @@ public final class Mutex {
 
     /** Takes the lock if it is free. */
     public Optional<Held> tryLock() {
-        Contender.Place place = contender.enter(Bytes.EMPTY);
-        if (place.isFirst()) {
-            return Optional.of(new Held(place));
+        SessionQueue queue = new SessionQueue(session, name, null);
+        Entry entry = queue.enter(Bytes.EMPTY);
+        if (entry.isFirst()) {
+            return Optional.of(new Held(queue, entry.place()));
         }
-        contender.leave(place);
+        queue.leave(entry.place());
         return Optional.empty();
     }
 
@@ -47,20 +50,20 @@ public final class Mutex {
     }
 
     private Optional<Held> acquire(@Nullable Long deadlineNanos) {
-        Contender.Place place = contender.enter(Bytes.EMPTY);
-        if (place.isFirst()) {
-            return Optional.of(new Held(place));
-        }
-        return contender.awaitTurn(place, deadlineNanos)
-                ? Optional.of(new Held(place))
+        SessionQueue queue = new SessionQueue(session, name, deadlineNanos);
+        Entry entry = queue.enter(Bytes.EMPTY);
+        return entry.isFirst() || queue.awaitTurn(entry.place())
+                ? Optional.of(new Held(queue, entry.place()))
                 : Optional.empty();
     }
 
     /** The held lock. It lasts until it is closed or the session is lost. */
     public final class Held implements AutoCloseable {
-        private final Contender.Place place;
+        private final SessionQueue queue;
+        private final Place place;
 
-        private Held(Contender.Place place) {
+        private Held(SessionQueue queue, Place place) {
+            this.queue = queue;
             this.place = place;
         }
 
@@ -79,18 +82,18 @@ public final class Mutex {
 
         /** A transaction condition that holds only while the lock is held. */
         public Cmp stillHeld() {
-            return Contender.stillThere(place);
+            return queue.stillThere(place);
         }
 
         /** The key that represents this hold on the lock. */
         public Bytes key() {
-            return place.key();
+            return queue.key();
         }
 
         /** Releases the lock, even if the thread is interrupted. */
         @Override
         public void close() {
-            contender.leave(place);
+            queue.leave(place);
         }
     }
 }

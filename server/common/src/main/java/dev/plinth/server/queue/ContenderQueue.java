@@ -1,150 +1,165 @@
 package dev.plinth.server.queue;
 
 import com.google.protobuf.ByteString;
+import dev.plinth.api.etcdserverpb.Compare;
+import dev.plinth.api.etcdserverpb.DeleteRangeRequest;
+import dev.plinth.api.etcdserverpb.PutRequest;
 import dev.plinth.api.etcdserverpb.RangeRequest;
+import dev.plinth.api.etcdserverpb.RangeRequest.SortOrder;
+import dev.plinth.api.etcdserverpb.RangeRequest.SortTarget;
 import dev.plinth.api.etcdserverpb.RangeResponse;
-import dev.plinth.api.etcdserverpb.ResponseHeader;
-import dev.plinth.api.etcdserverpb.WatchResponse;
-import dev.plinth.api.mvccpb.Event;
-import dev.plinth.api.mvccpb.KeyValue;
+import dev.plinth.api.etcdserverpb.RequestOp;
+import dev.plinth.api.etcdserverpb.TxnRequest;
+import dev.plinth.api.etcdserverpb.TxnResponse;
+import dev.plinth.server.key.KeyBytes;
+import org.jspecify.annotations.Nullable;
 
 /**
- * The queue of all clients that compete for a lock or an election, in the order in which their keys
- * were created. Contenders wait here until they are first, and others observe who is first. It
- * behaves like the queue in etcd's Go client.
+ * The queue of all clients that compete for a lock or an election, with the same keys as in etcd's
+ * Go client. Each contender has the key {@code name/lease}, with the lease in hexadecimal. The key
+ * that was created first belongs to the holder or leader.
  *
- * <p>Each waiting contender watches the one directly before it, not the first one. So when one
- * leaves, only one other wakes up.
+ * <p>Each contender waits for the one directly before it, not for the first one. So when one
+ * leaves, only one other reads the queue again.
  *
- * @param <E> what reading and watching may throw
+ * @param <E> what the store may throw
  */
 public final class ContenderQueue<E extends Exception> {
-    /** Reads and watches keys. */
+    /** Where the keys are. */
     public interface Store<E extends Exception> {
-        RangeResponse range(RangeRequest request) throws E;
+        TxnResponse txn(TxnRequest request) throws E;
 
-        /** Watches the keys from {@code key} to {@code end}. An empty end watches a single key. */
-        Changes<E> watch(ByteString key, ByteString end, long startRevision)
-                throws E, InterruptedException;
-    }
-
-    /** An open watch. */
-    public interface Changes<E extends Exception> extends AutoCloseable {
-        /** Waits for the next response of the server. */
-        WatchResponse next() throws E, InterruptedException;
-
-        @Override
-        void close();
-    }
-
-    /** Is told who leads. */
-    @FunctionalInterface
-    public interface Observer<X extends Exception> {
         /**
-         * Called for each new leader, and when the leader changes its value.
+         * Waits until a key is deleted that existed at a revision. May return earlier.
          *
-         * @param leader contains only the leader's key
+         * @return false to give up waiting
          */
-        void leads(RangeResponse leader) throws X, InterruptedException;
+        boolean awaitDeletion(ByteString key, long revision) throws E, InterruptedException;
     }
 
-    private final ContenderKeys keys;
+    /** A contender's key. If it is deleted and created again, that is another place. */
+    public record Place(ByteString key, long createRevision) {}
+
+    /**
+     * The result of {@link #enter}.
+     *
+     * @param isFirst whether it is the contender's turn
+     * @param response has succeeded if the lease had no place before
+     */
+    public record Entry(Place place, boolean isFirst, TxnResponse response) {}
+
+    private final ByteString prefix;
     private final Store<E> store;
 
-    /** Creates the queue of the contenders with these keys. */
-    public ContenderQueue(ContenderKeys keys, Store<E> store) {
-        this.keys = keys;
+    /** The queue of the lock or election with this name. */
+    public ContenderQueue(ByteString name, Store<E> store) {
+        this.prefix = name.concat(ByteString.copyFromUtf8("/"));
         this.store = store;
     }
 
+    /** A request for the contender that was created first. Its range covers the whole queue. */
+    public RangeRequest oldest() {
+        return RangeRequest.newBuilder()
+                .setKey(prefix)
+                .setRangeEnd(KeyBytes.prefixEnd(prefix))
+                .setLimit(1)
+                .setSortTarget(SortTarget.CREATE)
+                .setSortOrder(SortOrder.ASCEND)
+                .build();
+    }
+
+    /** Joins the queue. A lease that is already in it keeps its place and its value. */
+    public Entry enter(long lease, ByteString value) throws E {
+        // Like etcd, this writes a negative id with a minus sign.
+        ByteString key = prefix.concat(ByteString.copyFromUtf8(Long.toString(lease, 16)));
+        TxnResponse entered =
+                store.txn(
+                        ifStanding(new Place(key, 0))
+                                .addSuccess(put(key, value, lease))
+                                .addSuccess(read(oldest()))
+                                .addFailure(read(key))
+                                .addFailure(read(oldest()))
+                                .build());
+        long created =
+                entered.getSucceeded()
+                        ? entered.getHeader().getRevision()
+                        : range(entered, 0).getKvs(0).getCreateRevision();
+        RangeResponse oldest = range(entered, 1);
+        boolean isFirst =
+                oldest.getKvsCount() == 0 || oldest.getKvs(0).getCreateRevision() == created;
+        return new Entry(new Place(key, created), isFirst, entered);
+    }
+
     /**
-     * Waits until no contender is left whose key was created before a revision.
+     * Waits until all earlier contenders have left.
      *
-     * @return the header of the response that confirmed it
+     * @return the contender's own key; null if it has lost its place, as when its lease has ended,
+     *     or if the store gave up waiting
      */
-    public ResponseHeader awaitTurn(long createRevision) throws E, InterruptedException {
-        RangeRequest newestBefore = keys.newestBefore(createRevision);
+    public @Nullable RangeResponse awaitTurn(Place place) throws E, InterruptedException {
+        RangeRequest ahead =
+                oldest().toBuilder()
+                        .setSortOrder(SortOrder.DESCEND)
+                        .setMaxCreateRevision(place.createRevision() - 1)
+                        .setKeysOnly(true)
+                        .build();
+        TxnRequest look =
+                ifStanding(place).addSuccess(read(ahead)).addSuccess(read(place.key())).build();
         while (true) {
-            RangeResponse before = store.range(newestBefore);
-            if (before.getKvsCount() == 0) {
-                return before.getHeader();
+            TxnResponse now = store.txn(look);
+            if (!now.getSucceeded()) {
+                return null;
             }
-            awaitDeletion(before.getKvs(0).getKey(), before.getHeader().getRevision());
-        }
-    }
-
-    /**
-     * Waits until a key is deleted that existed at a revision. Like etcd's client, it watches from
-     * that revision on and not from the next one, which makes no difference.
-     */
-    private void awaitDeletion(ByteString key, long revision) throws E, InterruptedException {
-        try (Changes<E> changes = store.watch(key, ByteString.EMPTY, revision)) {
-            while (true) {
-                for (Event event : changes.next().getEventsList()) {
-                    if (event.getType() == Event.EventType.DELETE) {
-                        return;
-                    }
-                }
+            if (range(now, 0).getKvsCount() == 0) {
+                return range(now, 1).toBuilder().setHeader(now.getHeader()).build();
+            }
+            ByteString before = range(now, 0).getKvs(0).getKey();
+            if (!store.awaitDeletion(before, now.getHeader().getRevision())) {
+                return null;
             }
         }
     }
 
-    /** Reports the leaders until something fails or the thread is interrupted. */
-    public <X extends Exception> void observe(Observer<X> observer)
-            throws E, X, InterruptedException {
-        while (true) {
-            RangeResponse leader = leader();
-            observer.leads(leader);
-            follow(leader, observer);
-        }
+    /** Changes a contender's value. The transaction succeeds unless the place is lost. */
+    public TxnResponse proclaim(Place place, long lease, ByteString value) throws E {
+        return store.txn(ifStanding(place).addSuccess(put(place.key(), value, lease)).build());
     }
 
-    /** Returns the leader. Waits if there is none. */
-    private RangeResponse leader() throws E, InterruptedException {
-        RangeResponse oldest = store.range(keys.oldest());
-        if (oldest.getKvsCount() > 0) {
-            return oldest;
-        }
-        long revision = oldest.getHeader().getRevision();
-        try (Changes<E> changes = store.watch(keys.prefix(), keys.end(), revision)) {
-            while (true) {
-                WatchResponse response = changes.next();
-                for (Event event : response.getEventsList()) {
-                    if (event.getType() == Event.EventType.PUT) {
-                        return firstPut(response.getHeader(), event.getKv());
-                    }
-                }
-            }
-        }
+    /** Leaves the queue, unless the place is already lost. So it does no harm to repeat this. */
+    public TxnResponse leave(Place place) throws E {
+        DeleteRangeRequest.Builder deletion = DeleteRangeRequest.newBuilder().setKey(place.key());
+        return store.txn(
+                ifStanding(place)
+                        .addSuccess(RequestOp.newBuilder().setRequestDeleteRange(deletion))
+                        .build());
     }
 
-    /**
-     * Returns the put's own revision: the response may also contain later changes, and {@link
-     * #follow} must not miss them.
-     */
-    private static RangeResponse firstPut(ResponseHeader header, KeyValue leader) {
-        return response(header.toBuilder().setRevision(leader.getModRevision()).build(), leader);
+    /** A key that does not exist has the create revision 0. */
+    private static TxnRequest.Builder ifStanding(Place place) {
+        return TxnRequest.newBuilder()
+                .addCompare(
+                        Compare.newBuilder()
+                                .setKey(place.key())
+                                .setTarget(Compare.CompareTarget.CREATE)
+                                .setResult(Compare.CompareResult.EQUAL)
+                                .setCreateRevision(place.createRevision()));
     }
 
-    private static RangeResponse response(ResponseHeader header, KeyValue leader) {
-        return RangeResponse.newBuilder().setHeader(header).addKvs(leader).build();
+    private static RequestOp put(ByteString key, ByteString value, long lease) {
+        return RequestOp.newBuilder()
+                .setRequestPut(PutRequest.newBuilder().setKey(key).setValue(value).setLease(lease))
+                .build();
     }
 
-    /** Reports each new value of the leader's key until the key is deleted. */
-    private <X extends Exception> void follow(RangeResponse leader, Observer<X> observer)
-            throws E, X, InterruptedException {
-        ByteString key = leader.getKvs(0).getKey();
-        long next = leader.getHeader().getRevision() + 1;
-        try (Changes<E> changes = store.watch(key, ByteString.EMPTY, next)) {
-            while (true) {
-                WatchResponse response = changes.next();
-                for (Event event : response.getEventsList()) {
-                    if (event.getType() == Event.EventType.DELETE) {
-                        return;
-                    }
-                    observer.leads(response(response.getHeader(), event.getKv()));
-                }
-            }
-        }
+    private static RequestOp read(ByteString key) {
+        return read(RangeRequest.newBuilder().setKey(key).build());
+    }
+
+    private static RequestOp read(RangeRequest request) {
+        return RequestOp.newBuilder().setRequestRange(request).build();
+    }
+
+    private static RangeResponse range(TxnResponse response, int index) {
+        return response.getResponses(index).getResponseRange();
     }
 }

@@ -1,4 +1,4 @@
-/** The queue of keys behind etcd's locks and elections, for the server and for plinth ctl. */
+/** The queue of keys behind locks and elections, for the server, the client and the tools. */
 @NullMarked
 package dev.plinth.server.queue;
 

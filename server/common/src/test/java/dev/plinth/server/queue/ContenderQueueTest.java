@@ -7,6 +7,9 @@ import com.google.protobuf.ByteString;
 import dev.plinth.api.etcdserverpb.RangeRequest;
 import dev.plinth.api.etcdserverpb.RangeResponse;
 import dev.plinth.api.etcdserverpb.ResponseHeader;
+import dev.plinth.api.etcdserverpb.ResponseOp;
+import dev.plinth.api.etcdserverpb.TxnRequest;
+import dev.plinth.api.etcdserverpb.TxnResponse;
 import dev.plinth.api.etcdserverpb.WatchResponse;
 import dev.plinth.api.mvccpb.Event;
 import dev.plinth.api.mvccpb.KeyValue;
@@ -18,7 +21,7 @@ import java.util.Queue;
 import org.junit.jupiter.api.Test;
 
 class ContenderQueueTest {
-    private static final ContenderKeys KEYS = new ContenderKeys(ByteString.copyFromUtf8("q"));
+    private static final ByteString NAME = ByteString.copyFromUtf8("q");
 
     /** Thrown when the store has no response left. */
     private static final class Ended extends Exception {
@@ -26,9 +29,9 @@ class ContenderQueueTest {
     }
 
     /**
-     * Returns the given answers to reads one by one, and answers watches from a list of changes.
+     * Returns the given responses to reads one by one, and serves watches from a list of changes.
      */
-    private static final class Recorded implements ContenderQueue.Store<Ended> {
+    private static final class Recorded extends WatchingStore<Ended> {
         final Queue<RangeResponse> reads;
         final List<Event> history;
         final List<String> watched = new ArrayList<>();
@@ -36,6 +39,19 @@ class ContenderQueueTest {
         Recorded(List<RangeResponse> reads, Event... history) {
             this.reads = new ArrayDeque<>(reads);
             this.history = Arrays.asList(history);
+        }
+
+        /** The contender's own key is always there, and the next read tells who is ahead. */
+        @Override
+        public TxnResponse txn(TxnRequest request) throws Ended {
+            RangeResponse ahead = range(request.getSuccess(0).getRequestRange());
+            return TxnResponse.newBuilder()
+                    .setHeader(ahead.getHeader())
+                    .setSucceeded(true)
+                    .addResponses(ResponseOp.newBuilder().setResponseRange(ahead))
+                    .addResponses(
+                            ResponseOp.newBuilder().setResponseRange(read(0, contender(3, "", 4))))
+                    .build();
         }
 
         @Override
@@ -48,15 +64,14 @@ class ContenderQueueTest {
         }
 
         @Override
-        public ContenderQueue.Changes<Ended> watch(
-                ByteString key, ByteString end, long startRevision) {
+        public Changes<Ended> watch(ByteString key, ByteString end, long startRevision) {
             watched.add(key.toStringUtf8() + "@" + startRevision);
             List<Event> later =
                     history.stream()
                             .filter(event -> event.getKv().getModRevision() >= startRevision)
                             .filter(event -> event.getKv().getKey().startsWith(key))
                             .toList();
-            return new ContenderQueue.Changes<>() {
+            return new Changes<>() {
                 private boolean isRead;
 
                 @Override
@@ -84,7 +99,7 @@ class ContenderQueueTest {
 
     private static KeyValue contender(long lease, String value, long revision) {
         return KeyValue.newBuilder()
-                .setKey(KEYS.key(lease))
+                .setKey(ByteString.copyFromUtf8("q/" + lease))
                 .setValue(ByteString.copyFromUtf8(value))
                 .setModRevision(revision)
                 .build();
@@ -112,9 +127,9 @@ class ContenderQueueTest {
     private static List<String> observedValues(Recorded store) {
         List<String> values = new ArrayList<>();
         assertThatThrownBy(() ->
-                        new ContenderQueue<>(KEYS, store)
-                                .observe(leader ->
-                                        values.add(leader.getKvs(0).getValue().toStringUtf8())))
+                        store.observe(
+                                NAME,
+                                leader -> values.add(leader.getKvs(0).getValue().toStringUtf8())))
                 .isInstanceOf(Ended.class);
         return values;
     }
@@ -151,10 +166,10 @@ class ContenderQueueTest {
                         deletion(2, 6),
                         deletion(1, 8));
 
-        long ownCreateRevision = 4;
-        ResponseHeader last = new ContenderQueue<>(KEYS, store).awaitTurn(ownCreateRevision);
+        ContenderQueue.Place own = new ContenderQueue.Place(ByteString.copyFromUtf8("q/3"), 4);
+        RangeResponse turn = new ContenderQueue<>(NAME, store).awaitTurn(own);
 
-        assertThat(last.getRevision()).isEqualTo(9);
+        assertThat(turn).isEqualTo(read(9, contender(3, "", 4)));
         assertThat(store.watched).containsExactly("q/2@4", "q/1@7");
     }
 }

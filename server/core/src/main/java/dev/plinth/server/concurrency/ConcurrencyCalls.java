@@ -16,12 +16,12 @@ final class ConcurrencyCalls {
 
     /** Computes the response. May block as long as necessary. */
     interface Action<R> {
-        R run(Channel channel) throws StatusException, InterruptedException;
+        R run(Contenders contenders) throws StatusException, InterruptedException;
     }
 
     /** Cleans up after a call that has ended. */
     interface Cleanup {
-        void run(Contenders contenders) throws StatusException;
+        void run() throws StatusException;
     }
 
     /** The work of a call, from its request to its last response. */
@@ -30,7 +30,7 @@ final class ConcurrencyCalls {
     }
 
     /** Runs the action for the caller and sends its result. */
-    static <R> void answer(Channel own, StreamObserver<R> observer, Action<R> action) {
+    static <R> void respond(Channel own, StreamObserver<R> observer, Action<R> action) {
         end(
                 observer,
                 () -> {
@@ -55,9 +55,10 @@ final class ConcurrencyCalls {
     }
 
     /** This member's own services, called with the credentials of the current call. */
-    static Channel onBehalfOfCaller(Channel own) {
-        return ClientInterceptors.intercept(
-                own, MetadataUtils.newAttachHeadersInterceptor(CallerHeaders.current()));
+    static Contenders onBehalfOfCaller(Channel own) {
+        return new Contenders(
+                ClientInterceptors.intercept(
+                        own, MetadataUtils.newAttachHeadersInterceptor(CallerHeaders.current())));
     }
 
     /**
@@ -65,10 +66,10 @@ final class ConcurrencyCalls {
      * this uses a new one. It does not matter if the withdrawal fails, because the lease will
      * eventually delete the key.
      */
-    static void withdraw(Contenders contenders, Cleanup cleanup) {
+    static void withdraw(Cleanup cleanup) {
         Context.ROOT.run(() -> {
             try {
-                cleanup.run(contenders);
+                cleanup.run();
             } catch (StatusException | StatusRuntimeException _) {
                 // The key will be deleted with its lease.
             }

@@ -10,41 +10,30 @@ import dev.plinth.api.etcdserverpb.RangeRequest;
 import dev.plinth.api.etcdserverpb.RangeResponse;
 import dev.plinth.api.etcdserverpb.TxnRequest;
 import dev.plinth.api.etcdserverpb.TxnResponse;
-import dev.plinth.server.queue.ContenderKeys;
 import dev.plinth.server.queue.ContenderQueue;
+import dev.plinth.server.queue.WatchingStore;
 import io.grpc.Channel;
 import io.grpc.Context;
 import io.grpc.StatusException;
 
-/**
- * Reads and changes the keys of a lock or an election on behalf of a caller, whose rights apply.
- */
-final class Contenders implements ContenderQueue.Store<StatusException> {
+/** Reads and changes the keys of locks and elections with the permissions of a caller. */
+final class Contenders extends WatchingStore<StatusException> {
     private static final long SESSION_SECONDS = 60;
 
     private final Channel channel;
     private final KVGrpc.KVBlockingV2Stub kv;
-    private final ContenderKeys keys;
 
-    /**
-     * @param channel sends calls with the caller's credentials
-     * @param name of the lock or election
-     */
-    Contenders(Channel channel, ByteString name) {
+    /** The channel sends calls with the caller's credentials. */
+    Contenders(Channel channel) {
         this.channel = channel;
         this.kv = KVGrpc.newBlockingV2Stub(channel);
-        this.keys = new ContenderKeys(name);
-    }
-
-    ContenderKeys keys() {
-        return keys;
     }
 
     /**
      * Returns the lease for a contender's key. If the client gave none (0), this is a new lease of
      * 60 s, which the client must renew.
      */
-    static long session(Channel channel, long lease) throws StatusException {
+    long session(long lease) throws StatusException {
         if (lease != 0) {
             return lease;
         }
@@ -53,7 +42,8 @@ final class Contenders implements ContenderQueue.Store<StatusException> {
                 .getID();
     }
 
-    TxnResponse txn(TxnRequest request) throws StatusException {
+    @Override
+    public TxnResponse txn(TxnRequest request) throws StatusException {
         return kv.txn(request);
     }
 
@@ -61,17 +51,18 @@ final class Contenders implements ContenderQueue.Store<StatusException> {
      * Adds a contender. This continues even if the caller disconnects in the meantime. Otherwise,
      * we would not know whether the key exists and must be withdrawn.
      */
-    TxnResponse enter(TxnRequest request) throws StatusException {
+    ContenderQueue.Entry enter(ByteString name, long lease, ByteString value)
+            throws StatusException {
         Context caller = Context.ROOT.attach();
         try {
-            return kv.txn(request);
+            return queue(name).enter(lease, value);
         } finally {
             Context.ROOT.detach(caller);
         }
     }
 
     @Override
-    public RangeResponse range(RangeRequest request) throws StatusException {
+    protected RangeResponse range(RangeRequest request) throws StatusException {
         return kv.range(request);
     }
 
@@ -80,13 +71,12 @@ final class Contenders implements ContenderQueue.Store<StatusException> {
     }
 
     @Override
-    public KeyWatch watch(ByteString key, ByteString end, long startRevision)
+    protected KeyWatch watch(ByteString key, ByteString end, long startRevision)
             throws StatusException, InterruptedException {
         return new KeyWatch(channel, key, end, startRevision);
     }
 
-    /** The queue in which contenders wait. */
-    ContenderQueue<StatusException> queue() {
-        return new ContenderQueue<>(keys, this);
+    ContenderQueue<StatusException> queue(ByteString name) {
+        return new ContenderQueue<>(name, this);
     }
 }

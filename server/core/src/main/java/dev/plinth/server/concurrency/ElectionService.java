@@ -1,10 +1,8 @@
 package dev.plinth.server.concurrency;
 
 import com.google.protobuf.ByteString;
-import dev.plinth.api.etcdserverpb.RangeRequest;
 import dev.plinth.api.etcdserverpb.RangeResponse;
 import dev.plinth.api.etcdserverpb.ResponseHeader;
-import dev.plinth.api.etcdserverpb.TxnRequest;
 import dev.plinth.api.etcdserverpb.TxnResponse;
 import dev.plinth.api.mvccpb.KeyValue;
 import dev.plinth.api.v3electionpb.CampaignRequest;
@@ -17,7 +15,8 @@ import dev.plinth.api.v3electionpb.ProclaimRequest;
 import dev.plinth.api.v3electionpb.ProclaimResponse;
 import dev.plinth.api.v3electionpb.ResignRequest;
 import dev.plinth.api.v3electionpb.ResignResponse;
-import dev.plinth.server.queue.ContenderKeys;
+import dev.plinth.server.queue.ContenderQueue;
+import dev.plinth.server.queue.ContenderQueue.Place;
 import io.grpc.Channel;
 import io.grpc.Context;
 import io.grpc.StatusException;
@@ -31,8 +30,6 @@ import java.util.concurrent.Executor;
  * is what the leader proclaims.
  */
 final class ElectionService extends ElectionGrpc.ElectionImplBase {
-    private static final String LEADER_MISSING = "\"leader\" field must be provided";
-
     private final Channel own;
     private final Executor background;
 
@@ -44,145 +41,121 @@ final class ElectionService extends ElectionGrpc.ElectionImplBase {
 
     @Override
     public void campaign(CampaignRequest request, StreamObserver<CampaignResponse> observer) {
-        ConcurrencyCalls.answer(own, observer, channel -> campaign(request, channel));
+        ConcurrencyCalls.respond(own, observer, candidates -> campaign(request, candidates));
     }
 
-    private static CampaignResponse campaign(CampaignRequest request, Channel channel)
+    private static CampaignResponse campaign(CampaignRequest request, Contenders candidates)
             throws StatusException, InterruptedException {
-        Contenders candidates = new Contenders(channel, request.getName());
-        long lease = Contenders.session(channel, request.getLease());
-        ByteString key = candidates.keys().key(lease);
-        TxnResponse entered =
-                candidates.enter(ContenderKeys.entry(key, request.getValue(), lease).build());
-        LeaderKey.Builder leader =
-                LeaderKey.newBuilder()
-                        .setName(request.getName())
-                        .setKey(key)
-                        .setLease(lease)
-                        .setRev(ContenderKeys.createRevision(entered));
+        long lease = candidates.session(request.getLease());
+        ContenderQueue<StatusException> queue = candidates.queue(request.getName());
+        ContenderQueue.Entry entry = candidates.enter(request.getName(), lease, request.getValue());
+        Place place = entry.place();
+        TxnResponse entered = entry.response();
         if (!entered.getSucceeded()) {
             // The caller's lease already has a key in this election, perhaps with another value.
             KeyValue present = entered.getResponses(0).getResponseRange().getKvs(0);
-            if (!present.getValue().equals(request.getValue())) {
-                proclaimAgain(candidates, leader.build(), request.getValue());
+            try {
+                if (!present.getValue().equals(request.getValue())) {
+                    var _ = leading(queue.proclaim(place, lease, request.getValue()));
+                }
+            } catch (StatusException | StatusRuntimeException e) {
+                ConcurrencyCalls.withdraw(() -> queue.leave(place));
+                throw e;
             }
         }
-        awaitOffice(candidates, leader.build());
+        awaitOffice(queue, place);
+        LeaderKey.Builder leader =
+                LeaderKey.newBuilder()
+                        .setName(request.getName())
+                        .setKey(place.key())
+                        .setLease(lease)
+                        .setRev(place.createRevision());
         return CampaignResponse.newBuilder()
                 .setHeader(entered.getHeader())
                 .setLeader(leader)
                 .build();
     }
 
-    private static void proclaimAgain(Contenders candidates, LeaderKey leader, ByteString value)
-            throws StatusException {
-        try {
-            proclaim(candidates, leader, leader.getLease(), value);
-        } catch (StatusException | StatusRuntimeException e) {
-            ConcurrencyCalls.withdraw(candidates, own -> resign(own, leader));
-            throw e;
-        }
-    }
-
-    private static void awaitOffice(Contenders candidates, LeaderKey leader)
+    private static void awaitOffice(ContenderQueue<StatusException> queue, Place place)
             throws StatusException, InterruptedException {
-        RangeResponse own;
         try {
-            var _ = candidates.queue().awaitTurn(leader.getRev());
-            own = candidates.range(RangeRequest.newBuilder().setKey(leader.getKey()).build());
+            if (queue.awaitTurn(place) == null) {
+                // Its lease has ended meanwhile, and someone else may lead.
+                throw ConcurrencyCalls.unknown("election: session is expired");
+            }
         } catch (StatusException | StatusRuntimeException | InterruptedException e) {
             if (ConcurrencyCalls.isCallerGone()) {
-                ConcurrencyCalls.withdraw(candidates, gone -> resign(gone, leader));
+                ConcurrencyCalls.withdraw(() -> queue.leave(place));
             }
             throw e;
-        }
-        if (own.getKvsCount() == 0 || own.getKvs(0).getCreateRevision() != leader.getRev()) {
-            // Its lease has ended meanwhile, and someone else may lead.
-            throw ConcurrencyCalls.unknown("election: session is expired");
         }
     }
 
     @Override
     public void proclaim(ProclaimRequest request, StreamObserver<ProclaimResponse> observer) {
-        ConcurrencyCalls.answer(
+        ConcurrencyCalls.respond(
                 own,
                 observer,
-                channel -> {
-                    if (!request.hasLeader()) {
-                        throw ConcurrencyCalls.unknown(LEADER_MISSING);
-                    }
+                candidates -> {
                     LeaderKey leader = request.getLeader();
-                    long lease = Contenders.session(channel, leader.getLease());
-                    Contenders candidates = new Contenders(channel, leader.getName());
-                    return ProclaimResponse.newBuilder()
-                            .setHeader(proclaim(candidates, leader, lease, request.getValue()))
-                            .build();
+                    Place place = place(request.hasLeader(), leader);
+                    long lease = candidates.session(leader.getLease());
+                    TxnResponse response =
+                            candidates
+                                    .queue(leader.getName())
+                                    .proclaim(place, lease, request.getValue());
+                    return ProclaimResponse.newBuilder().setHeader(leading(response)).build();
                 });
     }
 
-    private static ResponseHeader proclaim(
-            Contenders candidates, LeaderKey leader, long lease, ByteString value)
-            throws StatusException {
-        TxnResponse response =
-                candidates.txn(
-                        TxnRequest.newBuilder()
-                                .addCompare(ContenderKeys.created(leader.getKey(), leader.getRev()))
-                                .addSuccess(ContenderKeys.put(leader.getKey(), value, lease))
-                                .build());
-        if (!response.getSucceeded()) {
+    private static ResponseHeader leading(TxnResponse proclaimed) throws StatusException {
+        if (!proclaimed.getSucceeded()) {
             throw ConcurrencyCalls.unknown("election: not leader");
         }
-        return response.getHeader();
+        return proclaimed.getHeader();
+    }
+
+    private static Place place(boolean hasLeader, LeaderKey leader) throws StatusException {
+        if (!hasLeader) {
+            throw ConcurrencyCalls.unknown("\"leader\" field must be provided");
+        }
+        return new Place(leader.getKey(), leader.getRev());
     }
 
     @Override
     public void resign(ResignRequest request, StreamObserver<ResignResponse> observer) {
-        ConcurrencyCalls.answer(
+        ConcurrencyCalls.respond(
                 own,
                 observer,
-                channel -> {
-                    if (!request.hasLeader()) {
-                        throw ConcurrencyCalls.unknown(LEADER_MISSING);
-                    }
+                candidates -> {
                     LeaderKey leader = request.getLeader();
+                    Place place = place(request.hasLeader(), leader);
                     // Without a lease, etcd grants one here too, although nothing uses it.
-                    long _ = Contenders.session(channel, leader.getLease());
-                    Contenders candidates = new Contenders(channel, leader.getName());
-                    return ResignResponse.newBuilder()
-                            .setHeader(resign(candidates, leader))
-                            .build();
+                    long _ = candidates.session(leader.getLease());
+                    TxnResponse response = candidates.queue(leader.getName()).leave(place);
+                    return ResignResponse.newBuilder().setHeader(response.getHeader()).build();
                 });
-    }
-
-    /** Does nothing if the caller is not the leader. */
-    private static ResponseHeader resign(Contenders candidates, LeaderKey leader)
-            throws StatusException {
-        return candidates
-                .txn(
-                        TxnRequest.newBuilder()
-                                .addCompare(ContenderKeys.created(leader.getKey(), leader.getRev()))
-                                .addSuccess(ContenderKeys.deletion(leader.getKey()))
-                                .build())
-                .getHeader();
     }
 
     @Override
     public void leader(LeaderRequest request, StreamObserver<LeaderResponse> observer) {
-        ConcurrencyCalls.answer(
+        ConcurrencyCalls.respond(
                 own,
                 observer,
-                channel -> {
-                    Contenders candidates = new Contenders(channel, request.getName());
-                    RangeResponse oldest = candidates.range(candidates.keys().oldest());
+                candidates -> {
+                    RangeResponse oldest = candidates.leader(request.getName());
                     if (oldest.getKvsCount() == 0) {
                         throw ConcurrencyCalls.unknown("election: no leader");
                     }
-                    return response(oldest.getHeader(), oldest.getKvs(0));
+                    return response(oldest);
                 });
     }
 
-    private static LeaderResponse response(ResponseHeader header, KeyValue leader) {
-        return LeaderResponse.newBuilder().setHeader(header).setKv(leader).build();
+    private static LeaderResponse response(RangeResponse leader) {
+        return LeaderResponse.newBuilder()
+                .setHeader(leader.getHeader())
+                .setKv(leader.getKvs(0))
+                .build();
     }
 
     @Override
@@ -197,8 +170,7 @@ final class ElectionService extends ElectionGrpc.ElectionImplBase {
 
     private void observe(ByteString name, PacedObserver<LeaderResponse> observer)
             throws StatusException, InterruptedException {
-        new Contenders(ConcurrencyCalls.onBehalfOfCaller(own), name)
-                .queue()
-                .observe(leader -> observer.send(response(leader.getHeader(), leader.getKvs(0))));
+        ConcurrencyCalls.onBehalfOfCaller(own)
+                .observe(name, leader -> observer.send(response(leader)));
     }
 }

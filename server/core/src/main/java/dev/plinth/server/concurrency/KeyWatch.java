@@ -6,7 +6,7 @@ import dev.plinth.api.etcdserverpb.WatchRequest;
 import dev.plinth.api.etcdserverpb.WatchResponse;
 import dev.plinth.server.call.SharedEvents;
 import dev.plinth.server.error.EtcdError;
-import dev.plinth.server.queue.ContenderQueue;
+import dev.plinth.server.queue.WatchingStore;
 import io.grpc.CallOptions;
 import io.grpc.Channel;
 import io.grpc.Status;
@@ -15,7 +15,7 @@ import io.grpc.stub.BlockingClientCall;
 import io.grpc.stub.ClientCalls;
 
 /** A watcher that is read by the thread that opened it. */
-final class KeyWatch implements ContenderQueue.Changes<StatusException> {
+final class KeyWatch implements WatchingStore.Changes<StatusException> {
     private final BlockingClientCall<WatchRequest, WatchResponse> call;
 
     /** Opens a watcher. An empty {@code rangeEnd} watches a single key. */

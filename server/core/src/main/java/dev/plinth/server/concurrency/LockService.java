@@ -1,18 +1,13 @@
 package dev.plinth.server.concurrency;
 
 import com.google.protobuf.ByteString;
-import dev.plinth.api.etcdserverpb.RangeRequest;
 import dev.plinth.api.etcdserverpb.RangeResponse;
-import dev.plinth.api.etcdserverpb.RequestOp;
-import dev.plinth.api.etcdserverpb.ResponseHeader;
-import dev.plinth.api.etcdserverpb.TxnRequest;
-import dev.plinth.api.etcdserverpb.TxnResponse;
 import dev.plinth.api.v3lockpb.LockGrpc;
 import dev.plinth.api.v3lockpb.LockRequest;
 import dev.plinth.api.v3lockpb.LockResponse;
 import dev.plinth.api.v3lockpb.UnlockRequest;
 import dev.plinth.api.v3lockpb.UnlockResponse;
-import dev.plinth.server.queue.ContenderKeys;
+import dev.plinth.server.queue.ContenderQueue;
 import io.grpc.Channel;
 import io.grpc.Status;
 import io.grpc.StatusException;
@@ -34,67 +29,45 @@ final class LockService extends LockGrpc.LockImplBase {
 
     @Override
     public void lock(LockRequest request, StreamObserver<LockResponse> observer) {
-        ConcurrencyCalls.answer(own, observer, channel -> lock(request, channel));
+        ConcurrencyCalls.respond(own, observer, contenders -> lock(request, contenders));
     }
 
     @Override
     public void unlock(UnlockRequest request, StreamObserver<UnlockResponse> observer) {
-        ConcurrencyCalls.answer(
+        ConcurrencyCalls.respond(
                 own,
                 observer,
-                channel ->
+                contenders ->
                         UnlockResponse.newBuilder()
-                                .setHeader(
-                                        new Contenders(channel, ByteString.EMPTY)
-                                                .delete(request.getKey())
-                                                .getHeader())
+                                .setHeader(contenders.delete(request.getKey()).getHeader())
                                 .build());
     }
 
-    private static LockResponse lock(LockRequest request, Channel channel)
+    private static LockResponse lock(LockRequest request, Contenders contenders)
             throws StatusException, InterruptedException {
-        Contenders contenders = new Contenders(channel, request.getName());
-        long lease = Contenders.session(channel, request.getLease());
-        ByteString key = contenders.keys().key(lease);
-        TxnResponse entered = contenders.enter(entry(contenders, key, lease));
-        if (entered.getSucceeded() && ConcurrencyCalls.isCallerGone()) {
+        long lease = contenders.session(request.getLease());
+        ContenderQueue.Entry entry = contenders.enter(request.getName(), lease, ByteString.EMPTY);
+        ByteString key = entry.place().key();
+        LockResponse.Builder response = LockResponse.newBuilder().setKey(key);
+        if (entry.response().getSucceeded() && ConcurrencyCalls.isCallerGone()) {
             // This call has created the key, and no one would delete it before the lease ends.
-            ConcurrencyCalls.withdraw(contenders, own -> own.delete(key));
+            ConcurrencyCalls.withdraw(() -> contenders.delete(key));
             throw Status.CANCELLED.asException();
         }
-        long createRevision = ContenderKeys.createRevision(entered);
-        RangeResponse oldest = entered.getResponses(1).getResponseRange();
-        ResponseHeader header =
-                oldest.getKvsCount() == 0 || oldest.getKvs(0).getCreateRevision() == createRevision
-                        ? entered.getHeader()
-                        : awaitTurn(contenders, key, createRevision);
-        return LockResponse.newBuilder().setHeader(header).setKey(key).build();
-    }
-
-    private static TxnRequest entry(Contenders contenders, ByteString key, long lease) {
-        RequestOp oldest =
-                RequestOp.newBuilder().setRequestRange(contenders.keys().oldest()).build();
-        return ContenderKeys.entry(key, ByteString.EMPTY, lease)
-                .addSuccess(oldest)
-                .addFailure(oldest)
-                .build();
-    }
-
-    private static ResponseHeader awaitTurn(
-            Contenders contenders, ByteString key, long createRevision)
-            throws StatusException, InterruptedException {
-        RangeResponse mine;
+        if (entry.isFirst()) {
+            return response.setHeader(entry.response().getHeader()).build();
+        }
+        RangeResponse turn;
         try {
-            var _ = contenders.queue().awaitTurn(createRevision);
-            mine = contenders.range(RangeRequest.newBuilder().setKey(key).build());
+            turn = contenders.queue(request.getName()).awaitTurn(entry.place());
         } catch (StatusException | StatusRuntimeException | InterruptedException e) {
             // Like etcd, this deletes the key even if another call with the same lease uses it.
-            ConcurrencyCalls.withdraw(contenders, own -> own.delete(key));
+            ConcurrencyCalls.withdraw(() -> contenders.delete(key));
             throw e;
         }
-        if (mine.getKvsCount() == 0) {
+        if (turn == null) {
             throw ConcurrencyCalls.unknown("mutex: session is expired");
         }
-        return mine.getHeader();
+        return response.setHeader(turn.getHeader()).build();
     }
 }

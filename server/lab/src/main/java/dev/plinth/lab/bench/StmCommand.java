@@ -5,14 +5,15 @@ import dev.plinth.api.v3lockpb.LockGrpc;
 import dev.plinth.api.v3lockpb.LockRequest;
 import dev.plinth.api.v3lockpb.UnlockRequest;
 import dev.plinth.lab.bench.SoftwareTransaction.Isolation;
+import dev.plinth.server.queue.ContenderQueue;
 import dev.plinth.tools.cli.Command;
 import dev.plinth.tools.cli.Flag;
 import dev.plinth.tools.cli.ParsedFlags;
 import dev.plinth.tools.cli.ToolFailure;
 import dev.plinth.tools.client.CallFailure;
-import dev.plinth.tools.client.Contender;
 import dev.plinth.tools.client.EtcdClient;
 import dev.plinth.tools.client.LeaseSession;
+import dev.plinth.tools.client.QueueStore;
 import java.util.ArrayList;
 import java.util.HashSet;
 import java.util.List;
@@ -181,10 +182,12 @@ final class StmCommand {
         leases.add(lease);
         return locker == Locker.LOCK_CLIENT
                 ? () -> {
-                    Contender place =
-                            Contender.enter(client, LOCK, lease.lease(), ByteString.EMPTY);
-                    place.awaitTurn();
-                    return place::leave;
+                    ContenderQueue<CallFailure> queue = QueueStore.queue(client, LOCK);
+                    ContenderQueue.Entry entry = queue.enter(lease.lease(), ByteString.EMPTY);
+                    if (!entry.isFirst() && queue.awaitTurn(entry.place()) == null) {
+                        throw CallFailure.local("mutex: session is expired");
+                    }
+                    return () -> queue.leave(entry.place());
                 }
                 : () -> {
                     LockRequest request =

@@ -4,28 +4,44 @@ import com.google.protobuf.ByteString;
 import dev.plinth.api.etcdserverpb.KVGrpc;
 import dev.plinth.api.etcdserverpb.RangeRequest;
 import dev.plinth.api.etcdserverpb.RangeResponse;
+import dev.plinth.api.etcdserverpb.TxnRequest;
+import dev.plinth.api.etcdserverpb.TxnResponse;
 import dev.plinth.api.etcdserverpb.WatchCreateRequest;
 import dev.plinth.api.etcdserverpb.WatchResponse;
 import dev.plinth.server.queue.ContenderQueue;
+import dev.plinth.server.queue.WatchingStore;
 import java.util.concurrent.BlockingQueue;
 import java.util.concurrent.LinkedBlockingQueue;
 import java.util.function.UnaryOperator;
 
-/**
- * Reads and watches the keys of a lock or an election.
- *
- * @param onLoss converts the server's reason for ending a watch into an error message
- */
-public record QueueStore(EtcdClient client, UnaryOperator<String> onLoss)
-        implements ContenderQueue.Store<CallFailure> {
+/** Reads, changes and watches the keys of a lock or an election. */
+public final class QueueStore extends WatchingStore<CallFailure> {
+    private final EtcdClient client;
+    private final UnaryOperator<String> onLoss;
+
+    /** {@code onLoss} converts the server's reason for ending a watch into an error message. */
+    public QueueStore(EtcdClient client, UnaryOperator<String> onLoss) {
+        this.client = client;
+        this.onLoss = onLoss;
+    }
+
+    /** The queue of the lock or election with this name. */
+    public static ContenderQueue<CallFailure> queue(EtcdClient client, ByteString name) {
+        return new ContenderQueue<>(name, new QueueStore(client, UnaryOperator.identity()));
+    }
+
     @Override
-    public RangeResponse range(RangeRequest request) throws CallFailure {
+    public TxnResponse txn(TxnRequest request) throws CallFailure {
+        return client.call(KVGrpc.getTxnMethod(), request, null);
+    }
+
+    @Override
+    protected RangeResponse range(RangeRequest request) throws CallFailure {
         return client.call(KVGrpc.getRangeMethod(), request, null);
     }
 
     @Override
-    public ContenderQueue.Changes<CallFailure> watch(
-            ByteString key, ByteString end, long startRevision) {
+    protected Changes<CallFailure> watch(ByteString key, ByteString end, long startRevision) {
         WatchCreateRequest request =
                 WatchCreateRequest.newBuilder()
                         .setKey(key)
@@ -34,7 +50,7 @@ public record QueueStore(EtcdClient client, UnaryOperator<String> onLoss)
                         .build();
         BlockingQueue<WatchUpdate> updates = new LinkedBlockingQueue<>();
         Watch watch = Watch.start(client, request, false, updates::add);
-        return new ContenderQueue.Changes<>() {
+        return new Changes<>() {
             @Override
             public WatchResponse next() throws CallFailure, InterruptedException {
                 return switch (updates.take()) {

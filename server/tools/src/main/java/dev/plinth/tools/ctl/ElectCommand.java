@@ -1,14 +1,13 @@
 package dev.plinth.tools.ctl;
 
 import com.google.protobuf.ByteString;
-import dev.plinth.server.queue.ContenderKeys;
+import dev.plinth.api.etcdserverpb.RangeResponse;
 import dev.plinth.server.queue.ContenderQueue;
 import dev.plinth.tools.cli.Command;
 import dev.plinth.tools.cli.Flag;
 import dev.plinth.tools.cli.ParsedFlags;
 import dev.plinth.tools.cli.ToolFailure;
 import dev.plinth.tools.client.CallFailure;
-import dev.plinth.tools.client.Contender;
 import dev.plinth.tools.client.LeaseSession;
 import dev.plinth.tools.client.QueueStore;
 import java.util.List;
@@ -50,7 +49,7 @@ final class ElectCommand {
                 session -> {
                     try {
                         if (isListening) {
-                            observe(session, new ContenderKeys(name));
+                            observe(session, name);
                         } else {
                             campaign(session, name, KeyFlags.bytes(words.get(1)));
                         }
@@ -63,32 +62,29 @@ final class ElectCommand {
     private void campaign(CtlSession session, ByteString name, ByteString proposal)
             throws CallFailure, ToolFailure, InterruptedException {
         try (LeaseSession lease = LeaseSession.begin(session.client(), SESSION_TTL_SECONDS)) {
-            Contender place = Contender.enter(session.client(), name, lease.lease(), proposal);
-            try (EndSignals.Registration _ = context.signals().onEnd(() -> resign(place))) {
-                place.awaitTurn();
-                session.printer().range(place.read());
-                session.console().flush();
-                lease.lost().join();
+            ContenderQueue<CallFailure> queue = QueueStore.queue(session.client(), name);
+            ContenderQueue.Place place = queue.enter(lease.lease(), proposal).place();
+            try (EndSignals.Registration _ =
+                    context.signals().onEnd(() -> LockCommand.leave(queue, place))) {
+                RangeResponse turn = queue.awaitTurn(place);
+                if (turn != null) {
+                    session.printer().range(turn);
+                    session.console().flush();
+                    lease.lost().join();
+                }
                 throw ToolFailure.error("elect: session expired");
             }
         }
     }
 
-    private static void resign(Contender place) {
-        try {
-            place.leave();
-        } catch (CallFailure _) {
-            // The lease's end deletes the key.
-        }
-    }
-
-    private void observe(CtlSession session, ContenderKeys keys)
+    private void observe(CtlSession session, ByteString name)
             throws CallFailure, ToolFailure, InterruptedException {
         QueueStore store = new QueueStore(session.client(), _ -> "elect: observer lost");
         // There is nothing to release, but with a callback a signal leads to exit code 0.
         try (EndSignals.Registration _ = context.signals().onEnd(() -> {})) {
-            new ContenderQueue<>(keys, store)
-                    .observe(leader -> {
+            store.observe(
+                    name,
+                    leader -> {
                         session.printer().range(leader);
                         session.console().flush();
                     });

@@ -1,13 +1,15 @@
 package dev.plinth.tools.ctl;
 
 import com.google.protobuf.ByteString;
+import dev.plinth.api.etcdserverpb.RangeResponse;
+import dev.plinth.server.queue.ContenderQueue;
 import dev.plinth.tools.cli.Command;
 import dev.plinth.tools.cli.Flag;
 import dev.plinth.tools.cli.ParsedFlags;
 import dev.plinth.tools.cli.ToolFailure;
 import dev.plinth.tools.client.CallFailure;
-import dev.plinth.tools.client.Contender;
 import dev.plinth.tools.client.LeaseSession;
+import dev.plinth.tools.client.QueueStore;
 import dev.plinth.tools.text.RawText;
 import java.io.IOException;
 import java.util.HashMap;
@@ -54,31 +56,28 @@ final class LockCommand {
 
     private void hold(CtlSession session, LeaseSession lease, List<String> words)
             throws CallFailure, ToolFailure, InterruptedException {
-        Contender place =
-                Contender.enter(
-                        session.client(),
-                        KeyFlags.bytes(words.getFirst()),
-                        lease.lease(),
-                        ByteString.EMPTY);
+        ContenderQueue<CallFailure> queue =
+                QueueStore.queue(session.client(), KeyFlags.bytes(words.getFirst()));
+        ContenderQueue.Place place = queue.enter(lease.lease(), ByteString.EMPTY).place();
         // Whoever takes this may release the lock: a signal or, once the program runs, its end.
         Semaphore release = new Semaphore(1);
         try (EndSignals.Registration _ =
-                context.signals().onEnd(() -> leaveOnSignal(place, release))) {
-            place.awaitTurn();
-            if (place.read().getKvsCount() == 0) {
+                context.signals().onEnd(() -> leaveOnSignal(queue, place, release))) {
+            RangeResponse turn = queue.awaitTurn(place);
+            if (turn == null) {
                 throw ToolFailure.error("mutex: session is expired");
             }
             if (words.size() > 1) {
                 release.acquire();
-                runProgram(session, place, words.subList(1, words.size()));
+                runProgram(session, turn, words.subList(1, words.size()));
                 return;
             }
-            session.printer().range(place.read());
+            session.printer().range(turn);
             session.console().flush();
             lease.lost().join();
             throw ToolFailure.error("session expired");
         } finally {
-            leave(place);
+            leave(queue, place);
         }
     }
 
@@ -86,28 +85,30 @@ final class LockCommand {
      * Releases the lock and lets the process end. While a program runs, this waits instead: the
      * program still needs the lock, and the process ends after it, with its exit code.
      */
-    private static void leaveOnSignal(Contender place, Semaphore release) {
+    private static void leaveOnSignal(
+            ContenderQueue<CallFailure> queue, ContenderQueue.Place place, Semaphore release) {
         try {
             release.acquire();
-            leave(place);
+            leave(queue, place);
         } catch (InterruptedException _) {
             Thread.currentThread().interrupt();
         }
     }
 
-    private static void leave(Contender place) {
+    /** Gives up a place in the queue of a lock or an election. */
+    static void leave(ContenderQueue<CallFailure> queue, ContenderQueue.Place place) {
         try {
-            place.leave();
+            var _ = queue.leave(place);
         } catch (CallFailure _) {
             // The lease's end deletes the key.
         }
     }
 
-    private void runProgram(CtlSession session, Contender place, List<String> program)
+    private void runProgram(CtlSession session, RangeResponse turn, List<String> program)
             throws ToolFailure {
         Map<String, String> variables = new HashMap<>();
-        variables.put("ETCD_LOCK_KEY", RawText.decode(place.key().toByteArray()));
-        variables.put("ETCD_LOCK_REV", Long.toString(place.headerRevision()));
+        variables.put("ETCD_LOCK_KEY", RawText.decode(turn.getKvs(0).getKey().toByteArray()));
+        variables.put("ETCD_LOCK_REV", Long.toString(turn.getHeader().getRevision()));
         // Inherited variables take precedence.
         variables.keySet().removeAll(context.environment().keySet());
         ChildProcess.End end;
