@@ -3,12 +3,19 @@ package dev.plinth.client;
 import dev.plinth.api.etcdserverpb.CompactionRequest;
 import dev.plinth.api.etcdserverpb.KVGrpc;
 import dev.plinth.api.etcdserverpb.RangeRequest;
+import dev.plinth.api.etcdserverpb.RangeStreamResponse;
 import dev.plinth.api.etcdserverpb.TxnRequest;
 import dev.plinth.api.etcdserverpb.TxnResponse;
+import dev.plinth.client.engine.OrderingGuard;
+import dev.plinth.client.engine.RpcClient;
 import io.grpc.Status.Code;
-import java.time.Duration;
+import io.grpc.StatusException;
+import io.grpc.stub.BlockingClientCall;
+import io.grpc.stub.ClientCalls;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.TimeoutException;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -54,7 +61,7 @@ public final class AsyncKv {
     public CompletableFuture<RangeResult> range(Range range) {
         return ordering == null
                 ? sendRange(range)
-                : ordering.ordered(() -> sendRange(range), RangeResult::header);
+                : ordering.ordered(() -> sendRange(range), read -> read.header().revision());
     }
 
     private CompletableFuture<RangeResult> sendRange(Range range) {
@@ -79,15 +86,29 @@ public final class AsyncKv {
         return ordering == null && !isFiltered && !request.getCountOnly() && calls.streamsRanges();
     }
 
-    /** Starts a streamed read of a range. */
-    RangeParts parts(Range range) {
-        Duration time = options.deadline();
-        return new RangeParts(
-                calls,
-                options,
-                namespace,
-                range.on(namespace),
-                time == null ? calls.defaultDeadline() : time);
+    /** Starts a streamed read of a range, which arrives in key order and all at one revision. */
+    BlockingClientCall<?, RangeStreamResponse> parts(Range range) {
+        return ClientCalls.blockingV2ServerStreamingCall(
+                calls.identified(options, Await.result(calls.streamToken())),
+                KVGrpc.getRangeStreamMethod(),
+                io.grpc.CallOptions.DEFAULT.withWaitForReady(),
+                range.on(namespace));
+    }
+
+    /** Waits for the next part of a streamed read. Returns null after the last one. */
+    @Nullable RangeResult nextPart(BlockingClientCall<?, RangeStreamResponse> parts) {
+        try {
+            RangeStreamResponse part =
+                    parts.read(calls.timeLimit(options).toNanos(), TimeUnit.NANOSECONDS);
+            return part == null ? null : RangeResult.of(part.getRangeResponse(), namespace);
+        } catch (StatusException e) {
+            throw EtcdException.of(RpcClient.understood(e.getStatus()));
+        } catch (TimeoutException _) {
+            throw EtcdException.of(Reason.DEADLINE_EXCEEDED);
+        } catch (InterruptedException e) {
+            Thread.currentThread().interrupt();
+            throw EtcdException.interrupted(e);
+        }
     }
 
     /**
@@ -131,7 +152,7 @@ public final class AsyncKv {
     /** Runs several operations as one transaction. */
     public CompletableFuture<TxnResult> txn(Txn txn) {
         return ordering != null && txn.isReadOnly()
-                ? ordering.ordered(() -> sendTxn(txn), TxnResult::header)
+                ? ordering.ordered(() -> sendTxn(txn), read -> read.header().revision())
                 : sendTxn(txn);
     }
 
@@ -150,7 +171,7 @@ public final class AsyncKv {
                 options,
                 response -> {
                     if (ordering != null) {
-                        ordering.saw(Header.of(response.getHeader()));
+                        ordering.saw(response.getHeader().getRevision());
                     }
                     return response;
                 });
@@ -176,7 +197,7 @@ public final class AsyncKv {
     /** Remembers the revision of a result, so that later reads are not older, and returns it. */
     private <R extends OpResult> R noted(R result) {
         if (ordering != null) {
-            ordering.saw(result.header());
+            ordering.saw(result.header().revision());
         }
         return result;
     }

@@ -1,9 +1,8 @@
 package dev.plinth.client;
 
-import dev.plinth.client.engine.CallHeaders;
+import dev.plinth.client.engine.OutgoingHeaders;
 import dev.plinth.client.engine.RpcClient;
 import io.grpc.Channel;
-import io.grpc.ClientCall;
 import io.grpc.Deadline;
 import io.grpc.MethodDescriptor;
 import java.time.Duration;
@@ -50,14 +49,13 @@ final class Calls {
         return defaultDeadline;
     }
 
+    Duration timeLimit(CallOptions options) {
+        return options.deadline() == null ? defaultDeadline : options.deadline();
+    }
+
     /** Starts a virtual thread for each task, so tasks may block. */
     Executor executor() {
         return executor;
-    }
-
-    /** The number of endpoints. */
-    int endpoints() {
-        return rpc.endpoints().current().size();
     }
 
     /**
@@ -67,12 +65,11 @@ final class Calls {
      */
     <Q, A, R> CompletableFuture<R> call(
             MethodDescriptor<Q, A> method, Q request, CallOptions options, Function<A, R> reading) {
-        Duration time = options.deadline() == null ? defaultDeadline : options.deadline();
         return rpc.call(
                 method,
                 request,
                 headers(options),
-                Deadline.after(time.toNanos(), TimeUnit.NANOSECONDS),
+                Deadline.after(timeLimit(options).toNanos(), TimeUnit.NANOSECONDS),
                 reading);
     }
 
@@ -81,21 +78,12 @@ final class Calls {
         return rpc.streamToken();
     }
 
-    /** Opens a stream. It waits for a server without a time limit. */
-    <Q, A> ClientCall<Q, A> open(
-            MethodDescriptor<Q, A> method,
-            CallOptions options,
-            String token,
-            ClientCall.Listener<A> listener) {
-        return rpc.open(method, headers(options), token, listener);
-    }
-
     /** Returns a channel that sends the token, for calls made without this class. */
     Channel identified(CallOptions options, String token) {
         return rpc.identified(headers(options), token);
     }
 
-    static CallHeaders headers(CallOptions options) {
-        return new CallHeaders(options.requiresLeader(), options.metadata());
+    static OutgoingHeaders headers(CallOptions options) {
+        return new OutgoingHeaders(options.requiresLeader(), options.metadata());
     }
 }

@@ -1,7 +1,7 @@
 package dev.plinth.client;
 
-import dev.plinth.client.engine.KeepAliveHub;
 import dev.plinth.client.engine.LeaseListener;
+import dev.plinth.client.engine.LeaseRenewer;
 import java.time.Duration;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.Consumer;
@@ -11,19 +11,19 @@ import java.util.function.Consumer;
  * share the renewals. Any thread may use it.
  */
 public final class KeepAlive implements AutoCloseable {
-    private final KeepAliveHub hub;
+    private final LeaseRenewer renewer;
     private final long lease;
     private final CompletableFuture<LossReason> lost = new CompletableFuture<>();
     private final LeaseListener listener = why -> lose(LossReason.of(why));
 
-    KeepAlive(KeepAliveHub hub, long lease) {
-        this.hub = hub;
+    KeepAlive(LeaseRenewer renewer, long lease) {
+        this.renewer = renewer;
         this.lease = lease;
     }
 
     /** Starts renewing. The first response must arrive within the time limit. */
     KeepAlive start(Duration firstResponse) {
-        hub.join(lease, firstResponse.toNanos(), listener);
+        renewer.join(lease, firstResponse.toNanos(), listener);
         return this;
     }
 
@@ -35,7 +35,7 @@ public final class KeepAlive implements AutoCloseable {
     /**
      * Completes once, when the lease is no longer kept alive. Until then, a server has confirmed
      * the lease within its time to live. Dependent stages run on a virtual thread of the client,
-     * from which {@link KeepAliveHub} reports the loss, or on the thread that calls {@link #close}.
+     * from which {@link LeaseRenewer} reports the loss, or on the thread that calls {@link #close}.
      */
     public CompletableFuture<LossReason> lost() {
         return lost.copy();
@@ -61,7 +61,7 @@ public final class KeepAlive implements AutoCloseable {
     /** Stops renewing. Unless another keep-alive renews the lease, it expires. */
     @Override
     public void close() {
-        hub.leave(lease, listener);
+        renewer.leave(lease, listener);
         lose(LossReason.CLOSED);
     }
 }

@@ -1,6 +1,6 @@
 package dev.plinth.client;
 
-import dev.plinth.client.engine.KeepAliveHub;
+import dev.plinth.client.engine.LeaseRenewer;
 import java.time.Duration;
 import java.util.List;
 
@@ -10,9 +10,9 @@ import java.util.List;
  */
 public final class Leases {
     private final AsyncLeases async;
-    private final KeepAliveHub renewals;
+    private final LeaseRenewer renewals;
 
-    Leases(AsyncLeases async, KeepAliveHub renewals) {
+    Leases(AsyncLeases async, LeaseRenewer renewals) {
         this.async = async;
         this.renewals = renewals;
     }

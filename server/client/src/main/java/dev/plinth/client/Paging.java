@@ -1,5 +1,7 @@
 package dev.plinth.client;
 
+import dev.plinth.api.etcdserverpb.RangeStreamResponse;
+import io.grpc.stub.BlockingClientCall;
 import java.util.Collections;
 import java.util.Iterator;
 import java.util.List;
@@ -39,7 +41,7 @@ final class Paging implements Iterator<KeyValue>, AutoCloseable {
     private boolean mayStream;
 
     /** The stream, if there is one. {@link #close} may run at any time and must not miss it. */
-    private volatile @Nullable RangeParts parts;
+    private volatile @Nullable BlockingClientCall<?, RangeStreamResponse> parts;
 
     private volatile boolean isClosed;
     private Iterator<KeyValue> page = Collections.emptyIterator();
@@ -106,22 +108,22 @@ final class Paging implements Iterator<KeyValue>, AutoCloseable {
      */
     private @Nullable List<KeyValue> streamPage() {
         try {
-            RangeParts open = parts;
+            BlockingClientCall<?, RangeStreamResponse> open = parts;
             if (open == null) {
                 open = kv.parts(rest.limit(limit == 0 ? 0 : limit - itemsRead));
                 parts = open;
                 if (isClosed) {
-                    open.close();
+                    close();
                 }
             }
-            RangeResult part = open.next();
+            RangeResult part = kv.nextPart(open);
             if (part == null) {
                 isLast = true;
                 return List.of();
             }
             advance(part.items());
             if (isLast) {
-                open.close();
+                close();
             }
             return part.items();
         } catch (EtcdException.Cancelled e) {
@@ -217,9 +219,9 @@ final class Paging implements Iterator<KeyValue>, AutoCloseable {
     @Override
     public void close() {
         isClosed = true;
-        RangeParts open = parts;
+        BlockingClientCall<?, RangeStreamResponse> open = parts;
         if (open != null) {
-            open.close();
+            open.cancel("the reader has stopped", null);
         }
     }
 }

@@ -2,6 +2,7 @@ package dev.plinth.client;
 
 import dev.plinth.client.engine.Endpoint;
 import dev.plinth.client.engine.EngineSettings;
+import dev.plinth.client.engine.OrderingGuard;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Arrays;
@@ -20,7 +21,7 @@ import org.jspecify.annotations.Nullable;
  * streams and cost nothing. Closing any view closes the client. Any thread may use it.
  */
 public final class PlinthClient implements AutoCloseable {
-    private final Shared shared;
+    private final SharedState shared;
     private final CallOptions options;
     private final Namespace namespace;
 
@@ -35,7 +36,7 @@ public final class PlinthClient implements AutoCloseable {
     private final Auth auth;
 
     private PlinthClient(
-            Shared shared,
+            SharedState shared,
             CallOptions options,
             Namespace namespace,
             @Nullable OrderingGuard ordering) {
@@ -141,11 +142,13 @@ public final class PlinthClient implements AutoCloseable {
 
     /**
      * Returns a view whose reads never go back in time, not even serializable ones. If a response
-     * is older than an earlier answer of this view, the view asks other members before it fails
+     * is older than an earlier response of this view, the view asks other members before it fails
      * with {@link Reason#STALE_MEMBERS}.
      */
     public PlinthClient ordered() {
-        return new PlinthClient(shared, options, namespace, new OrderingGuard(shared.calls()));
+        OrderingGuard guard =
+                new OrderingGuard(shared.endpoints(), () -> EtcdException.of(Reason.STALE_MEMBERS));
+        return new PlinthClient(shared, options, namespace, guard);
     }
 
     /** Returns the current endpoints as they were given. */
@@ -309,7 +312,7 @@ public final class PlinthClient implements AutoCloseable {
         }
 
         /**
-         * Sets the executor that processes answers and completes futures; dependent stages
+         * Sets the executor that processes responses and completes futures; dependent stages
          * therefore run on it too. Default: a new virtual thread each. Work that blocks, such as
          * watch callbacks, always runs on separate virtual threads, so a single-threaded executor
          * is enough.
@@ -397,7 +400,7 @@ public final class PlinthClient implements AutoCloseable {
 
         private PlinthClient open(EngineSettings settings) {
             return new PlinthClient(
-                    Shared.open(settings, watchBufferBytes),
+                    SharedState.open(settings, watchBufferBytes),
                     CallOptions.DEFAULT,
                     Namespace.NONE,
                     null);

@@ -1,7 +1,7 @@
 package dev.plinth.client;
 
-import dev.plinth.client.engine.WatchHub;
-import dev.plinth.client.engine.Watching;
+import dev.plinth.client.engine.ResumableWatch;
+import dev.plinth.client.engine.WatchMultiplexer;
 import java.time.Duration;
 import java.util.Optional;
 import org.jspecify.annotations.Nullable;
@@ -15,12 +15,12 @@ import org.jspecify.annotations.Nullable;
  * this watch until the reader has caught up. Other watches are not affected.
  */
 public final class WatchCursor implements AutoCloseable {
-    private final WatchHub hub;
+    private final WatchMultiplexer multiplexer;
     private final WatchQueue queue;
-    private final Watching watch;
+    private final ResumableWatch watch;
 
-    WatchCursor(WatchHub hub, WatchQueue queue, Watching watch) {
-        this.hub = hub;
+    WatchCursor(WatchMultiplexer multiplexer, WatchQueue queue, ResumableWatch watch) {
+        this.multiplexer = multiplexer;
         this.queue = queue;
         this.watch = watch;
     }
@@ -57,9 +57,10 @@ public final class WatchCursor implements AutoCloseable {
     private @Nullable WatchSignal take(long nanosMax) {
         try {
             WatchSignal signal = queue.take(nanosMax);
-            // The hub parks a watch whose queue is full. Taking a signal may have made room.
+            // The multiplexer parks a watch whose queue is full. Taking a signal may have made
+            // room.
             if (watch.isParked()) {
-                hub.caughtUp(watch);
+                multiplexer.caughtUp(watch);
             }
             return signal;
         } catch (InterruptedException e) {
@@ -72,6 +73,6 @@ public final class WatchCursor implements AutoCloseable {
     @Override
     public void close() {
         queue.end(EtcdException.of(Reason.WATCH_CANCELED));
-        hub.cancel(watch);
+        multiplexer.cancel(watch);
     }
 }

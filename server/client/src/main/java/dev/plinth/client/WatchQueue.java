@@ -13,9 +13,9 @@ import java.util.concurrent.locks.ReentrantLock;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The signals of one watch that wait for its reader, up to a limit in bytes. {@link WatchHub} fills
- * the queue and holds its own lock meanwhile, so code that holds the queue's lock must not call the
- * hub.
+ * The signals of one watch that wait for its reader, up to a limit in bytes. {@link
+ * WatchMultiplexer} fills the queue and holds its own lock meanwhile, so code that holds the
+ * queue's lock must not call the multiplexer.
  */
 final class WatchQueue implements WatchListener {
     /** About what the objects of an event take in memory, besides its keys and values. */

@@ -1,6 +1,6 @@
 package dev.plinth.client;
 
-import dev.plinth.client.engine.WatchHub;
+import dev.plinth.client.engine.WatchMultiplexer;
 import java.util.concurrent.Executor;
 import java.util.concurrent.Flow;
 import java.util.function.Consumer;
@@ -12,16 +12,21 @@ import java.util.function.Consumer;
  */
 public final class Watches {
     private final Kv kv;
-    private final WatchHub hub;
+    private final WatchMultiplexer multiplexer;
     private final long bufferBytes;
     private final Namespace namespace;
 
     /** Starts a virtual thread for each task. */
     private final Executor executor;
 
-    Watches(Kv kv, WatchHub hub, long bufferBytes, Namespace namespace, Executor executor) {
+    Watches(
+            Kv kv,
+            WatchMultiplexer multiplexer,
+            long bufferBytes,
+            Namespace namespace,
+            Executor executor) {
         this.kv = kv;
-        this.hub = hub;
+        this.multiplexer = multiplexer;
         this.bufferBytes = bufferBytes;
         this.namespace = namespace;
         this.executor = executor;
@@ -33,7 +38,7 @@ public final class Watches {
      */
     public WatchCursor open(WatchSpec spec) {
         WatchQueue queue = new WatchQueue(namespace, bufferBytes);
-        return new WatchCursor(hub, queue, hub.watch(spec.on(namespace), queue));
+        return new WatchCursor(multiplexer, queue, multiplexer.watch(spec.on(namespace), queue));
     }
 
     /**
@@ -89,6 +94,6 @@ public final class Watches {
      * not answer while it still has changes to send.
      */
     public void requestProgress() {
-        hub.requestProgress();
+        multiplexer.requestProgress();
     }
 }

@@ -68,10 +68,10 @@ final class Connection implements AutoCloseable {
             NettyChannelBuilder builder, EngineSettings settings, EndpointList endpoints)
             throws IOException, GeneralSecurityException {
         encrypt(builder, settings);
-        if (settings.answers() == null) {
+        if (settings.callbacks() == null) {
             builder.directExecutor();
         } else {
-            builder.executor(settings.answers());
+            builder.executor(settings.callbacks());
         }
         builder.nameResolverFactory(endpoints)
                 .maxInboundMessageSize(settings.receiveBytesMax())

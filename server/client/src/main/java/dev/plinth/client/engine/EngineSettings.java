@@ -16,16 +16,16 @@ import org.jspecify.annotations.Nullable;
  * @param loginTimeout time limit for a login
  * @param keepAliveTime silence after which a connection with open calls is probed; zero for no
  *     probes
- * @param keepAliveTimeout time limit for the answer to a probe
+ * @param keepAliveTimeout time limit for the response to a probe
  * @param probesIdle whether connections without open calls are probed, too
  * @param retries which failed calls are retried, and how often
  * @param sendBytesMax size limit for requests
- * @param receiveBytesMax size limit for answers
+ * @param receiveBytesMax size limit for responses
  * @param spreadsCalls whether calls are spread round-robin over all servers, instead of using the
  *     first one that responds
  * @param checksHealth whether to avoid servers that report themselves unhealthy
- * @param answers runs the callbacks for answers; null for the connection's own thread, which must
- *     not block
+ * @param callbacks runs the callbacks for responses; null for the connection's own thread, which
+ *     must not block
  * @param tasks runs work that may block, such as resolving names
  */
 public record EngineSettings(
@@ -42,7 +42,7 @@ public record EngineSettings(
         int receiveBytesMax,
         boolean spreadsCalls,
         boolean checksHealth,
-        @Nullable Executor answers,
+        @Nullable Executor callbacks,
         Executor tasks) {
     /** Whether connections use TLS. The first endpoint decides that for all of them. */
     public boolean encrypts() {
@@ -72,7 +72,7 @@ public record EngineSettings(
                 receiveBytesMax,
                 spreadsCalls,
                 checksHealth,
-                answers,
+                callbacks,
                 tasks);
     }
 

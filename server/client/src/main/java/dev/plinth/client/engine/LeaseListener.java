@@ -3,17 +3,17 @@ package dev.plinth.client.engine;
 import dev.plinth.api.etcdserverpb.LeaseKeepAliveResponse;
 import io.grpc.Status;
 
-/** Learns whether {@link KeepAliveHub} could renew a lease. */
+/** Learns whether {@link LeaseRenewer} could renew a lease. */
 @FunctionalInterface
 public interface LeaseListener {
-    /** A server has renewed the lease. Must not block, because the hub holds its lock. */
+    /** A server has renewed the lease. Must not block, because the renewer holds its lock. */
     default void renewed(LeaseKeepAliveResponse response) {}
 
     /**
      * The lease is no longer renewed. This is the last call.
      *
      * @param why {@code NOT_FOUND} if the lease does not exist, {@code DEADLINE_EXCEEDED} if it was
-     *     not renewed in time, {@code CANCELLED} if the hub was closed, or the server's error
+     *     not renewed in time, {@code CANCELLED} if the renewer was closed, or the server's error
      */
     void lost(Status why);
 }

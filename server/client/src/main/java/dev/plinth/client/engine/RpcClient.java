@@ -30,7 +30,7 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * Makes calls, retries them where that is safe, opens streams, and logs in. Any thread may use it.
- * Results arrive on the thread of the connection or of {@link EngineSettings#answers}, and after
+ * Results arrive on the thread of the connection or of {@link EngineSettings#callbacks}, and after
  * some errors on one of {@link EngineSettings#tasks}.
  */
 public final class RpcClient implements AutoCloseable {
@@ -54,7 +54,7 @@ public final class RpcClient implements AutoCloseable {
     private final EngineSettings settings;
     private final Failures failures;
     private final RandomGenerator random;
-    private final Tokens tokens;
+    private final TokenCache tokens;
     private final boolean hasIdentity;
 
     private RpcClient(
@@ -67,7 +67,7 @@ public final class RpcClient implements AutoCloseable {
         this.failures = failures;
         this.random = random;
         this.hasIdentity = settings.user() != null || settings.token() != null;
-        this.tokens = new Tokens(source());
+        this.tokens = new TokenCache(source());
     }
 
     /**
@@ -87,13 +87,13 @@ public final class RpcClient implements AutoCloseable {
         return new RpcClient(Connection.open(settings, loops), settings, failures, random);
     }
 
-    private Tokens.Source source() {
+    private TokenCache.Source source() {
         Supplier<String> program = settings.token();
         if (program != null) {
-            return Tokens.supplied(program, settings.tasks());
+            return TokenCache.supplied(program, settings.tasks());
         }
         EngineSettings.User user = settings.user();
-        return user == null ? Tokens.NOBODY : () -> new Login(user).start();
+        return user == null ? TokenCache.NOBODY : () -> new Login(user).start();
     }
 
     /** Returns the cause of an exception that {@link CompletableFuture} has wrapped. */
@@ -160,7 +160,7 @@ public final class RpcClient implements AutoCloseable {
     public <Q, A, R> CompletableFuture<R> call(
             MethodDescriptor<Q, A> method,
             Q request,
-            CallHeaders headers,
+            OutgoingHeaders headers,
             @Nullable Deadline deadline,
             Function<A, R> reading) {
         return new Unary<>(method, request, headers, deadline, reading, hasIdentity).start();
@@ -196,9 +196,9 @@ public final class RpcClient implements AutoCloseable {
     }
 
     /** Opens a stream. It waits for a server without a time limit. */
-    public <Q, A> ClientCall<Q, A> open(
+    <Q, A> ClientCall<Q, A> open(
             MethodDescriptor<Q, A> method,
-            CallHeaders headers,
+            OutgoingHeaders headers,
             String token,
             ClientCall.Listener<A> listener) {
         ClientCall<Q, A> call =
@@ -208,7 +208,7 @@ public final class RpcClient implements AutoCloseable {
     }
 
     /** Returns a channel that sends the token, for calls made without this class. */
-    public Channel identified(CallHeaders headers, String token) {
+    public Channel identified(OutgoingHeaders headers, String token) {
         return ClientInterceptors.intercept(
                 connection.channel(),
                 MetadataUtils.newAttachHeadersInterceptor(headers.withToken(token)));
@@ -244,7 +244,7 @@ public final class RpcClient implements AutoCloseable {
         final CompletableFuture<R> result = new CompletableFuture<>();
         private final MethodDescriptor<Q, A> method;
         private final Q request;
-        private final CallHeaders headers;
+        private final OutgoingHeaders headers;
         private final Function<A, R> reading;
         private final boolean isIdentified;
         private final boolean isRepeatable;
@@ -257,7 +257,7 @@ public final class RpcClient implements AutoCloseable {
         Unary(
                 MethodDescriptor<Q, A> method,
                 Q request,
-                CallHeaders headers,
+                OutgoingHeaders headers,
                 @Nullable Deadline deadline,
                 Function<A, R> reading,
                 boolean isIdentified) {
@@ -426,7 +426,7 @@ public final class RpcClient implements AutoCloseable {
                             .setName(user.name())
                             .setPassword(user.password())
                             .build(),
-                    CallHeaders.NONE,
+                    OutgoingHeaders.NONE,
                     Deadline.after(settings.loginTimeout().toNanos(), TimeUnit.NANOSECONDS),
                     AuthenticateResponse::getToken,
                     false);

@@ -5,9 +5,9 @@ import dev.plinth.api.mvccpb.Event;
 import java.util.List;
 
 /**
- * Receives the events of one watch. {@link WatchHub} holds its lock during each call, so there is
- * one call at a time, and the methods must not block. The last call is {@link #refused} or {@link
- * #failed}.
+ * Receives the events of one watch. {@link WatchMultiplexer} holds its lock during each call, so
+ * there is one call at a time, and the methods must not block. The last call is {@link #refused} or
+ * {@link #failed}.
  */
 public interface WatchListener {
     /** A server has created the watch. Not called again when the watch moves to another server. */
@@ -20,13 +20,13 @@ public interface WatchListener {
      *     delivered before, and the last revision may be incomplete
      * @param events the new changes; at least one, and all changes of each revision
      * @return false if there is no room for the changes; the watch then pauses, and delivers them
-     *     again after {@link WatchHub#caughtUp}
+     *     again after {@link WatchMultiplexer#caughtUp}
      */
     boolean changed(WatchResponse response, List<Event> events);
 
     /**
      * All changes up to the header's revision have been delivered. Only called if the watch's
-     * request asks for such reports, and after {@link WatchHub#requestProgress}.
+     * request asks for such reports, and after {@link WatchMultiplexer#requestProgress}.
      */
     void progressed(WatchResponse response);
 
@@ -37,9 +37,10 @@ public interface WatchListener {
     void refused(WatchResponse response);
 
     /**
-     * The stream broke, and the hub cannot open another one.
+     * The stream broke, and the multiplexer cannot open another one.
      *
-     * @param failure from {@link RpcClient.Failures}, or the argument of {@link WatchHub#close}
+     * @param failure from {@link RpcClient.Failures}, or the argument of {@link
+     *     WatchMultiplexer#close}
      */
     void failed(Throwable failure);
 }

@@ -1,20 +1,22 @@
 package dev.plinth.tools.client;
 
 import com.google.protobuf.MessageLite;
-import dev.plinth.client.engine.CallHeaders;
 import dev.plinth.client.engine.Endpoint;
 import dev.plinth.client.engine.EngineSettings;
 import dev.plinth.client.engine.EventLoops;
-import dev.plinth.client.engine.KeepAliveHub;
+import dev.plinth.client.engine.LeaseRenewer;
+import dev.plinth.client.engine.OutgoingHeaders;
 import dev.plinth.client.engine.Retries;
 import dev.plinth.client.engine.RpcClient;
-import dev.plinth.client.engine.WatchHub;
+import dev.plinth.client.engine.WatchMultiplexer;
 import io.grpc.CallOptions;
 import io.grpc.Channel;
-import io.grpc.ClientCall;
 import io.grpc.Deadline;
 import io.grpc.MethodDescriptor;
 import io.grpc.Status;
+import io.grpc.StatusException;
+import io.grpc.stub.BlockingClientCall;
+import io.grpc.stub.ClientCalls;
 import java.io.IOException;
 import java.security.GeneralSecurityException;
 import java.time.Duration;
@@ -45,10 +47,10 @@ public final class EtcdClient implements AutoCloseable {
     private final Runnable end;
 
     /** By the parameter of {@link #watches(boolean)}. */
-    private final Map<Boolean, WatchHub> watches = new ConcurrentHashMap<>();
+    private final Map<Boolean, WatchMultiplexer> watches = new ConcurrentHashMap<>();
 
     /** By the parameter of {@link #renewals(boolean)}. */
-    private final Map<Boolean, KeepAliveHub> renewals = new ConcurrentHashMap<>();
+    private final Map<Boolean, LeaseRenewer> renewals = new ConcurrentHashMap<>();
 
     private volatile String token = "";
 
@@ -158,8 +160,8 @@ public final class EtcdClient implements AutoCloseable {
      * A token from the user's flags is sent as a plain header, since the client cannot get another
      * one.
      */
-    private CallHeaders headers(boolean requiresLeader) {
-        return new CallHeaders(
+    private OutgoingHeaders headers(boolean requiresLeader) {
+        return new OutgoingHeaders(
                 requiresLeader,
                 settings.token().isEmpty() ? Map.of() : Map.of("token", settings.token()));
     }
@@ -201,16 +203,34 @@ public final class EtcdClient implements AutoCloseable {
         }
     }
 
-    /**
-     * Creates a stream, which the caller must start. It carries the token that this client has now.
-     *
-     * @param requiresLeader whether the stream ends when the member loses its leader
-     */
-    public <Q, A> ClientCall<Q, A> stream(
-            MethodDescriptor<Q, A> method, boolean requiresLeader, @Nullable Deadline deadline) {
-        CallOptions options = CallOptions.DEFAULT.withWaitForReady();
-        return rpc.identified(headers(requiresLeader), token)
-                .newCall(method, deadline == null ? options : options.withDeadline(deadline));
+    /** Receives the responses of a stream. */
+    @FunctionalInterface
+    public interface Reader<A, X extends Exception> {
+        void read(A response) throws X;
+    }
+
+    /** Makes a call that has many responses, and returns after the last one. It is not retried. */
+    public <Q, A, X extends Exception> void stream(
+            MethodDescriptor<Q, A> method,
+            Q request,
+            @Nullable Deadline deadline,
+            Reader<A, X> reader)
+            throws CallFailure, X {
+        CallOptions options = CallOptions.DEFAULT.withWaitForReady().withDeadline(deadline);
+        BlockingClientCall<Q, A> call =
+                ClientCalls.blockingV2ServerStreamingCall(direct(), method, options, request);
+        try {
+            for (A response = call.read(); response != null; response = call.read()) {
+                reader.read(response);
+            }
+        } catch (StatusException e) {
+            throw CallFailure.of(e.getStatus());
+        } catch (InterruptedException _) {
+            Thread.currentThread().interrupt();
+            throw CallFailure.of(Status.CANCELLED);
+        } finally {
+            call.cancel("closed", null);
+        }
     }
 
     /**
@@ -221,12 +241,12 @@ public final class EtcdClient implements AutoCloseable {
         return rpc.identified(headers(false), token);
     }
 
-    /** Returns the hub whose watches share a stream. */
-    WatchHub watches(boolean requiresLeader) {
+    /** Returns the multiplexer whose watches share a stream. */
+    WatchMultiplexer watches(boolean requiresLeader) {
         return watches.computeIfAbsent(
                 requiresLeader,
                 _ ->
-                        new WatchHub(
+                        new WatchMultiplexer(
                                 rpc,
                                 headers(requiresLeader),
                                 EtcdClient::canReopen,
@@ -234,16 +254,16 @@ public final class EtcdClient implements AutoCloseable {
     }
 
     /**
-     * Returns the hub that renews leases over one stream.
+     * Returns what renews leases over one stream.
      *
      * @param endsOnRefusal whether a lease counts as lost as soon as a server rejects a renewal. If
-     *     not, the hub retries until the lease has expired
+     *     not, the renewer retries until the lease has expired
      */
-    KeepAliveHub renewals(boolean endsOnRefusal) {
+    LeaseRenewer renewals(boolean endsOnRefusal) {
         return renewals.computeIfAbsent(
                 endsOnRefusal,
                 _ ->
-                        new KeepAliveHub(
+                        new LeaseRenewer(
                                 rpc,
                                 headers(false),
                                 status -> endsOnRefusal && !canReopen(status),
@@ -264,13 +284,13 @@ public final class EtcdClient implements AutoCloseable {
 
     /** Asks the server up to which revision it has sent all changes to the watches. */
     public void requestProgress() {
-        watches.values().forEach(WatchHub::requestProgress);
+        watches.values().forEach(WatchMultiplexer::requestProgress);
     }
 
     @Override
     public void close() {
-        watches.values().forEach(hub -> hub.close(CallFailure.of(Status.CANCELLED)));
-        renewals.values().forEach(KeepAliveHub::close);
+        watches.values().forEach(each -> each.close(CallFailure.of(Status.CANCELLED)));
+        renewals.values().forEach(LeaseRenewer::close);
         rpc.close();
         end.run();
     }

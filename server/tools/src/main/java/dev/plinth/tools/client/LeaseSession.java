@@ -2,21 +2,21 @@ package dev.plinth.tools.client;
 
 import dev.plinth.api.etcdserverpb.LeaseGrantRequest;
 import dev.plinth.api.etcdserverpb.LeaseGrpc;
-import dev.plinth.client.engine.KeepAliveHub;
 import dev.plinth.client.engine.LeaseListener;
+import dev.plinth.client.engine.LeaseRenewer;
 import java.util.concurrent.CompletableFuture;
 
 /** A new lease that is kept alive until it is lost or the session is closed. */
 public final class LeaseSession implements AutoCloseable {
     private static final long TTL_DEFAULT_SECONDS = 60;
 
-    private final KeepAliveHub hub;
+    private final LeaseRenewer renewer;
     private final long lease;
     private final CompletableFuture<Void> lost = new CompletableFuture<>();
     private final LeaseListener listener = _ -> lost.complete(null);
 
-    private LeaseSession(KeepAliveHub hub, long lease) {
-        this.hub = hub;
+    private LeaseSession(LeaseRenewer renewer, long lease) {
+        this.renewer = renewer;
         this.lease = lease;
     }
 
@@ -26,7 +26,7 @@ public final class LeaseSession implements AutoCloseable {
         LeaseGrantRequest request = LeaseGrantRequest.newBuilder().setTTL(ttl).build();
         long lease = client.call(LeaseGrpc.getLeaseGrantMethod(), request, null).getID();
         LeaseSession session = new LeaseSession(client.renewals(false), lease);
-        session.hub.join(lease, client.firstRenewalNanos(), session.listener);
+        session.renewer.join(lease, client.firstRenewalNanos(), session.listener);
         return session;
     }
 
@@ -43,6 +43,6 @@ public final class LeaseSession implements AutoCloseable {
     /** Stops renewing the lease, which expires after its time to live. */
     @Override
     public void close() {
-        hub.leave(lease, listener);
+        renewer.leave(lease, listener);
     }
 }

@@ -3,9 +3,9 @@ package dev.plinth.tools.client;
 import dev.plinth.api.etcdserverpb.WatchCreateRequest;
 import dev.plinth.api.etcdserverpb.WatchResponse;
 import dev.plinth.api.mvccpb.Event;
-import dev.plinth.client.engine.WatchHub;
+import dev.plinth.client.engine.ResumableWatch;
 import dev.plinth.client.engine.WatchListener;
-import dev.plinth.client.engine.Watching;
+import dev.plinth.client.engine.WatchMultiplexer;
 import dev.plinth.server.error.EtcdError;
 import java.util.List;
 import java.util.function.Consumer;
@@ -15,11 +15,11 @@ import java.util.function.Consumer;
  * updates wait for a slow reader.
  */
 public final class Watch implements AutoCloseable {
-    private final WatchHub hub;
-    private final Watching watching;
+    private final WatchMultiplexer multiplexer;
+    private final ResumableWatch watching;
 
-    private Watch(WatchHub hub, Watching watching) {
-        this.hub = hub;
+    private Watch(WatchMultiplexer multiplexer, ResumableWatch watching) {
+        this.multiplexer = multiplexer;
         this.watching = watching;
     }
 
@@ -35,13 +35,13 @@ public final class Watch implements AutoCloseable {
             WatchCreateRequest request,
             boolean requiresLeader,
             Consumer<WatchUpdate> consumer) {
-        WatchHub hub = client.watches(requiresLeader);
-        return new Watch(hub, hub.watch(request, new Updates(consumer)));
+        WatchMultiplexer multiplexer = client.watches(requiresLeader);
+        return new Watch(multiplexer, multiplexer.watch(request, new Updates(consumer)));
     }
 
     @Override
     public void close() {
-        hub.cancel(watching);
+        multiplexer.cancel(watching);
     }
 
     /** Always has room for more: {@code changed} and {@code hasRoom} say so with true. */

@@ -7,7 +7,6 @@ import dev.plinth.api.etcdserverpb.KVGrpc;
 import dev.plinth.api.etcdserverpb.PutRequest;
 import dev.plinth.api.etcdserverpb.RangeRequest;
 import dev.plinth.api.etcdserverpb.RangeResponse;
-import dev.plinth.api.etcdserverpb.RangeStreamResponse;
 import dev.plinth.api.mvccpb.KeyValue;
 import dev.plinth.tools.cli.Command;
 import dev.plinth.tools.cli.CommandFailure;
@@ -122,16 +121,11 @@ final class KeyCommands {
     private static RangeResponse streamed(CtlSession session, RangeRequest request)
             throws CallFailure, ToolFailure {
         RangeResponse.Builder whole = RangeResponse.newBuilder();
-        try (ServerStream<RangeStreamResponse> parts =
-                ServerStream.open(
-                        session.client(),
-                        KVGrpc.getRangeStreamMethod(),
-                        request,
-                        session.deadline())) {
-            for (RangeStreamResponse part = parts.next(); part != null; part = parts.next()) {
-                whole.mergeFrom(part.getRangeResponse());
-            }
-        }
+        session.client().stream(
+                KVGrpc.getRangeStreamMethod(),
+                request,
+                session.deadline(),
+                part -> whole.mergeFrom(part.getRangeResponse()));
         return whole.build();
     }
 

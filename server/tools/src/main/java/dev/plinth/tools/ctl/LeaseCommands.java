@@ -12,7 +12,7 @@ import dev.plinth.tools.cli.Flag;
 import dev.plinth.tools.cli.ParsedFlags;
 import dev.plinth.tools.cli.ToolFailure;
 import dev.plinth.tools.client.CallFailure;
-import dev.plinth.tools.client.LeaseRenewal;
+import dev.plinth.tools.client.KeepAliveResponses;
 
 /**
  * The commands {@code lease grant}, {@code revoke}, {@code timetolive}, {@code list} and {@code
@@ -151,14 +151,14 @@ final class LeaseCommands {
 
     private static void renewOnce(CtlSession session, long lease) throws CallFailure, ToolFailure {
         try {
-            session.printer().leaseKeepAlive(LeaseRenewal.once(session.client(), lease));
+            session.printer().leaseKeepAlive(KeepAliveResponses.once(session.client(), lease));
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt();
         }
     }
 
     private static void renewForEver(CtlSession session, long lease) throws ToolFailure {
-        try (LeaseRenewal renewal = LeaseRenewal.start(session.client(), lease)) {
+        try (KeepAliveResponses renewal = KeepAliveResponses.start(session.client(), lease)) {
             for (LeaseKeepAliveResponse response = renewal.next();
                     response != null;
                     response = renewal.next()) {

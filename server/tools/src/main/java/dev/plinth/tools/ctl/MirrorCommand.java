@@ -196,18 +196,18 @@ final class MirrorCommand {
                             .setLimit(PAGE_KEYS);
             boolean hasMore = true;
             while (hasMore) {
-                RangeResponse answer = source.patientCall(KVGrpc.getRangeMethod(), page.build());
+                RangeResponse response = source.patientCall(KVGrpc.getRangeMethod(), page.build());
                 if (page.getRevision() == 0) {
-                    page.setRevision(answer.getHeader().getRevision());
+                    page.setRevision(response.getHeader().getRevision());
                 }
-                for (KeyValue pair : answer.getKvsList()) {
+                for (KeyValue pair : response.getKvsList()) {
                     destination.call(KVGrpc.getPutMethod(), put(pair), null);
                     total++;
                     report();
                 }
-                hasMore = answer.getMore() && answer.getKvsCount() > 0;
+                hasMore = response.getMore() && response.getKvsCount() > 0;
                 if (hasMore) {
-                    ByteString last = answer.getKvs(answer.getKvsCount() - 1).getKey();
+                    ByteString last = response.getKvs(response.getKvsCount() - 1).getKey();
                     page.setKey(last.concat(KeyBytes.ZERO));
                 }
             }

@@ -1,6 +1,5 @@
 package dev.plinth.tools.ctl;
 
-import com.google.protobuf.ByteString;
 import dev.plinth.api.etcdserverpb.MaintenanceGrpc;
 import dev.plinth.api.etcdserverpb.SnapshotRequest;
 import dev.plinth.api.etcdserverpb.SnapshotResponse;
@@ -9,11 +8,12 @@ import dev.plinth.tools.cli.Flag;
 import dev.plinth.tools.cli.ParsedFlags;
 import dev.plinth.tools.cli.ToolFailure;
 import dev.plinth.tools.client.CallFailure;
+import dev.plinth.tools.client.EtcdClient;
 import dev.plinth.tools.text.FileErrors;
 import dev.plinth.tools.text.WorkProgress;
 import io.grpc.Deadline;
 import java.io.IOException;
-import java.nio.ByteBuffer;
+import java.nio.channels.Channels;
 import java.nio.channels.FileChannel;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -22,6 +22,7 @@ import java.nio.file.StandardOpenOption;
 import java.nio.file.attribute.PosixFilePermissions;
 import java.util.EnumSet;
 import java.util.List;
+import java.util.concurrent.atomic.AtomicReference;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -172,27 +173,20 @@ final class SnapshotCommand {
     /** Writes the server's response to the file. Returns the version as {@code save} does. */
     private static String receive(CtlSession session, FileChannel file, @Nullable Deadline deadline)
             throws CallFailure, IOException {
-        String version = "";
-        long received = 0;
-        try (ServerStream<SnapshotResponse> parts =
-                        ServerStream.open(
-                                session.client(),
-                                MaintenanceGrpc.getSnapshotMethod(),
-                                SnapshotRequest.getDefaultInstance(),
-                                deadline);
-                WorkProgress progress = WorkProgress.ofBytes(session.console(), "snapshot")) {
-            for (SnapshotResponse part = parts.next(); part != null; part = parts.next()) {
-                ByteString blob = part.getBlob();
-                for (ByteBuffer buffer : blob.asReadOnlyByteBufferList()) {
-                    while (buffer.hasRemaining()) {
-                        file.write(buffer);
-                    }
-                }
-                received += blob.size();
-                progress.update(received, received + part.getRemainingBytes());
-                version = part.getVersion().isEmpty() ? version : part.getVersion();
-            }
+        AtomicReference<String> version = new AtomicReference<>("");
+        try (WorkProgress progress = WorkProgress.ofBytes(session.console(), "snapshot")) {
+            EtcdClient.Reader<SnapshotResponse, IOException> writer =
+                    part -> {
+                        part.getBlob().writeTo(Channels.newOutputStream(file));
+                        progress.update(
+                                file.position(), file.position() + part.getRemainingBytes());
+                        if (!part.getVersion().isEmpty()) {
+                            version.set(part.getVersion());
+                        }
+                    };
+            SnapshotRequest request = SnapshotRequest.getDefaultInstance();
+            session.client().stream(MaintenanceGrpc.getSnapshotMethod(), request, deadline, writer);
         }
-        return version;
+        return version.get();
     }
 }

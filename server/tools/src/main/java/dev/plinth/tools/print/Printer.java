@@ -29,8 +29,8 @@ import dev.plinth.tools.cli.ToolFailure;
 import java.util.List;
 
 /**
- * Prints answers in one output format. Most methods call {@link #message} unless a format overrides
- * them. If a format does not support a response, the command fails with exit code 4.
+ * Prints responses in one output format. Most methods call {@link #message} unless a format
+ * overrides them. If a format does not support a response, the command fails with exit code 4.
  */
 public abstract class Printer {
     private final String format;

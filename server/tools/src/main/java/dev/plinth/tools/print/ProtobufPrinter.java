@@ -9,7 +9,7 @@ import dev.plinth.api.etcdserverpb.WatchResponse;
 import dev.plinth.tools.text.Console;
 
 /**
- * Prints the encoded response without a newline. For answers about leases it prints only the
+ * Prints the encoded response without a newline. For responses about leases it prints only the
  * header, like etcdctl.
  */
 final class ProtobufPrinter extends Printer {

@@ -40,7 +40,7 @@ import java.util.List;
 import java.util.Locale;
 import java.util.StringJoiner;
 
-/** Prints answers for people to read. */
+/** Prints responses for people to read. */
 final class SimplePrinter extends Printer {
     private static final byte[] NEWLINE = {'\n'};
 

@@ -4,7 +4,7 @@ import dev.plinth.api.etcdserverpb.MemberListResponse;
 import dev.plinth.tools.text.Console;
 import java.util.List;
 
-/** Prints tables, for the few answers that are lists. */
+/** Prints tables, for the few responses that are lists. */
 final class TablePrinter extends Printer {
     private final Console console;
 

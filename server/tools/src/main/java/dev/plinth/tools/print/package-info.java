@@ -1,4 +1,4 @@
-/** Prints answers in the output formats of {@code plinth ctl}. */
+/** Prints responses in the output formats of {@code plinth ctl}. */
 @NullMarked
 package dev.plinth.tools.print;
 

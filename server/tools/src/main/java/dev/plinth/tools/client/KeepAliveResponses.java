@@ -1,22 +1,22 @@
 package dev.plinth.tools.client;
 
 import dev.plinth.api.etcdserverpb.LeaseKeepAliveResponse;
-import dev.plinth.client.engine.KeepAliveHub;
 import dev.plinth.client.engine.LeaseListener;
+import dev.plinth.client.engine.LeaseRenewer;
 import io.grpc.Status;
 import java.util.concurrent.BlockingQueue;
 import java.util.concurrent.LinkedBlockingQueue;
 import org.jspecify.annotations.Nullable;
 
 /** Keeps a lease alive and returns the server's responses, which etcdctl prints. */
-public final class LeaseRenewal implements AutoCloseable {
+public final class KeepAliveResponses implements AutoCloseable {
     /** Far below the largest number, so that adding the current time does not overflow. */
     private static final long NO_LIMIT_NANOS = Long.MAX_VALUE / 4;
 
     /** The server's response, or the reason why the lease was lost. */
     private record Response(@Nullable LeaseKeepAliveResponse response, Status end) {}
 
-    private final KeepAliveHub hub;
+    private final LeaseRenewer renewer;
     private final long lease;
     private final BlockingQueue<Response> responses = new LinkedBlockingQueue<>();
     private final LeaseListener listener =
@@ -32,15 +32,15 @@ public final class LeaseRenewal implements AutoCloseable {
                 }
             };
 
-    private LeaseRenewal(KeepAliveHub hub, long lease, long firstNanos) {
-        this.hub = hub;
+    private KeepAliveResponses(LeaseRenewer renewer, long lease, long firstNanos) {
+        this.renewer = renewer;
         this.lease = lease;
-        hub.join(lease, firstNanos, listener);
+        renewer.join(lease, firstNanos, listener);
     }
 
     /** Starts renewing now. */
-    public static LeaseRenewal start(EtcdClient client, long lease) {
-        return new LeaseRenewal(client.renewals(false), lease, client.firstRenewalNanos());
+    public static KeepAliveResponses start(EtcdClient client, long lease) {
+        return new KeepAliveResponses(client.renewals(false), lease, client.firstRenewalNanos());
     }
 
     /**
@@ -50,13 +50,13 @@ public final class LeaseRenewal implements AutoCloseable {
      */
     public static LeaseKeepAliveResponse once(EtcdClient client, long lease)
             throws CallFailure, InterruptedException {
-        try (LeaseRenewal renewal =
-                new LeaseRenewal(client.renewals(true), lease, NO_LIMIT_NANOS)) {
-            Response answer = renewal.responses.take();
-            if (answer.response() == null) {
-                throw CallFailure.of(answer.end());
+        try (KeepAliveResponses renewal =
+                new KeepAliveResponses(client.renewals(true), lease, NO_LIMIT_NANOS)) {
+            Response first = renewal.responses.take();
+            if (first.response() == null) {
+                throw CallFailure.of(first.end());
             }
-            return answer.response();
+            return first.response();
         }
     }
 
@@ -67,6 +67,6 @@ public final class LeaseRenewal implements AutoCloseable {
 
     @Override
     public void close() {
-        hub.leave(lease, listener);
+        renewer.leave(lease, listener);
     }
 }

@@ -11,7 +11,7 @@ import org.jspecify.annotations.Nullable;
  * server issued for a user name and password. Concurrent calls that need a new token share one
  * request.
  */
-final class Tokens {
+final class TokenCache {
     /** Supplies new tokens. The empty string stands for no token. */
     interface Source {
         CompletableFuture<String> fetch();
@@ -26,7 +26,7 @@ final class Tokens {
     /** Replaces {@link #latest} when it arrives. */
     private @Nullable CompletableFuture<String> next;
 
-    Tokens(Source source) {
+    TokenCache(Source source) {
         this.source = source;
     }
 

@@ -10,9 +10,9 @@ import java.util.Map;
  *     member that loses its leader ends the call if it is a stream
  * @param more further headers by name; names and values are ASCII
  */
-public record CallHeaders(boolean requiresLeader, Map<String, String> more) {
+public record OutgoingHeaders(boolean requiresLeader, Map<String, String> more) {
     /** No headers except those that every call has. */
-    public static final CallHeaders NONE = new CallHeaders(false, Map.of());
+    public static final OutgoingHeaders NONE = new OutgoingHeaders(false, Map.of());
 
     private static final String API_VERSION = "3.7";
     private static final Metadata.Key<String> TOKEN = key("token");

@@ -4,11 +4,11 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.plinth.api.etcdserverpb.LeaseKeepAliveRequest;
 import dev.plinth.api.etcdserverpb.LeaseKeepAliveResponse;
-import dev.plinth.client.engine.CallHeaders;
 import dev.plinth.client.engine.Endpoint;
 import dev.plinth.client.engine.EngineSettings;
-import dev.plinth.client.engine.KeepAliveHub;
 import dev.plinth.client.engine.LeaseListener;
+import dev.plinth.client.engine.LeaseRenewer;
+import dev.plinth.client.engine.OutgoingHeaders;
 import dev.plinth.client.engine.Retries;
 import dev.plinth.client.engine.RpcClient;
 import io.grpc.Status;
@@ -29,7 +29,7 @@ import org.junit.jupiter.api.Timeout;
 
 /** Tests when leases are renewed, and when they count as lost. */
 @Timeout(value = 30, unit = TimeUnit.SECONDS)
-class KeepAliveHubTest {
+class LeaseRenewerTest {
     private static final long LEASE = 7;
 
     private final FakeServer server = new FakeServer();
@@ -185,22 +185,22 @@ class KeepAliveHubTest {
                 };
         try (ExecutorService tasks = Executors.newVirtualThreadPerTaskExecutor();
                 RpcClient rpc = connection(tasks)) {
-            KeepAliveHub hub = hub(rpc, tasks, seconds);
+            LeaseRenewer renewer = renewer(rpc, tasks, seconds);
             long patience = TimeUnit.SECONDS.toNanos(100);
-            hub.join(LEASE, patience, listener);
+            renewer.join(LEASE, patience, listener);
             var stream = server.renewals.take();
             assertThat(stream.asked().take().getID()).isEqualTo(LEASE);
             seconds.set(2);
-            // Another lease wakes the hub, which then repeats the request without a response.
-            hub.join(LEASE + 1, patience, _ -> {});
+            // Another lease wakes the renewer, which then repeats the request without a response.
+            renewer.join(LEASE + 1, patience, _ -> {});
             assertThat(stream.asked().take().getID() + stream.asked().take().getID())
                     .isEqualTo(2 * LEASE + 1);
             stream.responses().onNext(left(LEASE, 10));
             renewed.acquire();
             seconds.set(12);
-            hub.join(LEASE + 2, patience, _ -> {});
+            renewer.join(LEASE + 2, patience, _ -> {});
             assertThat(lost.get(10, TimeUnit.SECONDS)).isEqualTo(Status.DEADLINE_EXCEEDED);
-            hub.close();
+            renewer.close();
         }
     }
 
@@ -210,23 +210,23 @@ class KeepAliveHubTest {
         AtomicLong seconds = new AtomicLong();
         try (ExecutorService tasks = Executors.newVirtualThreadPerTaskExecutor();
                 RpcClient rpc = connection(tasks)) {
-            KeepAliveHub hub = hub(rpc, tasks, seconds);
-            hub.join(LEASE, TimeUnit.SECONDS.toNanos(10), _ -> {});
+            LeaseRenewer renewer = renewer(rpc, tasks, seconds);
+            renewer.join(LEASE, TimeUnit.SECONDS.toNanos(10), _ -> {});
             assertThat(server.renewals.take().asked().take().getID()).isEqualTo(LEASE);
             seconds.set(3);
-            // Another lease wakes the hub.
-            hub.join(LEASE + 1, TimeUnit.SECONDS.toNanos(10), _ -> {});
+            // Another lease wakes the renewer.
+            renewer.join(LEASE + 1, TimeUnit.SECONDS.toNanos(10), _ -> {});
             var next = server.renewals.take();
             assertThat(next.asked().take().getID() + next.asked().take().getID())
                     .isEqualTo(2 * LEASE + 1);
-            hub.close();
+            renewer.close();
         }
     }
 
-    private static KeepAliveHub hub(RpcClient rpc, Executor tasks, AtomicLong seconds) {
-        return new KeepAliveHub(
+    private static LeaseRenewer renewer(RpcClient rpc, Executor tasks, AtomicLong seconds) {
+        return new LeaseRenewer(
                 rpc,
-                CallHeaders.NONE,
+                OutgoingHeaders.NONE,
                 _ -> false,
                 tasks,
                 () -> TimeUnit.SECONDS.toNanos(seconds.get()));

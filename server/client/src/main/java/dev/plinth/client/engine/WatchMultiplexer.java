@@ -25,16 +25,16 @@ import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Runs many watches over one stream. If the stream breaks, the hub opens a new one to any available
- * server, and every watch resumes after its last delivered change.
+ * Runs many watches over one stream. If the stream breaks, the multiplexer opens a new one to any
+ * available server, and every watch resumes after its last delivered change.
  *
  * <p>Watches are created one at a time, because a server that rejects a watch does not say which
- * one. The hub chooses the watch ids and never reuses them, so that a late response for a cancelled
- * watch is not taken for another watch's.
+ * one. The multiplexer chooses the watch ids and never reuses them, so that a late response for a
+ * cancelled watch is not taken for another watch's.
  *
  * <p>The lock of this object guards all fields.
  */
-public final class WatchHub {
+public final class WatchMultiplexer {
     private static final long PAUSE_FIRST_NANOS = 1_000_000;
     private static final long PAUSE_MAX_NANOS = 100_000_000;
 
@@ -47,17 +47,17 @@ public final class WatchHub {
     private static final int TOKENS_MAX = 3;
 
     private final RpcClient rpc;
-    private final CallHeaders headers;
+    private final OutgoingHeaders headers;
     private final Predicate<Status> canReopen;
     private final Executor executor;
 
     /** The watches on the current stream by id, including the one being created. */
-    private final Map<Long, Watching> watches = new HashMap<>();
+    private final Map<Long, ResumableWatch> watches = new HashMap<>();
 
     /** Watches to create on the server. */
-    private final Deque<Watching> waiting = new ArrayDeque<>();
+    private final Deque<ResumableWatch> waiting = new ArrayDeque<>();
 
-    private @Nullable Watching creating;
+    private @Nullable ResumableWatch creating;
     private @Nullable Stream stream;
     private boolean isOpening;
     private @Nullable Throwable closed;
@@ -78,23 +78,26 @@ public final class WatchHub {
     private long pauseNanos = PAUSE_FIRST_NANOS;
 
     /**
-     * Creates a hub, which opens a stream when the first watch needs it.
+     * Creates a multiplexer, which opens a stream when the first watch needs it.
      *
      * @param canReopen tells from the status of a broken stream whether to open another one. The
-     *     hub itself decides about rejected tokens and lost leaders
+     *     multiplexer itself decides about rejected tokens and lost leaders
      * @param executor runs short tasks
      */
-    public WatchHub(
-            RpcClient rpc, CallHeaders headers, Predicate<Status> canReopen, Executor executor) {
+    public WatchMultiplexer(
+            RpcClient rpc,
+            OutgoingHeaders headers,
+            Predicate<Status> canReopen,
+            Executor executor) {
         this.rpc = rpc;
         this.headers = headers;
         this.canReopen = canReopen;
         this.executor = executor;
     }
 
-    /** Starts a watch without waiting for the server. The hub chooses its id. */
-    public Watching watch(WatchCreateRequest request, WatchListener listener) {
-        Watching watch = new Watching(request, listener);
+    /** Starts a watch without waiting for the server. The multiplexer chooses its id. */
+    public ResumableWatch watch(WatchCreateRequest request, WatchListener listener) {
+        ResumableWatch watch = new ResumableWatch(request, listener);
         synchronized (this) {
             waiting.add(watch);
             proceed();
@@ -102,9 +105,9 @@ public final class WatchHub {
         return watch;
     }
 
-    /** Ends a watch. The hub does not call its listener again. */
-    public synchronized void cancel(Watching watch) {
-        Watching.Stage stage = watch.stage();
+    /** Ends a watch. The multiplexer does not call its listener again. */
+    public synchronized void cancel(ResumableWatch watch) {
+        ResumableWatch.Stage stage = watch.stage();
         watch.end();
         switch (stage) {
             case WAITING -> waiting.remove(watch);
@@ -117,12 +120,12 @@ public final class WatchHub {
     }
 
     /** Resumes a parked watch if its listener has room again. */
-    public void caughtUp(Watching watch) {
+    public void caughtUp(ResumableWatch watch) {
         if (!watch.listener().hasRoom()) {
             return;
         }
         synchronized (this) {
-            if (watch.stage() == Watching.Stage.PARKED) {
+            if (watch.stage() == ResumableWatch.Stage.PARKED) {
                 watch.rewind();
                 waiting.add(watch);
                 proceed();
@@ -148,7 +151,7 @@ public final class WatchHub {
         endAll(why);
     }
 
-    private void cancelOnServer(Watching watch) {
+    private void cancelOnServer(ResumableWatch watch) {
         watches.remove(watch.id());
         Stream open = stream;
         if (open != null) {
@@ -171,7 +174,7 @@ public final class WatchHub {
             return;
         }
         Stream open = stream;
-        Watching next = waiting.peek();
+        ResumableWatch next = waiting.peek();
         if (next == null) {
             if (open != null && watches.isEmpty()) {
                 drop(open);
@@ -236,9 +239,9 @@ public final class WatchHub {
         if (open != null) {
             drop(open);
         }
-        List<Watching> ended = List.copyOf(waiting);
+        List<ResumableWatch> ended = List.copyOf(waiting);
         waiting.clear();
-        for (Watching watch : ended) {
+        for (ResumableWatch watch : ended) {
             watch.end();
             watch.listener().failed(why);
         }
@@ -252,11 +255,11 @@ public final class WatchHub {
         old.cancel();
         creating = null;
         unansweredProgress = 0;
-        List<Watching> lost = new ArrayList<>(watches.values());
+        List<ResumableWatch> lost = new ArrayList<>(watches.values());
         watches.clear();
-        lost.sort(Comparator.comparingLong(Watching::id).reversed());
-        for (Watching watch : lost) {
-            if (watch.stage() != Watching.Stage.ENDED) {
+        lost.sort(Comparator.comparingLong(ResumableWatch::id).reversed());
+        for (ResumableWatch watch : lost) {
+            if (watch.stage() != ResumableWatch.Stage.ENDED) {
                 watch.rewind();
                 waiting.addFirst(watch);
             }
@@ -276,8 +279,8 @@ public final class WatchHub {
             // The response to a progress request concerns all watches.
             unansweredProgress = Math.max(0, unansweredProgress - 1);
             olderProgress = Math.max(0, olderProgress - 1);
-            for (Watching watch : watches.values()) {
-                if (watch.stage() == Watching.Stage.ACTIVE) {
+            for (ResumableWatch watch : watches.values()) {
+                if (watch.stage() == ResumableWatch.Stage.ACTIVE) {
                     watch.progressOfAll(response);
                 }
             }
@@ -287,7 +290,7 @@ public final class WatchHub {
     }
 
     private void created(Stream from, WatchResponse response) {
-        Watching watch = creating;
+        ResumableWatch watch = creating;
         creating = null;
         if (watch == null) {
             return;
@@ -301,7 +304,7 @@ public final class WatchHub {
         }
         if (response.getCanceled()) {
             refused(from, watch, response);
-        } else if (watch.stage() == Watching.Stage.ENDED) {
+        } else if (watch.stage() == ResumableWatch.Stage.ENDED) {
             cancelOnServer(watch);
         } else {
             tokensRefused = 0;
@@ -311,7 +314,7 @@ public final class WatchHub {
     }
 
     private void cancelled(Stream from, WatchResponse response) {
-        Watching watch = watches.get(response.getWatchId());
+        ResumableWatch watch = watches.get(response.getWatchId());
         if (watch == null) {
             return;
         }
@@ -323,7 +326,7 @@ public final class WatchHub {
      * Ends a watch that the server refuses, unless its token was the reason. The token belongs to
      * the stream, so a new token needs a new stream, and all watches move to that one.
      */
-    private void refused(Stream from, Watching watch, WatchResponse response) {
+    private void refused(Stream from, ResumableWatch watch, WatchResponse response) {
         String reason = GoStatus.description(response.getCancelReason());
         if (rpc.mayTryOtherToken(reason) && tokensRefused < TOKENS_MAX) {
             tokensRefused++;
@@ -334,7 +337,7 @@ public final class WatchHub {
                 cancelOnServer(watch);
             }
             watches.remove(watch.id());
-            if (watch.stage() != Watching.Stage.ENDED) {
+            if (watch.stage() != ResumableWatch.Stage.ENDED) {
                 watch.end();
                 watch.listener().refused(response);
             }
@@ -342,8 +345,8 @@ public final class WatchHub {
     }
 
     private void changedOrProgressed(WatchResponse response) {
-        Watching watch = watches.get(response.getWatchId());
-        if (watch == null || watch.stage() != Watching.Stage.ACTIVE) {
+        ResumableWatch watch = watches.get(response.getWatchId());
+        if (watch == null || watch.stage() != ResumableWatch.Stage.ACTIVE) {
             return;
         }
         if (response.getEventsCount() == 0) {
@@ -382,7 +385,10 @@ public final class WatchHub {
         return canReopen.test(status);
     }
 
-    /** One stream to one server. gRPC delivers its messages one at a time; only the hub sends. */
+    /**
+     * One stream to one server. gRPC delivers its messages one at a time; only the multiplexer
+     * sends.
+     */
     private final class Stream extends ClientCall.Listener<WatchResponse> {
         private final ClientCall<WatchRequest, WatchResponse> call;
 

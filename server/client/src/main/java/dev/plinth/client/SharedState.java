@@ -3,9 +3,9 @@ package dev.plinth.client;
 import dev.plinth.client.engine.Endpoint;
 import dev.plinth.client.engine.EndpointList;
 import dev.plinth.client.engine.EngineSettings;
-import dev.plinth.client.engine.KeepAliveHub;
+import dev.plinth.client.engine.LeaseRenewer;
 import dev.plinth.client.engine.RpcClient;
-import dev.plinth.client.engine.WatchHub;
+import dev.plinth.client.engine.WatchMultiplexer;
 import io.grpc.Status;
 import java.io.IOException;
 import java.nio.file.FileSystemException;
@@ -20,28 +20,29 @@ import java.util.concurrent.TimeUnit;
 import java.util.random.RandomGenerator;
 
 /** The state that all views of a client share. */
-final class Shared implements AutoCloseable {
+final class SharedState implements AutoCloseable {
     private final RpcClient rpc;
     private final Calls calls;
     private final long watchBufferBytes;
-    private final Map<CallOptions, WatchHub> watches = new ConcurrentHashMap<>();
-    private final Map<CallOptions, KeepAliveHub> renewals = new ConcurrentHashMap<>();
+    private final Map<CallOptions, WatchMultiplexer> watches = new ConcurrentHashMap<>();
+    private final Map<CallOptions, LeaseRenewer> renewals = new ConcurrentHashMap<>();
 
     private final CountDownLatch closed = new CountDownLatch(1);
 
-    private Shared(RpcClient rpc, Calls calls, long watchBufferBytes) {
+    private SharedState(RpcClient rpc, Calls calls, long watchBufferBytes) {
         this.rpc = rpc;
         this.calls = calls;
         this.watchBufferBytes = watchBufferBytes;
     }
 
     /** Creates the engine. The time limit for logins is also that for calls without a deadline. */
-    static Shared open(EngineSettings settings, long watchBufferBytes) {
+    static SharedState open(EngineSettings settings, long watchBufferBytes) {
         try {
             RpcClient rpc =
-                    RpcClient.open(settings, Shared::failure, RandomGenerator.getDefault(), null);
+                    RpcClient.open(
+                            settings, SharedState::failure, RandomGenerator.getDefault(), null);
             Calls calls = new Calls(rpc, settings.loginTimeout(), settings.tasks());
-            return new Shared(rpc, calls, watchBufferBytes);
+            return new SharedState(rpc, calls, watchBufferBytes);
         } catch (IOException | GeneralSecurityException e) {
             throw new IllegalArgumentException("cannot set up TLS: " + text(e), e);
         }
@@ -74,20 +75,20 @@ final class Shared implements AutoCloseable {
     }
 
     /** Returns the watches of all views that can share a stream with these options. */
-    WatchHub watches(CallOptions options) {
-        WatchHub hub =
+    WatchMultiplexer watches(CallOptions options) {
+        WatchMultiplexer shared =
                 watches.computeIfAbsent(
                         options.ofStreams(),
                         same ->
-                                new WatchHub(
+                                new WatchMultiplexer(
                                         rpc,
                                         Calls.headers(same),
-                                        Shared::canReopen,
+                                        SharedState::canReopen,
                                         calls.executor()));
         if (isClosed()) {
-            hub.close(EtcdException.of(Reason.CLIENT_CLOSED));
+            shared.close(EtcdException.of(Reason.CLIENT_CLOSED));
         }
-        return hub;
+        return shared;
     }
 
     /**
@@ -107,12 +108,12 @@ final class Shared implements AutoCloseable {
     }
 
     /** Returns the lease renewals of all views that can share a stream with these options. */
-    KeepAliveHub renewals(CallOptions options) {
-        KeepAliveHub hub =
+    LeaseRenewer renewals(CallOptions options) {
+        LeaseRenewer shared =
                 renewals.computeIfAbsent(
                         options.ofStreams(),
                         same ->
-                                new KeepAliveHub(
+                                new LeaseRenewer(
                                         rpc,
                                         Calls.headers(same),
                                         status ->
@@ -121,12 +122,12 @@ final class Shared implements AutoCloseable {
                                         calls.executor(),
                                         System::nanoTime));
         if (isClosed()) {
-            hub.close();
+            shared.close();
         }
-        return hub;
+        return shared;
     }
 
-    /** A view that is created after {@link #close} may need a hub that did not exist then. */
+    /** A view that is created after {@link #close} may need a stream that did not exist then. */
     private boolean isClosed() {
         return closed.getCount() == 0;
     }
@@ -156,8 +157,8 @@ final class Shared implements AutoCloseable {
     @Override
     public void close() {
         closed.countDown();
-        watches.values().forEach(hub -> hub.close(EtcdException.of(Reason.CLIENT_CLOSED)));
-        renewals.values().forEach(KeepAliveHub::close);
+        watches.values().forEach(each -> each.close(EtcdException.of(Reason.CLIENT_CLOSED)));
+        renewals.values().forEach(LeaseRenewer::close);
         rpc.close();
     }
 }

@@ -30,12 +30,12 @@ import org.jspecify.annotations.Nullable;
  * <p>A lease counts as lost if no renewal <em>sent</em> within the last time to live was answered.
  * The server cannot have expired the lease before that.
  */
-public final class KeepAliveHub {
+public final class LeaseRenewer {
     private static final long SECOND = 1_000_000_000L;
     private static final long REOPEN_NANOS = SECOND / 2;
     private static final long RESEND_NANOS = SECOND;
 
-    /** After this time without a response, the hub tries another server. */
+    /** After this time without a response, the renewer tries another server. */
     private static final long SILENT_NANOS = 3 * SECOND;
 
     private static final int RENEWALS_PER_TTL = 3;
@@ -60,7 +60,7 @@ public final class KeepAliveHub {
     }
 
     private final RpcClient rpc;
-    private final CallHeaders headers;
+    private final OutgoingHeaders headers;
     private final Predicate<Status> isRefusal;
     private final Executor executor;
     private final LongSupplier clock;
@@ -78,16 +78,16 @@ public final class KeepAliveHub {
     private long openAt;
 
     /**
-     * Creates a hub, which opens a stream when the first lease needs it.
+     * Creates a renewer, which opens a stream when the first lease needs it.
      *
      * @param isRefusal tells from the status of a broken stream whether the server has rejected a
      *     renewal; that lease then counts as lost
      * @param executor runs the thread that renews, and calls {@link LeaseListener#lost}
      * @param clock in nanoseconds
      */
-    public KeepAliveHub(
+    public LeaseRenewer(
             RpcClient rpc,
-            CallHeaders headers,
+            OutgoingHeaders headers,
             Predicate<Status> isRefusal,
             Executor executor,
             LongSupplier clock) {
@@ -125,7 +125,7 @@ public final class KeepAliveHub {
     }
 
     /**
-     * Stops renewing a lease for this listener. The hub reports no more renewals to it, but may
+     * Stops renewing a lease for this listener. The renewer reports no more renewals to it, but may
      * still report a loss that it has already noticed.
      */
     public void leave(long lease, LeaseListener listener) {
@@ -330,7 +330,7 @@ public final class KeepAliveHub {
         }
     }
 
-    /** One stream to one server. Only the hub's thread sends on it. */
+    /** One stream to one server. Only the renewer's thread sends on it. */
     private final class Stream extends ClientCall.Listener<LeaseKeepAliveResponse> {
         /**
          * The leases of the requests without a response. The server answers them in this order; the

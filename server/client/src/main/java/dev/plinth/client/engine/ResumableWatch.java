@@ -9,13 +9,13 @@ import java.util.List;
 /**
  * One watch and its position in the history. The position advances when the listener accepts
  * changes. A watch that resumes on another stream requests everything after its position, so each
- * change is delivered exactly once. Only the hub calls this, with its lock held, except for {@link
- * #isParked}.
+ * change is delivered exactly once. Only the multiplexer calls this, with its lock held, except for
+ * {@link #isParked}.
  */
-public final class Watching {
-    /** The state of a watch in the hub. */
+public final class ResumableWatch {
+    /** The state of a watch in the multiplexer. */
     enum Stage {
-        /** The hub has not sent the create request yet. */
+        /** The multiplexer has not sent the create request yet. */
         WAITING,
         /** The create request was sent but not confirmed. */
         CREATING,
@@ -32,7 +32,7 @@ public final class Watching {
     private final WatchCreateRequest request;
     private final WatchListener listener;
 
-    /** Written by the hub, read by any thread. */
+    /** Written by the multiplexer, read by any thread. */
     private volatile Stage stage = Stage.WAITING;
 
     private long id;
@@ -46,13 +46,13 @@ public final class Watching {
     /** Whether any server has ever confirmed the watch. */
     private boolean wasCreated;
 
-    /** How many of the next answers to progress requests may be older than this watch. */
+    /** How many of the next responses to progress requests may be older than this watch. */
     private int progressesToIgnore;
 
     /** Changes of a revision that may be incomplete. */
     private List<Event> held = new ArrayList<>();
 
-    Watching(WatchCreateRequest request, WatchListener listener) {
+    ResumableWatch(WatchCreateRequest request, WatchListener listener) {
         this.request = request;
         this.listener = listener;
         this.nextRevision = request.getStartRevision();

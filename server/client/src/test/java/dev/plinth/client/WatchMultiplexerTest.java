@@ -19,7 +19,7 @@ import org.junit.jupiter.api.Timeout;
 
 /** Tests which requests a watch sends and which events it delivers if its streams break. */
 @Timeout(value = 30, unit = TimeUnit.SECONDS)
-class WatchHubTest {
+class WatchMultiplexerTest {
     private static final WatchSpec ALL = WatchSpec.of(KeyRange.all());
 
     private final FakeServer server = new FakeServer();

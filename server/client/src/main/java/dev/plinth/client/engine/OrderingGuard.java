@@ -1,0 +1,54 @@
+package dev.plinth.client.engine;
+
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.atomic.AtomicLong;
+import java.util.function.Supplier;
+import java.util.function.ToLongFunction;
+
+/**
+ * Prevents reads from going back in time when different members serve them. If a response is older
+ * than an earlier one, the read is sent again, to another member.
+ */
+public final class OrderingGuard {
+    /** How often each member is asked on average before the read fails. */
+    private static final int ROUNDS = 5;
+
+    private final AtomicLong greatest = new AtomicLong();
+    private final EndpointList endpoints;
+    private final Supplier<RuntimeException> allStale;
+
+    /** {@code allStale} creates the failure of a read that no member could serve. */
+    public OrderingGuard(EndpointList endpoints, Supplier<RuntimeException> allStale) {
+        this.endpoints = endpoints;
+        this.allStale = allStale;
+    }
+
+    /** Records the revision of a response. */
+    public void saw(long revision) {
+        greatest.accumulateAndGet(revision, Math::max);
+    }
+
+    /**
+     * Repeats a call until the response is recent enough. The client's channel sends each call to
+     * the next member in turn, so every attempt can reach another one.
+     */
+    public <R> CompletableFuture<R> ordered(
+            Supplier<CompletableFuture<R>> call, ToLongFunction<R> revision) {
+        return ordered(call, revision, ROUNDS * endpoints.current().size());
+    }
+
+    private <R> CompletableFuture<R> ordered(
+            Supplier<CompletableFuture<R>> call, ToLongFunction<R> revision, int attempts) {
+        long least = greatest.get();
+        return call.get()
+                .thenCompose(result -> {
+                    if (revision.applyAsLong(result) >= least) {
+                        saw(revision.applyAsLong(result));
+                        return CompletableFuture.completedFuture(result);
+                    }
+                    return attempts > 1
+                            ? ordered(call, revision, attempts - 1)
+                            : CompletableFuture.failedFuture(allStale.get());
+                });
+    }
+}
