@@ -134,7 +134,8 @@ public final class ConfigRules {
                         listeners("listen-client-http-urls"),
                         listeners("listen-peer-urls"),
                         listeners("listen-metrics-urls"),
-                        flags.bool("socket-reuse-port"));
+                        flags.bool("socket-reuse-port"),
+                        flags.bool("socket-reuse-address"));
         checkBindable(listeners.peer());
         checkBindable(listeners.client());
         checkBindable(listeners.clientHttp());

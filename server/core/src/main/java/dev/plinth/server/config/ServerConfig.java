@@ -72,13 +72,15 @@ public record ServerConfig(
      * @param peer for other members
      * @param metrics for metrics and health only
      * @param reusePort whether to set SO_REUSEPORT on all of them
+     * @param reuseAddress whether to set SO_REUSEADDR on all of them
      */
     public record Listeners(
             List<ListenUrl> client,
             List<ListenUrl> clientHttp,
             List<ListenUrl> peer,
             List<ListenUrl> metrics,
-            boolean reusePort) {}
+            boolean reusePort,
+            boolean reuseAddress) {}
 
     /**
      * The cluster's members.
