@@ -19,7 +19,10 @@ import org.junit.jupiter.api.Test;
 class FailedCheckpointTest {
     private static final Path FOLDER = Path.of("/data");
     private static final Options OPTIONS =
-            Options.etcd().withDurability(Durability.AT_CHECKPOINT).withPopulate(false);
+            Options.etcd()
+                    .withInitialMapBytes(16 << 20)
+                    .withDurability(Durability.AT_CHECKPOINT)
+                    .withPopulate(false);
 
     private final SimulatedDisk disk = new SimulatedDisk();
     private Database database;

@@ -38,7 +38,10 @@ class WriteBehindTest {
         return Database.open(
                 watched(Disk.class, disk),
                 FOLDER.resolve("db"),
-                Options.etcd().withDurability(Durability.AT_CHECKPOINT).withPopulate(false));
+                Options.etcd()
+                        .withInitialMapBytes(16 << 20)
+                        .withDurability(Durability.AT_CHECKPOINT)
+                        .withPopulate(false));
     }
 
     private <T> T watched(Class<T> type, T target) {
