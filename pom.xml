@@ -30,6 +30,7 @@
     <module>server</module>
     <module>native-bench</module>
     <module>jmh</module>
+    <module>server/launcher</module>
   </modules>
 
   <properties>
@@ -69,10 +70,21 @@
     <!-- JVM options that the unit tests of a module need. The module sets them. -->
     <test.opens></test.opens>
     <jacoco.agent></jacoco.agent>
-    <!-- How many JVMs run integration tests in parallel. These tests mostly wait for elections and timeouts. -->
-    <it.forks>1</it.forks>
-    <!-- A pattern of integration tests to skip. The gate skips those that .ci/try-release runs with the release. -->
-    <it.left.out>none</it.left.out>
+    <skipTests>false</skipTests>
+    <skip.unit.tests>${skipTests}</skip.unit.tests>
+    <!-- Which process tests (*IT) run, as an expression of JUnit tags. docs/contributing.md explains the tags. -->
+    <it.tags>main &amp; !gate</it.tags>
+    <!-- How many JVMs run process tests side by side. These tests spend much of their time waiting. -->
+    <it.forks>3</it.forks>
+    <!-- A test that fails runs once more. If it passes then, .ci/report.py decides whether that fails the gate. -->
+    <surefire.rerunFailingTestsCount>1</surefire.rerunFailingTestsCount>
+    <failsafe.rerunFailingTestsCount>1</failsafe.rerunFailingTestsCount>
+    <!-- A test that is named on the command line exists in only one of the modules. -->
+    <surefire.failIfNoSpecifiedTests>false</surefire.failIfNoSpecifiedTests>
+    <failsafe.failIfNoSpecifiedTests>false</failsafe.failIfNoSpecifiedTests>
+    <!-- What tests print goes to the folders target/*-reports. -->
+    <maven.test.redirectTestOutputToFile>true</maven.test.redirectTestOutputToFile>
+    <compiler.fork>true</compiler.fork>
     <!-- StringSplitter is off because it demands Guava's Splitter, and String.split is good enough. -->
     <error-prone.checks>-Xep:ArrayRecordComponent:OFF -Xep:StringSplitter:OFF -Xep:NullAway:ERROR -XepOpt:NullAway:OnlyNullMarked=true -XepOpt:NullAway:JSpecifyMode=true</error-prone.checks>
   </properties>
@@ -294,6 +306,19 @@
           <groupId>com.diffplug.spotless</groupId>
           <artifactId>spotless-maven-plugin</artifactId>
           <version>3.11.0</version>
+          <configuration>
+            <java>
+              <includes>
+                <include>src/main/java/**/*.java</include>
+                <include>src/test/java/**/*.java</include>
+              </includes>
+              <googleJavaFormat>
+                <version>2.0.0</version>
+                <style>AOSP</style>
+                <reflowLongStrings>false</reflowLongStrings>
+              </googleJavaFormat>
+            </java>
+          </configuration>
         </plugin>
       </plugins>
     </pluginManagement>
@@ -351,41 +376,16 @@
         <groupId>org.apache.maven.plugins</groupId>
         <artifactId>maven-compiler-plugin</artifactId>
         <configuration>
-          <fork>true</fork>
-          <showWarnings>true</showWarnings>
+          <fork>${compiler.fork}</fork>
           <parameters>true</parameters>
           <compilerArgs>
-            <arg>-Xlint:all,-path,-processing,-serial,-requires-automatic,-restricted,-module,-exports</arg>
-            <arg>-Werror</arg>
-            <arg>-XDcompilePolicy=simple</arg>
-            <arg>--should-stop=ifError=FLOW</arg>
-            <arg>-XDaddTypeAnnotationsToSymbol=true</arg>
-            <arg>-Xplugin:ErrorProne -XepDisableWarningsInGeneratedCode -XepExcludedPaths:.*/target/generated-sources/.* ${error-prone.checks}</arg>
-            <arg>-J--add-exports=jdk.compiler/com.sun.tools.javac.api=ALL-UNNAMED</arg>
-            <arg>-J--add-exports=jdk.compiler/com.sun.tools.javac.file=ALL-UNNAMED</arg>
-            <arg>-J--add-exports=jdk.compiler/com.sun.tools.javac.main=ALL-UNNAMED</arg>
-            <arg>-J--add-exports=jdk.compiler/com.sun.tools.javac.model=ALL-UNNAMED</arg>
-            <arg>-J--add-exports=jdk.compiler/com.sun.tools.javac.parser=ALL-UNNAMED</arg>
-            <arg>-J--add-exports=jdk.compiler/com.sun.tools.javac.processing=ALL-UNNAMED</arg>
-            <arg>-J--add-exports=jdk.compiler/com.sun.tools.javac.tree=ALL-UNNAMED</arg>
-            <arg>-J--add-exports=jdk.compiler/com.sun.tools.javac.util=ALL-UNNAMED</arg>
-            <arg>-J--add-opens=jdk.compiler/com.sun.tools.javac.code=ALL-UNNAMED</arg>
-            <arg>-J--add-opens=jdk.compiler/com.sun.tools.javac.comp=ALL-UNNAMED</arg>
+            <!-- Warnings are the job of the profile "lint". -->
+            <arg>-Xlint:none</arg>
+            <!-- The compiler ends too soon to gain from the optimizing compiler of its own JVM. -->
             <arg>-J-XX:TieredStopAtLevel=1</arg>
             <arg>-J-XX:+UseSerialGC</arg>
+            <arg>-J-Xms512m</arg>
           </compilerArgs>
-          <annotationProcessorPaths>
-            <path>
-              <groupId>com.google.errorprone</groupId>
-              <artifactId>error_prone_core</artifactId>
-              <version>${error-prone.version}</version>
-            </path>
-            <path>
-              <groupId>com.uber.nullaway</groupId>
-              <artifactId>nullaway</artifactId>
-              <version>${nullaway.version}</version>
-            </path>
-          </annotationProcessorPaths>
         </configuration>
       </plugin>
       <plugin>
@@ -395,6 +395,12 @@
           <!-- On the class path, tests can access package-private code without more JVM options. -->
           <useModulePath>false</useModulePath>
           <argLine>@{jacoco.agent} -ea -Xmx2g --enable-native-access=ALL-UNNAMED --sun-misc-unsafe-memory-access=allow ${test.opens} ${test.args}</argLine>
+          <skipTests>${skip.unit.tests}</skipTests>
+          <forkCount>1C</forkCount>
+          <environmentVariables>
+            <!-- The launcher must not start a build within this one. -->
+            <PLINTH_BUILD>off</PLINTH_BUILD>
+          </environmentVariables>
           <trimStackTrace>false</trimStackTrace>
         </configuration>
       </plugin>
@@ -403,12 +409,14 @@
         <artifactId>maven-failsafe-plugin</artifactId>
         <configuration>
           <useModulePath>false</useModulePath>
-          <argLine>-ea -Xmx2g --enable-native-access=ALL-UNNAMED --sun-misc-unsafe-memory-access=allow ${test.args}</argLine>
+          <!-- These JVMs mostly drive other processes, and leave the cores to them. -->
+          <argLine>-ea -Xmx2g -XX:+UseSerialGC -XX:TieredStopAtLevel=1 --enable-native-access=ALL-UNNAMED --sun-misc-unsafe-memory-access=allow ${test.args}</argLine>
           <forkCount>${it.forks}</forkCount>
-          <excludes>
-            <exclude>**/*$*</exclude>
-            <exclude>${it.left.out}</exclude>
-          </excludes>
+          <groups>${it.tags}</groups>
+          <environmentVariables>
+            <!-- The launcher must not start a build within this one. -->
+            <PLINTH_BUILD>off</PLINTH_BUILD>
+          </environmentVariables>
           <trimStackTrace>false</trimStackTrace>
         </configuration>
         <executions>
@@ -424,7 +432,8 @@
         <groupId>org.apache.maven.plugins</groupId>
         <artifactId>maven-jar-plugin</artifactId>
         <configuration>
-          <skipIfEmpty>true</skipIfEmpty>
+          <!-- Other modules depend on the jars of test classes, so they must exist even if no test is compiled. -->
+          <skip>false</skip>
           <archive>
             <manifest>
               <addDefaultImplementationEntries>true</addDefaultImplementationEntries>
@@ -504,28 +513,87 @@
       </build>
     </profile>
     <profile>
-      <!-- -Dquick compiles without warnings, Error Prone and NullAway, for quick trials. The gate never uses it. -->
-      <id>quick</id>
-      <activation>
-        <property>
-          <name>quick</name>
-        </property>
-      </activation>
+      <!--
+        mvn -Plint test-compile checks the format, and compiles all code and tests with every warning, Error Prone and
+        NullAway. Maven must run on Java 21 or newer for the format. The classes go to a folder of their own, because
+        Maven would not compile again what an ordinary build has compiled.
+      -->
+      <id>lint</id>
+      <modules>
+        <module>jmh/jcstress</module>
+        <module>jmh/interleavings</module>
+      </modules>
       <build>
+        <directory>${project.basedir}/target/lint</directory>
         <plugins>
+          <plugin>
+            <groupId>com.diffplug.spotless</groupId>
+            <artifactId>spotless-maven-plugin</artifactId>
+            <executions>
+              <execution>
+                <phase>validate</phase>
+                <goals>
+                  <goal>check</goal>
+                </goals>
+              </execution>
+            </executions>
+          </plugin>
           <plugin>
             <groupId>org.apache.maven.plugins</groupId>
             <artifactId>maven-compiler-plugin</artifactId>
             <configuration>
+              <fork>true</fork>
+              <showWarnings>true</showWarnings>
               <compilerArgs combine.self="override">
-                <arg>-Xlint:none</arg>
+                <arg>-Xlint:all,-path,-processing,-serial,-requires-automatic,-restricted,-module,-exports</arg>
+                <arg>-Werror</arg>
+                <arg>-XDcompilePolicy=simple</arg>
+                <arg>--should-stop=ifError=FLOW</arg>
+                <arg>-XDaddTypeAnnotationsToSymbol=true</arg>
+                <arg>-Xplugin:ErrorProne -XepDisableWarningsInGeneratedCode -XepExcludedPaths:.*/generated-sources/.* ${error-prone.checks}</arg>
+                <arg>-J--add-exports=jdk.compiler/com.sun.tools.javac.api=ALL-UNNAMED</arg>
+                <arg>-J--add-exports=jdk.compiler/com.sun.tools.javac.file=ALL-UNNAMED</arg>
+                <arg>-J--add-exports=jdk.compiler/com.sun.tools.javac.main=ALL-UNNAMED</arg>
+                <arg>-J--add-exports=jdk.compiler/com.sun.tools.javac.model=ALL-UNNAMED</arg>
+                <arg>-J--add-exports=jdk.compiler/com.sun.tools.javac.parser=ALL-UNNAMED</arg>
+                <arg>-J--add-exports=jdk.compiler/com.sun.tools.javac.processing=ALL-UNNAMED</arg>
+                <arg>-J--add-exports=jdk.compiler/com.sun.tools.javac.tree=ALL-UNNAMED</arg>
+                <arg>-J--add-exports=jdk.compiler/com.sun.tools.javac.util=ALL-UNNAMED</arg>
+                <arg>-J--add-opens=jdk.compiler/com.sun.tools.javac.code=ALL-UNNAMED</arg>
+                <arg>-J--add-opens=jdk.compiler/com.sun.tools.javac.comp=ALL-UNNAMED</arg>
+                <arg>-J-XX:TieredStopAtLevel=1</arg>
+                <arg>-J-XX:+UseSerialGC</arg>
+                <arg>-J-Xms1g</arg>
               </compilerArgs>
-              <annotationProcessorPaths combine.self="override"/>
-              <proc>none</proc>
+              <annotationProcessorPaths>
+                <path>
+                  <groupId>com.google.errorprone</groupId>
+                  <artifactId>error_prone_core</artifactId>
+                  <version>${error-prone.version}</version>
+                </path>
+                <path>
+                  <groupId>com.uber.nullaway</groupId>
+                  <artifactId>nullaway</artifactId>
+                  <version>${nullaway.version}</version>
+                </path>
+              </annotationProcessorPaths>
             </configuration>
           </plugin>
         </plugins>
       </build>
+    </profile>
+    <profile>
+      <!-- -Dit.test=NAME runs that process test whatever its tags are, and no unit tests. -->
+      <id>named-process-tests</id>
+      <activation>
+        <property>
+          <name>it.test</name>
+        </property>
+      </activation>
+      <properties>
+        <it.tags>any() | none()</it.tags>
+        <skip.unit.tests>true</skip.unit.tests>
+      </properties>
     </profile>
     <profile>
       <!--
@@ -654,12 +722,12 @@
     </profile>
     <profile>
       <!--
-        mvn -N -Pfaults verify looks up the libraries of target/dist in the National Vulnerability Database, and fails
-        if one has a known vulnerability. docs/contributing.md explains how to do this without internet access.
+        mvn -N -Pvulnerabilities verify looks up the libraries of target/dist in the National Vulnerability Database,
+        and fails if it lists one. docs/contributing.md explains how to do this without internet access.
       -->
-      <id>faults</id>
+      <id>vulnerabilities</id>
       <properties>
-        <faults.feed>https://nvd.nist.gov/feeds/json/cve/2.0/nvdcve-2.0-{0}.json.gz</faults.feed>
+        <vulnerabilities.feed>https://nvd.nist.gov/feeds/json/cve/2.0/nvdcve-2.0-{0}.json.gz</vulnerabilities.feed>
       </properties>
       <build>
         <plugins>
@@ -680,8 +748,8 @@
                 <directory>${project.basedir}/target/dist/lib</directory>
               </scanDirectory>
               <failBuildOnCVSS>0</failBuildOnCVSS>
-              <suppressionFile>${project.basedir}/.ci/known-faults.xml</suppressionFile>
-              <nvdDatafeedUrl>${faults.feed}</nvdDatafeedUrl>
+              <suppressionFile>${project.basedir}/.ci/false-alarms.xml</suppressionFile>
+              <nvdDatafeedUrl>${vulnerabilities.feed}</nvdDatafeedUrl>
               <!-- These connect to other servers, and some send them the names of the libraries. -->
               <ossIndexAnalyzerEnabled>false</ossIndexAnalyzerEnabled>
               <centralAnalyzerEnabled>false</centralAnalyzerEnabled>
@@ -702,7 +770,7 @@
     <profile>
       <!--
         If Maven runs on Java 25, the plugins start other programs with the same Java. A plain "java" would come from
-        the toolchain or from PATH, and could be older.
+        the toolchain or from PATH, and could be older. The compiler runs inside Maven, where it stays warm.
       -->
       <id>runs-on-25</id>
       <activation>
@@ -710,43 +778,8 @@
       </activation>
       <properties>
         <java.program>${java.home}/bin/java</java.program>
+        <compiler.fork>false</compiler.fork>
       </properties>
-    </profile>
-    <profile>
-      <!-- Checks the code's format. The formatter uses the compiler of Maven's own Java, which must be 21 or newer. -->
-      <id>format</id>
-      <activation>
-        <jdk>[21,)</jdk>
-      </activation>
-      <build>
-        <plugins>
-          <plugin>
-            <groupId>com.diffplug.spotless</groupId>
-            <artifactId>spotless-maven-plugin</artifactId>
-            <configuration>
-              <java>
-                <includes>
-                  <include>src/main/java/**/*.java</include>
-                  <include>src/test/java/**/*.java</include>
-                </includes>
-                <googleJavaFormat>
-                  <version>2.0.0</version>
-                  <style>AOSP</style>
-                  <reflowLongStrings>false</reflowLongStrings>
-                </googleJavaFormat>
-              </java>
-            </configuration>
-            <executions>
-              <execution>
-                <phase>verify</phase>
-                <goals>
-                  <goal>check</goal>
-                </goals>
-              </execution>
-            </executions>
-          </plugin>
-        </plugins>
-      </build>
     </profile>
   </profiles>
 </project>

@@ -26,7 +26,6 @@
   </modules>
 
   <properties>
-    <skipTests>false</skipTests>
     <class.archive.skip>${skipTests}</class.archive.skip>
   </properties>
 
@@ -54,6 +53,9 @@
                   <argument>${maven.multiModuleProjectDirectory}/server/dist/classes</argument>
                   <argument>${class.archive}</argument>
                 </arguments>
+                <environmentVariables>
+                  <PLINTH_BUILD>off</PLINTH_BUILD>
+                </environmentVariables>
                 <skip>${class.archive.skip}</skip>
               </configuration>
             </execution>

@@ -51,18 +51,6 @@
           </execution>
         </executions>
       </plugin>
-      <plugin>
-        <groupId>org.apache.maven.plugins</groupId>
-        <artifactId>maven-compiler-plugin</artifactId>
-        <configuration>
-          <!-- Most of the code is generated and would violate our lint rules, so this module compiles without them. -->
-          <compilerArgs combine.self="override">
-            <arg>-Xlint:none</arg>
-          </compilerArgs>
-          <annotationProcessorPaths combine.self="override"/>
-          <proc>none</proc>
-        </configuration>
-      </plugin>
     </plugins>
   </build>
 </project>

@@ -10,7 +10,7 @@
   </parent>
 
   <artifactId>plinth-server-core</artifactId>
-  <name>Plinth server core</name>
+  <name>Plinth server core: a member</name>
 
   <dependencies>
     <dependency>
@@ -248,13 +248,6 @@
                     <include>${project.build.finalName}.jar</include>
                   </includes>
                   <targetPath>lib/classpath</targetPath>
-                </resource>
-                <resource>
-                  <directory>${maven.multiModuleProjectDirectory}</directory>
-                  <includes>
-                    <include>plinth</include>
-                  </includes>
-                  <targetPath>bin</targetPath>
                 </resource>
               </resources>
             </configuration>

@@ -21,17 +21,7 @@
   <dependencies>
     <dependency>
       <groupId>dev.plinth</groupId>
-      <artifactId>plinth-proxy</artifactId>
-      <version>${project.version}</version>
-    </dependency>
-    <dependency>
-      <groupId>dev.plinth</groupId>
-      <artifactId>plinth-lab</artifactId>
-      <version>${project.version}</version>
-    </dependency>
-    <dependency>
-      <groupId>dev.plinth</groupId>
-      <artifactId>plinth-native-bench</artifactId>
+      <artifactId>plinth-launcher</artifactId>
       <version>${project.version}</version>
     </dependency>
   </dependencies>

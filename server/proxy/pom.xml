@@ -54,7 +54,7 @@
               <goal>copy-resources</goal>
             </goals>
             <configuration>
-              <outputDirectory>${maven.multiModuleProjectDirectory}/target/dist/lib/tools</outputDirectory>
+              <outputDirectory>${maven.multiModuleProjectDirectory}/target/dist/lib/proxy</outputDirectory>
               <overwrite>true</overwrite>
               <resources>
                 <resource>

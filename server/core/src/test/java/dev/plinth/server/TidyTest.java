@@ -120,7 +120,8 @@ class TidyTest {
     void onlyCommandLineToolsWriteToStandardOutput() {
         List<Path> rest =
                 java("/src/main/java/").stream()
-                        .filter(file -> !file.toString().matches(".*/(boot|nativebench|jmh)/.*"))
+                        .filter(file ->
+                                !file.toString().matches(".*/(boot|training|nativebench|jmh)/.*"))
                         .toList();
         assertThat(linesWith(rest, Pattern.compile("System\\.(out|err)\\b"))).isEmpty();
     }

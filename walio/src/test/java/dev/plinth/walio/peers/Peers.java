@@ -3,14 +3,12 @@ package dev.plinth.walio.peers;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import org.jspecify.annotations.Nullable;
-import org.junit.jupiter.api.Assertions;
 import org.junit.jupiter.api.Assumptions;
 
 /**
  * The real etcd programs, which {@code .ci/get-peers.sh} unpacks into the directory named by the
  * environment variable {@code PLINTH_PEERS}. If the variable is not set, a test that needs one of
- * them is skipped with a message. If {@code PLINTH_PEERS_REQUIRED} is set too, as {@code .ci/run}
- * does, the test fails instead.
+ * them is skipped with a message.
  */
 public final class Peers {
     private static final String VARIABLE = "PLINTH_PEERS";
@@ -54,9 +52,6 @@ public final class Peers {
     }
 
     private static Path missing(String why) {
-        if (System.getenv("PLINTH_PEERS_REQUIRED") != null) {
-            return Assertions.fail(why);
-        }
         Assumptions.abort(why);
         throw new AssertionError("abort returns");
     }

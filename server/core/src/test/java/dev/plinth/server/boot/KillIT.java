@@ -25,6 +25,7 @@ import java.util.TreeSet;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.locks.LockSupport;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
@@ -40,6 +41,7 @@ import org.junit.jupiter.api.io.TempDir;
  * <p>{@code -Dplinth.kills=50} runs the long campaign. {@code -Dplinth.seed=N} repeats the times of
  * a run.
  */
+@Tag("main")
 class KillIT {
     private static final int CLIENTS = 16;
     private static final int KILLS = Integer.getInteger("plinth.kills", 3);

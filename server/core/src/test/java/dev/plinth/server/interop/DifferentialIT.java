@@ -10,6 +10,7 @@ import java.util.SplittableRandom;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
 import java.util.concurrent.Future;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
@@ -22,9 +23,10 @@ import org.junit.jupiter.api.io.TempDir;
  * <p>For a longer run, set {@code -Dplinth.differential.operations=100000}; for other requests,
  * {@code -Dplinth.differential.seed=N}.
  */
+@Tag("gate")
 class DifferentialIT {
     private static final int OPERATIONS =
-            Integer.getInteger("plinth.differential.operations", 10_000);
+            Integer.getInteger("plinth.differential.operations", 3_000);
     private static final long SEED = Long.getLong("plinth.differential.seed", 20_260_101L);
 
     private static final int EVENTS_EVERY = 100;

@@ -18,6 +18,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.stream.Collectors;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
@@ -26,6 +27,7 @@ import org.junit.jupiter.api.io.TempDir;
  * etcd uses, gets the same writes. After each turn, both must have the same revisions, values,
  * leases and hashes.
  */
+@Tag("gate")
 class DiskBothWaysIT {
     private static final String COMPATIBLE = "--compat-version=3.5";
     private static final int TURNS = 3;

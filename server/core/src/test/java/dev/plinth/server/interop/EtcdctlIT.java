@@ -15,6 +15,7 @@ import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.TestInstance;
 import org.junit.jupiter.api.io.TempDir;
@@ -26,6 +27,7 @@ import org.junit.jupiter.api.io.TempDir;
  * get every command in the same order.
  */
 @TestInstance(TestInstance.Lifecycle.PER_CLASS)
+@Tag("gate")
 class EtcdctlIT {
     @TempDir static Path dir;
     private ServerProcess etcd;

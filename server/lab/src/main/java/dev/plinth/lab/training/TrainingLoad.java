@@ -10,7 +10,7 @@ import io.grpc.netty.NettyChannelBuilder;
 import java.io.IOException;
 import java.util.concurrent.TimeUnit;
 
-/** The clients of a {@link TrainingRun}. */
+/** The clients of the members that {@code plinth train} runs. */
 final class TrainingLoad {
     private static final int KEYS = 10_000;
     private static final int PUTS = 20_000;

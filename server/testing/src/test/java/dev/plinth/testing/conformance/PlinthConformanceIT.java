@@ -2,8 +2,10 @@ package dev.plinth.testing.conformance;
 
 import dev.plinth.server.harness.ServerProcess;
 import java.nio.file.Path;
+import org.junit.jupiter.api.Tag;
 
 /** The client against a member of Plinth. */
+@Tag("main")
 class PlinthConformanceIT extends ClientConformance {
     @Override
     ServerProcess start(Path dataDir, String... flags) {

@@ -24,6 +24,7 @@ import java.util.Set;
 import java.util.concurrent.TimeUnit;
 import java.util.stream.Collectors;
 import org.junit.jupiter.api.Assumptions;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
@@ -32,6 +33,7 @@ import org.junit.jupiter.api.io.TempDir;
  * Lines that a shell runs with {@code etcdctl} and with {@code plinth ctl}, on a member of etcd.
  */
 @Timeout(value = 5, unit = TimeUnit.MINUTES)
+@Tag("gate")
 class CtlBesideEtcdctlIT {
     private static final List<String> KINDS_OF_KEYS = List.of("rsa", "ec", "ed25519");
 

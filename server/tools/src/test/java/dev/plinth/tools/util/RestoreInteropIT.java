@@ -19,10 +19,12 @@ import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /** Checks that the real etcd starts from directories that our tool restores, and vice versa. */
+@Tag("gate")
 class RestoreInteropIT {
     private static final List<String> NAMES = List.of("a", "b", "c");
 

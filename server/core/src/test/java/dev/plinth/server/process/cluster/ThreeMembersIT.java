@@ -13,12 +13,14 @@ import java.util.ArrayList;
 import java.util.List;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /**
  * Kills and restarts members of a local cluster of three, which catch up by log and by snapshot.
  */
+@Tag("main")
 class ThreeMembersIT {
     @TempDir Path dir;
 

@@ -38,12 +38,14 @@ import javax.net.ssl.SSLParameters;
 import javax.net.ssl.SSLSocket;
 import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
 
 /** Tests client connections over TLS with the real etcdctl and the JDK's HTTP client. */
 @Timeout(180)
+@Tag("gate")
 class TlsIT {
     private static final int PINGS = 20;
     private static final int GOAWAY = 7;

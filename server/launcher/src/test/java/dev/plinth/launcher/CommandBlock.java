@@ -1,4 +1,4 @@
-package dev.plinth.tools.documents;
+package dev.plinth.launcher;
 
 import java.util.ArrayList;
 import java.util.List;

@@ -1,4 +1,4 @@
-package dev.plinth.tools.launcher;
+package dev.plinth.launcher;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
@@ -7,6 +7,7 @@ import java.io.BufferedReader;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.nio.file.attribute.FileTime;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
@@ -19,9 +20,11 @@ import org.junit.jupiter.api.io.TempDir;
 /** The first commands in a checkout where nothing is built, with stand-ins for Maven and Java. */
 @Timeout(60)
 class NewCheckoutTest {
-    private static final String BUILDS = "running mvn package once";
+    private static final String BUILDS = "the project is not built yet";
     private static final String WAITS = "another plinth command is building";
 
+    private static final String PROGRESS = "plinth: [2/14] walio";
+    private static final String SOURCE = "raft/src/main/Log.java";
     private static final String CACHED = "uses the cache";
 
     /** Tells that it runs, then builds when the test has written to the pipe. */
@@ -33,7 +36,16 @@ class NewCheckoutTest {
               mkdir -p "target/dist/lib/$folder"
               : >"target/dist/lib/$folder/some.jar"
             done
-            exit "$outcome"
+            echo '[INFO] Building Plinth walio: system calls 1.0    [2/14]'
+            [ "$outcome" = 0 ] || { echo '[ERROR] a mistake'; exit 1; }
+            : >target/dist/built
+            """;
+
+    /** Stands in for the training in the background, which would outlive a test. */
+    private static final String NICE =
+            """
+            #!/bin/sh
+            echo "$2" >trained
             """;
 
     /** In a training run, writes its environment in place of the cache. */
@@ -54,12 +66,21 @@ class NewCheckoutTest {
     @BeforeEach
     void makeCheckout() throws IOException, InterruptedException {
         Files.copy(Launcher.ofProject(), checkout.resolve("plinth"));
-        Files.createFile(checkout.resolve("pom.xml"));
+        Path scripts = Path.of("server/launcher/src/main/sh");
+        Files.createDirectories(checkout.resolve(scripts));
+        for (String name : List.of("build.sh", "training.sh")) {
+            Path script = scripts.resolve(name);
+            Files.copy(Launcher.ofProject().resolveSibling(script), checkout.resolve(script));
+        }
+        Files.createDirectories(checkout.resolve(SOURCE).getParent());
+        Files.createFile(checkout.resolve(SOURCE));
         Path java = Files.createDirectories(checkout.resolve("jdk/bin"));
         Files.writeString(checkout.resolve("jdk/release"), "JAVA_VERSION=\"25.0.1\"\n");
         script(java.resolve("java"), JAVA);
         script(Files.createDirectory(checkout.resolve("tools")).resolve("mvn"), MAVEN);
-        Process pipe = new ProcessBuilder("mkfifo", checkout.resolve("go").toString()).start();
+        script(checkout.resolve("tools/nice"), NICE);
+        Process pipe =
+                new ProcessBuilder("mkfifo", "go", "trained").directory(checkout.toFile()).start();
         assertThat(pipe.waitFor()).isZero();
     }
 
@@ -69,13 +90,14 @@ class NewCheckoutTest {
     }
 
     private Process start() throws IOException {
-        return start(Map.of());
+        return start("version", Map.of());
     }
 
-    private Process start(Map<String, String> variables) throws IOException {
+    private Process start(String word, Map<String, String> variables) throws IOException {
         ProcessBuilder command =
-                new ProcessBuilder(checkout.resolve("plinth").toString(), "version")
+                new ProcessBuilder(checkout.resolve("plinth").toString(), word)
                         .redirectErrorStream(true);
+        command.environment().remove("PLINTH_BUILD");
         command.environment().putAll(variables);
         command.environment().put("JAVA_HOME", checkout.resolve("jdk").toString());
         command.environment()
@@ -88,6 +110,9 @@ class NewCheckoutTest {
 
     private void endBuild(int code) throws IOException {
         Files.writeString(checkout.resolve("go"), code + "\n");
+        if (code == 0) {
+            assertThat(Files.readAllLines(checkout.resolve("trained"))).containsExactly("train");
+        }
     }
 
     private static List<String> rest(BufferedReader output, Process command)
@@ -106,8 +131,8 @@ class NewCheckoutTest {
         BufferedReader secondOutput = second.inputReader();
         assertThat(secondOutput.readLine()).contains(WAITS);
         endBuild(0);
-        assertThat(rest(firstOutput, first)).containsExactly(CACHED, "started");
-        assertThat(rest(secondOutput, second)).containsExactly(CACHED, "started");
+        assertThat(rest(firstOutput, first)).containsExactly(PROGRESS, "started");
+        assertThat(rest(secondOutput, second)).containsExactly("started");
         assertThat(first.exitValue() + second.exitValue()).isZero();
     }
 
@@ -117,14 +142,64 @@ class NewCheckoutTest {
         BufferedReader output = failed.inputReader();
         assertThat(output.readLine()).contains(BUILDS);
         endBuild(1);
-        assertThat(rest(output, failed)).containsExactly("plinth: the build failed");
+        assertThat(rest(output, failed))
+                .containsExactly(
+                        PROGRESS,
+                        "[ERROR] a mistake",
+                        "plinth: the build failed; see "
+                                + checkout.toRealPath().resolve("target/build.log"));
         assertThat(failed.exitValue()).isEqualTo(1);
 
         Process next = start();
         output = next.inputReader();
         assertThat(output.readLine()).as("a half-filled target/dist is there").contains(BUILDS);
         endBuild(0);
-        assertThat(rest(output, next)).containsExactly(CACHED, "started");
+        assertThat(rest(output, next)).containsExactly(PROGRESS, "started");
+    }
+
+    @Test
+    void changedSourceIsBuiltBeforeItRuns() throws IOException, InterruptedException {
+        build();
+        backdateBuild();
+        assertThat(run("version", Map.of())).containsExactly("started");
+
+        Files.writeString(checkout.resolve(SOURCE), "changed");
+        assertThat(run("version", Map.of("PLINTH_BUILD", "off"))).containsExactly("started");
+        Files.createFile(lib("classpath/old-version.jar"));
+        assertBuildsAgain(SOURCE);
+        assertThat(lib("classpath/old-version.jar")).doesNotExist();
+    }
+
+    @Test
+    void deletedSourceCountsAsAChange() throws IOException, InterruptedException {
+        build();
+        backdateBuild();
+        Files.delete(checkout.resolve(SOURCE));
+        assertBuildsAgain("raft/src/main");
+    }
+
+    /** A change within the same tick of the file system's clock would not be newer. */
+    private void backdateBuild() throws IOException {
+        for (String file :
+                List.of(
+                        SOURCE,
+                        "raft/src/main",
+                        "server/launcher/src/main",
+                        "server/launcher/src/main/sh",
+                        "server/launcher/src/main/sh/build.sh",
+                        "server/launcher/src/main/sh/training.sh",
+                        "target/dist/built")) {
+            Files.setLastModifiedTime(checkout.resolve(file), FileTime.fromMillis(0));
+        }
+    }
+
+    private void assertBuildsAgain(String changed) throws IOException, InterruptedException {
+        Process next = start();
+        BufferedReader output = next.inputReader();
+        assertThat(output.readLine())
+                .isEqualTo("plinth: " + changed + " has changed; building again");
+        endBuild(0);
+        assertThat(rest(output, next)).containsExactly(PROGRESS, "started");
     }
 
     /** The virtual machine would take the old classes from the cache. */
@@ -163,13 +238,25 @@ class NewCheckoutTest {
         }
     }
 
-    private void buildAndTrain(Map<String, String> variables)
-            throws IOException, InterruptedException {
-        Process first = start(variables);
+    private void build() throws IOException, InterruptedException {
+        Process first = start();
         BufferedReader output = first.inputReader();
         assertThat(output.readLine()).contains(BUILDS);
         endBuild(0);
-        assertThat(rest(output, first)).containsExactly(CACHED, "started");
+        assertThat(rest(output, first)).containsExactly(PROGRESS, "started");
+    }
+
+    private void buildAndTrain(Map<String, String> variables)
+            throws IOException, InterruptedException {
+        build();
+        assertThat(run("train", variables)).isEmpty();
+        assertThat(run("version", Map.of())).containsExactly(CACHED, "started");
+    }
+
+    private List<String> run(String word, Map<String, String> variables)
+            throws IOException, InterruptedException {
+        Process command = start(word, variables);
+        return rest(command.inputReader(), command);
     }
 
     private Path lib(String name) {

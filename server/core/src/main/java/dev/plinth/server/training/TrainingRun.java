@@ -1,4 +1,4 @@
-package dev.plinth.lab.training;
+package dev.plinth.server.training;
 
 import dev.plinth.server.boot.EmbeddedMember;
 import dev.plinth.server.boot.Main;
@@ -6,7 +6,6 @@ import dev.plinth.server.member.StartException;
 import dev.plinth.server.observe.LogLevel;
 import dev.plinth.server.observe.LogSink;
 import dev.plinth.server.ports.FreePorts;
-import dev.plinth.tools.text.Console;
 import java.io.IOException;
 import java.net.InetAddress;
 import java.net.Socket;
@@ -27,8 +26,8 @@ import java.util.stream.IntStream;
  * and which of their methods are hot. The launcher makes it save this profile. A server that starts
  * with the profile is ready sooner, and is fast sooner.
  *
- * <p>{@link TrainingLoad} runs in another process. Every server would otherwise load the classes of
- * its clients, and compile their methods.
+ * <p>The load runs in another process. Every server would otherwise load the classes of its
+ * clients, and compile their methods.
  */
 public final class TrainingRun {
     private static final int MEMBERS = 3;
@@ -66,24 +65,26 @@ public final class TrainingRun {
 
     private TrainingRun() {}
 
-    /** Runs the training with its data in {@code arguments[0]}, and ends the process. */
+    /**
+     * Runs the training and ends the process.
+     *
+     * @param arguments the folder for the data, and the class path and main class of the load
+     */
     public static void main(String[] arguments) {
-        try {
-            System.exit(train(arguments[0]));
+        try (FreePorts reserved = FreePorts.reserve(2 * (1 + MEMBERS))) {
+            Iterator<Integer> ports =
+                    IntStream.iterate(reserved.get(0), port -> port + 1).iterator();
+            System.exit(train(arguments[0], ports, arguments[1], arguments[2]));
         } catch (Exception | Error e) {
             // The members that have started would keep the process alive.
-            Console.ofProcess().error("the training failed: " + e);
+            System.err.println("the training failed: " + e);
             Runtime.getRuntime().halt(1);
         }
     }
 
-    private static int train(String folder) throws Exception {
-        try (FreePorts ports = FreePorts.reserve(2 * (1 + MEMBERS))) {
-            return train(folder, IntStream.iterate(ports.get(0), port -> port + 1).iterator());
-        }
-    }
-
-    private static int train(String folder, Iterator<Integer> ports) throws Exception {
+    private static int train(
+            String folder, Iterator<Integer> ports, String loadPath, String loadClass)
+            throws Exception {
         Address alone = Address.of("alone", ports);
         List<String> flags = alone.flags(folder, List.of(alone));
         try (EmbeddedMember first = start(flags)) {
@@ -102,7 +103,7 @@ public final class TrainingRun {
         for (Address member : cluster) {
             var _ = start(member.flags(folder, cluster));
         }
-        return load(alone, cluster.getFirst());
+        return load(loadPath, loadClass, alone, cluster.getFirst());
     }
 
     private static EmbeddedMember start(List<String> flags) throws StartException {
@@ -132,7 +133,7 @@ public final class TrainingRun {
     }
 
     /** Returns the exit code of the load. */
-    private static int load(Address alone, Address ofCluster)
+    private static int load(String path, String mainClass, Address alone, Address ofCluster)
             throws IOException, InterruptedException {
         return new ProcessBuilder(
                         Path.of(System.getProperty("java.home"), "bin", "java").toString(),
@@ -142,8 +143,8 @@ public final class TrainingRun {
                         "--enable-native-access=ALL-UNNAMED",
                         "--sun-misc-unsafe-memory-access=allow",
                         "--class-path",
-                        forChild("java.class.path") + ":" + forChild("jdk.module.path") + "/*",
-                        TrainingLoad.class.getName(),
+                        forChild(path),
+                        mainClass,
                         alone.client(),
                         ofCluster.client())
                 .inheritIO()
@@ -152,8 +153,7 @@ public final class TrainingRun {
     }
 
     /** The launcher may name its folder by a file descriptor, which a child does not inherit. */
-    private static String forChild(String pathProperty) {
-        return System.getProperty(pathProperty)
-                .replace("/proc/self/", "/proc/" + ProcessHandle.current().pid() + "/");
+    private static String forChild(String path) {
+        return path.replace("/proc/self/", "/proc/" + ProcessHandle.current().pid() + "/");
     }
 }

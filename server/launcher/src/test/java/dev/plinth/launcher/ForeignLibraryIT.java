@@ -1,4 +1,4 @@
-package dev.plinth.tools.launcher;
+package dev.plinth.launcher;
 
 import static org.assertj.core.api.Assertions.assertThat;
 

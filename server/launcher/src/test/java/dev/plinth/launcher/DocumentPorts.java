@@ -1,4 +1,4 @@
-package dev.plinth.tools.documents;
+package dev.plinth.launcher;
 
 import dev.plinth.server.ports.FreePorts;
 import java.io.IOException;

@@ -1,4 +1,4 @@
-package dev.plinth.tools.launcher;
+package dev.plinth.launcher;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
@@ -13,6 +13,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.TimeUnit;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
@@ -21,6 +22,7 @@ import org.junit.jupiter.api.io.TempDir;
  * it: with its own flags, on the module path or the class path that a user gets. What runs in a
  * test's virtual machine, where all is one class path, can still fail there.
  */
+@Tag("main")
 class LauncherIT {
     private static final int LIMIT_SECONDS = 60;
 
@@ -100,6 +102,14 @@ class LauncherIT {
                 .singleElement()
                 .asString()
                 .contains("source: shared objects file");
+    }
+
+    @Test
+    void serverStartsWithoutToolsAndLaboratory() throws IOException, InterruptedException {
+        Map<String, String> options = Map.of("PLINTH_JAVA_OPTS", "-XshowSettings:properties");
+        assertThat(typed("\"$1\" server --version", options).output())
+                .contains("plinth-server-core")
+                .doesNotContain("plinth-server-tools", "plinth-proxy", "plinth-lab");
     }
 
     @Test

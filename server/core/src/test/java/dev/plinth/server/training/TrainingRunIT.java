@@ -1,4 +1,4 @@
-package dev.plinth.lab.training;
+package dev.plinth.server.training;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
@@ -11,7 +11,7 @@ import org.junit.jupiter.api.io.TempDir;
 final class TrainingRunIT {
     @TempDir Path dir;
 
-    /** The first command in a checkout waits for the training. */
+    /** The installation of a package waits for the training. */
     @Test
     void endsWhenAMemberCannotStartWhileOthersRun() throws Exception {
         Files.writeString(dir.resolve("member1"), "not a directory");
@@ -23,7 +23,9 @@ final class TrainingRunIT {
                                 "--class-path",
                                 System.getProperty("java.class.path"),
                                 TrainingRun.class.getName(),
-                                dir.toString())
+                                dir.toString(),
+                                "no-jars",
+                                "NoLoad")
                         .redirectErrorStream(true)
                         .redirectOutput(log.toFile())
                         .start();

@@ -1,0 +1,100 @@
+# shellcheck shell=sh disable=SC2154  # the launcher sets dist, home and java
+# The part of the launcher that makes AOT caches and class archives. The launcher reads it for "plinth train", and for
+# two internal commands of the build.
+
+server_training=dev.plinth.server.training.TrainingRun
+load=dev.plinth.lab.training.TrainingLoad
+
+load_path() {
+  echo "$(ctl_path):$(jars "$dist/lib/lab")"
+}
+
+# By default, an AOT cache also contains machine code for the processor on which it was made, and the JVM does not check
+# that. It would crash when a container image or a virtual machine moves to a processor with fewer instructions.
+any_processor="-XX:+UnlockDiagnosticVMOptions -XX:-AOTAdapterCaching"
+
+# Removes the variables that are meant for the user's member. With ETCD_CONFIG_FILE or ETCD_WAL_DIR, a member of a
+# training run would open that member's files. With NOTIFY_SOCKET, it would tell systemd that the service is ready.
+forget_settings() {
+  # shellcheck disable=SC2046  # split the names into words
+  unset NOTIFY_SOCKET $(env | sed -n 's/^\(ETCD[A-Z0-9_]*\)=.*/\1/p')
+}
+
+# The command "plinth train": makes the AOT caches of the server and ctl, in which the JVM records the classes that they
+# load and their hot methods.
+train() {
+  forget_settings
+  folder=$(mktemp -d "$dist/training.XXXXXX")
+  trap 'rm -rf "$folder"' EXIT
+  trap 'exit 1' HUP INT TERM
+  cache=$folder/server.aot
+  libraries >"$folder/libraries"
+  # shellcheck disable=SC2046,SC2086  # split the flags into words
+  "$java" $(server_flags) $any_processor "-XX:AOTCacheOutput=$cache" ${PLINTH_JAVA_OPTS:-} $(path_flags) \
+    --class-path "$(server_path)" $server_training "$folder/data" "$(load_path)" $load >"$folder/log" 2>&1 || {
+    tail -n 20 "$folder/log" >&2
+    fail "the training run of the server failed; the server works, but starts more slowly"
+  }
+  install_cache server
+  # shellcheck disable=SC2046,SC2086  # split the flags into words
+  "$java" $(ctl_flags) $any_processor "-XX:AOTCacheOutput=$cache" ${PLINTH_JAVA_OPTS:-} --class-path "$(ctl_path)" \
+    dev.plinth.tools.ctl.TrainingRun "$folder/ctl" >"$folder/log" 2>&1 || {
+    tail -n 20 "$folder/log" >&2
+    fail "the training run of ctl failed; ctl works, but starts more slowly"
+  }
+  install_cache ctl
+}
+
+install_cache() {
+  rm -f "$dist/lib/$1.aot.libraries"
+  mv "$cache" "$dist/lib/$1.aot"
+  cp "$folder/libraries" "$dist/lib/$1.aot.libraries"
+}
+
+# The internal command "plinth --record-classes FOLDER": lists the classes that the server and ctl load in a training
+# run. The lists are FOLDER/*.recorded. "server/dist/assemble --record" makes the class lists of the release from them.
+record_classes() {
+  forget_settings
+  # shellcheck disable=SC2046,SC2086  # split the flags into words
+  "$java" -Xshare:off "-XX:DumpLoadedClassList=$1/server.recorded" $(server_flags) $(path_flags) \
+    --class-path "$(server_path)" $server_training "$1/data" "$(load_path)" $load >"$1/log" 2>&1 ||
+    fail "the training run of the server failed; see $1/log"
+  # shellcheck disable=SC2046,SC2086  # split the flags into words
+  "$java" -Xshare:off "-XX:DumpLoadedClassList=$1/ctl.recorded" $(ctl_flags) --class-path "$(ctl_path)" \
+    dev.plinth.tools.ctl.TrainingRun "$1/ctl" >"$1/log" 2>&1 || fail "the training run of ctl failed; see $1/log"
+}
+
+# The internal command "plinth --archive-classes FOLDER [server|ctl]": makes the class archives of the server and ctl,
+# or only one of them, from the class lists FOLDER/*.classlist. server/dist/assemble uses it for releases. Maven uses it
+# before the integration tests, which start many processes.
+#
+# The collector and the heap size are fixed, so that the archive is the same on every build machine. It also works with
+# other collectors.
+#
+# An archive contains the paths of its jars. The JVM still uses the archive if all jars of the class path have moved to
+# another folder together, but not if modules have moved. Releases are unpacked anywhere, so their archive contains no
+# modules. It is made with the path /proc/self/cwd, which is the same for every build. The archive of a checkout is used
+# where it was made, so it contains the modules too.
+archive_classes() {
+  lists=$(cd "$1" && pwd)
+  cd "$dist" || exit
+  if [ -d "$home/../lib/modules" ]; then
+    dist=/proc/self/cwd
+    modules=
+  else
+    dist=$(pwd -P)
+    modules=$(path_flags)
+  fi
+  if [ "${2:-server}" = server ]; then
+    # shellcheck disable=SC2086  # split the flags into words
+    "$java" -Xshare:dump "-XX:SharedClassListFile=$lists/server.classlist" \
+      "-XX:SharedArchiveFile=$dist/lib/server.jsa" \
+      -Xlog:cds=error -Xlog:aot=error -XX:+UseSerialGC -Xmx1g -XX:+UseCompactObjectHeaders \
+      --sun-misc-unsafe-memory-access=allow $modules --class-path "$(server_path)"
+  fi
+  if [ "${2:-ctl}" = ctl ]; then
+    # shellcheck disable=SC2046  # split the flags into words
+    "$java" -Xshare:dump "-XX:SharedClassListFile=$lists/ctl.classlist" "-XX:SharedArchiveFile=$dist/lib/ctl.jsa" \
+      -Xlog:cds=error -Xlog:aot=error -Xmx1g $(ctl_flags) --class-path "$(ctl_path)"
+  fi
+}
