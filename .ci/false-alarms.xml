@@ -1,5 +1,5 @@
 <?xml version="1.0" encoding="UTF-8"?>
-<!-- False alarms of the vulnerability scan (mvn -N -Pfaults verify), each with a reason. -->
+<!-- False alarms of the vulnerability scan (mvn -N -Pvulnerabilities verify), each with a reason. -->
 <suppressions xmlns="https://jeremylong.github.io/DependencyCheck/dependency-suppression.1.3.xsd">
   <suppress>
     <notes>

@@ -1,0 +1,34 @@
+# shellcheck shell=bash
+# What .ci/run and .ci/release share. Both read it from the top of the checkout.
+
+note() { printf '\n== %s (%d s since the start)\n' "$1" "$SECONDS"; }
+
+duration() { printf '%d min %02d s' $(($1 / 60)) $(($1 % 60)); }
+
+need() { # PROGRAM PACKAGE: installs the Debian package if the program is missing
+  command -v "$1" >/dev/null && return
+  [ "$(id -u)" = 0 ] || { echo "ci: $1 is missing: install $2" >&2; exit 1; }
+  [ -n "${apt_updated:-}" ] || { apt-get -qq update; apt_updated=1; }
+  DEBIAN_FRONTEND=noninteractive apt-get -qq install -y --no-install-recommends "$2" >/dev/null
+}
+
+# Provides all that tests would otherwise skip themselves for, and makes Maven run on the project's JDK.
+prepare_all_tests() {
+  need mkfs.ext4 e2fsprogs
+  need mkfs.xfs xfsprogs
+  need ip iproute2
+  need busybox busybox-static
+  JAVA_HOME=$(./plinth --print-java-home)
+  export JAVA_HOME PLINTH_PEERS=${1:-$PWD/.peers} PLINTH_BUILD=off MAVEN_OPTS="-XX:TieredStopAtLevel=1 -XX:+UseSerialGC"
+  .ci/get-peers.sh "$PLINTH_PEERS" --bbolt
+}
+
+# Runs Maven on code that is already compiled. By default, a new jar of one module makes it compile all later ones. Goes
+# on after a failure, so that one run shows all of them. Maven then exits with 0, and only its log tells.
+mvn_again() {
+  mkdir -p target
+  mvn -B -ntp --fail-never -Dmaven.compiler.useIncrementalCompilation=false "$@" | tee target/maven.log
+  grep -q '^\[INFO\] BUILD SUCCESS' target/maven.log
+}
+
+forget_reports() { find . -type d -path '*/target/*-reports' -prune -exec rm -rf {} +; }
