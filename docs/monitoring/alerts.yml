@@ -16,7 +16,7 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: "{{ $value }} members do not answer"
+          summary: "{{ $value }} members do not respond"
       - alert: EtcdQuorumAtRisk
         expr: count by (job) (up{job="plinth"} == 1) <= floor(count by (job) (up{job="plinth"}) / 2) + 1
         for: 3m

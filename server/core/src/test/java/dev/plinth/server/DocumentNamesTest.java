@@ -131,9 +131,11 @@ class DocumentNamesTest {
 
     @Test
     void threadsOnTheWayOfARequestAreListed() throws IOException {
-        assertThat(column(2, "| | thread | method |"))
-                .hasSizeGreaterThan(10)
-                .isSubsetOf(column(1, "| thread | number |"));
+        for (int number : List.of(2, 3)) {
+            assertThat(column(number, "| work | alone | in a cluster |"))
+                    .hasSizeGreaterThan(10)
+                    .isSubsetOf(column(1, "| thread | number |"));
+        }
     }
 
     /**

@@ -33,6 +33,9 @@ class DocumentCommandsIT {
     private static final Pattern ASKED =
             Pattern.compile("\\b((?:etcd|plinth|grpc|process)_[a-z_]*?)(?:_bucket)?\\{");
 
+    /** A pattern for the names of the pages to run, such as {@code proxies|security}. */
+    private static final String PAGES = System.getProperty("plinth.docs.pages", "");
+
     @TempDir private Path folder = Path.of("");
 
     private static List<Path> documents() throws IOException {
@@ -40,6 +43,7 @@ class DocumentCommandsIT {
             return Stream.concat(
                             Stream.of(TOP.resolve("README.md")),
                             docs.filter(file -> file.toString().endsWith(".md")).sorted())
+                    .filter(file -> file.toString().matches(".*(" + PAGES + ")\\.md"))
                     .toList();
         }
     }
@@ -59,7 +63,7 @@ class DocumentCommandsIT {
                 typed += document.get();
             }
         }
-        assertThat(typed).isGreaterThan(10);
+        assertThat(typed).isGreaterThan(PAGES.isEmpty() ? 10 : 0);
     }
 
     private int type(Path document) throws Exception {

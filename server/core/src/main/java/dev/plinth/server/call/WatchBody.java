@@ -19,7 +19,7 @@ import org.jspecify.annotations.Nullable;
  * @param joined the same events with their tags and lengths, if someone has that already
  * @param size encoded size
  */
-@SuppressWarnings("ArrayRecordComponent") // shared bytes; bodies are never compared
+@SuppressWarnings("ArrayRecordComponent") // shared bytes, and bodies are never compared
 public record WatchBody(
         long watchId, boolean fragment, List<byte[]> events, byte @Nullable [] joined, int size)
         implements ResponseBody {
