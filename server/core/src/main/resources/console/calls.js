@@ -37,5 +37,5 @@ export function logOut() {
   token = '';
 }
 
-/** Whether somebody else's rights would help: no user, no right, an old token. */
+/** Whether somebody else's permissions would help: no user, no permission, an old token. */
 export const wantsLogin = (failure) => failure instanceof Refused && [3, 7, 16].includes(failure.code);

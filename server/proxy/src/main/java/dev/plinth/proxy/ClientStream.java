@@ -94,7 +94,7 @@ final class ClientStream {
         readNextRequest();
     }
 
-    /** Reads the next request, unless the client has too many unread or missing answers. */
+    /** Reads the next request, unless the client has too many unread or missing responses. */
     void readNextRequest() {
         if (!isReading && !isEnded && client.isReady() && unanswered < UNANSWERED_MAX) {
             isReading = true;

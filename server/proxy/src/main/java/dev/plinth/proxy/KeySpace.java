@@ -121,7 +121,7 @@ final class KeySpace {
                 .build();
     }
 
-    // ---------------------------------------------------------------- answers
+    // -------------------------------------------------------------- responses
 
     private ByteString out(ByteString key) {
         return key.startsWith(prefix) ? key.substring(prefix.size()) : key;

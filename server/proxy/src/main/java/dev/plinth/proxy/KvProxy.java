@@ -118,7 +118,7 @@ final class KvProxy extends KVGrpc.KVImplBase {
     }
 
     /**
-     * Drops the cached answers that a transaction may have made outdated, if its outcome is
+     * Drops the cached responses that a transaction may have made outdated, if its outcome is
      * unknown.
      */
     private void mayHaveDone(TxnRequest request) {
@@ -134,9 +134,9 @@ final class KvProxy extends KVGrpc.KVImplBase {
     }
 
     /**
-     * Drops the cached answers that a transaction made outdated, and caches its reads, in the order
-     * of its operations. It also drops the responses for compared keys: a client that loses a race
-     * reads them next, and must see who won.
+     * Drops the cached responses that a transaction made outdated, and caches its reads, in the
+     * order of its operations. It also drops the responses for compared keys: a client that loses a
+     * race reads them next, and must see who won.
      *
      * @param header contains the revision of the whole transaction
      */
@@ -190,7 +190,7 @@ final class KvProxy extends KVGrpc.KVImplBase {
     /**
      * Passes a call on to the cluster.
      *
-     * @param forget drops cached answers if the call fails, since it may still have changed
+     * @param forget drops cached responses if the call fails, since it may still have changed
      *     something
      * @param responses converts the response
      */

@@ -75,8 +75,8 @@ final class ProxyPages {
     }
 
     /**
-     * Makes a read and returns why it failed; empty if it did not fail. A lack of rights does not
-     * count, because it shows that the server works.
+     * Makes a read and returns why it failed; empty if it did not fail. A lack of permission does
+     * not count, because it shows that the server works.
      */
     private static String readFailure(Channel server) {
         try {

@@ -23,7 +23,7 @@ final class Relay<Q, A> implements ServerCallHandler<Q, A> {
 
     /**
      * @param requests converts requests; a {@link StatusRuntimeException} rejects the call
-     * @param responses converts answers
+     * @param responses converts responses
      */
     Relay(
             Channel cluster,

@@ -16,8 +16,9 @@ import java.util.Set;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Caches answers to serializable reads. Such a response may be old, but never older than a write
- * that went through this proxy. Each user has separate answers, because rights differ. Thread-safe.
+ * Caches responses to serializable reads. Such a response may be old, but never older than a write
+ * that went through this proxy. Each user has separate responses, because permissions differ.
+ * Thread-safe.
  *
  * <p>A read's response may arrive after that of a later write. Its revision shows this, and it is
  * then not cached. A write costs one look-up, and a comparison with each cached range.
@@ -26,7 +27,9 @@ final class ResponseCache {
     /** The same number as in etcd's proxy. */
     static final int RESPONSES_MAX = 2048;
 
-    /** If answers are large, those that were not used for the longest time are dropped earlier. */
+    /**
+     * If responses are large, those that were not used for the longest time are dropped earlier.
+     */
     private static final long BYTES_MAX = 64L << 20;
 
     private static final Comparator<ByteString> ORDER =
@@ -88,7 +91,7 @@ final class ResponseCache {
     }
 
     /**
-     * Caches a response. As in etcd, once a client has compacted through this proxy, answers to
+     * Caches a response. As in etcd, once a client has compacted through this proxy, responses to
      * reads without a revision are no longer cached.
      */
     synchronized void add(String token, RangeRequest request, RangeResponse response) {
@@ -174,7 +177,7 @@ final class ResponseCache {
         compactedRevision = Math.max(compactedRevision, revision);
     }
 
-    /** Drops all responses, because users' rights may have changed. */
+    /** Drops all responses, because users' permissions may have changed. */
     synchronized void clear() {
         responses.clear();
         ofKeys.clear();

@@ -25,7 +25,7 @@ final class SharedWatch {
     /** The member's revision when it created the watch. */
     private long createdAt;
 
-    /** How many of the next answers to progress requests may be older than this watch. */
+    /** How many of the next responses to progress requests may be older than this watch. */
     private int olderProgressResponses;
 
     /**

@@ -23,10 +23,10 @@ import java.util.stream.Stream;
  * Serves the watches of many clients with few watches of the cluster.
  *
  * <p>Each client's watch first gets a separate watch of the cluster. So the cluster checks the
- * client's rights, and determines the first revision. As soon as an older watch of the same keys
- * has reached the same position, the client's watch moves there, and the separate one ends. If a
- * client is too slow, its watch moves back to a separate one, which is read at the client's speed.
- * If a member fails, all watches resume at another member.
+ * client's permissions, and determines the first revision. As soon as an older watch of the same
+ * keys has reached the same position, the client's watch moves there, and the separate one ends. If
+ * a client is too slow, its watch moves back to a separate one, which is read at the client's
+ * speed. If a member fails, all watches resume at another member.
  *
  * <p>The lock of this object guards all state, including that of the classes which it uses.
  */
@@ -247,7 +247,7 @@ final class WatchProxy extends WatchGrpc.WatchImplBase implements WatchUpstream.
         }
     }
 
-    // ---------------------------------------------------------------- answers
+    // -------------------------------------------------------------- responses
 
     @Override
     public synchronized void onResponse(WatchUpstream upstream, WatchResponse response) {

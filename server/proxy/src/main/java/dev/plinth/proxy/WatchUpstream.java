@@ -53,7 +53,7 @@ final class WatchUpstream {
     /**
      * Opens the stream.
      *
-     * @param caller determines the rights
+     * @param caller determines the permissions
      * @param isPaced whether to read each message only after {@link #readNext}
      */
     WatchUpstream(

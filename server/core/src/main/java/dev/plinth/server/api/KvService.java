@@ -119,7 +119,7 @@ final class KvService {
         validator.check(request.message());
         if (request.message().getPrevKv()) {
             // The response contains a value. So this put waits while the client has many unread
-            // answers.
+            // responses.
             start(true, call, () -> checkedPut(request, call));
         } else {
             checkedPut(request, call);
@@ -408,7 +408,7 @@ final class KvService {
         }
     }
 
-    /** Runs a step, but only after its client has taken most of its earlier answers. */
+    /** Runs a step, but only after its client has taken most of its earlier responses. */
     private void answer(UnaryCall call, Step step) {
         if (call.isCancelled()) {
             return;

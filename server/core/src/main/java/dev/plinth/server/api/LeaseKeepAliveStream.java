@@ -83,7 +83,7 @@ final class LeaseKeepAliveStream
         private Runnable leave = () -> {};
         private boolean busy;
 
-        /** Whether to read the next request as soon as the client takes more answers. */
+        /** Whether to read the next request as soon as the client takes more responses. */
         private boolean isRequestOwed;
 
         private boolean halfClosed;

@@ -106,7 +106,8 @@ public final class RequestRights {
         if (!auth.isEnabled() || auth.isRoot(caller)) {
             return;
         }
-        // Rights do not change within a revision. An external issuer's token may name a later one.
+        // Permissions do not change within a revision. An external issuer's token may name a later
+        // one.
         boolean isCurrent = caller.authRevision() == auth.revision();
         KeysToCheck open = lessor.keysToCheck(leaseId, isCurrent ? caller : Caller.NOBODY);
         for (byte[] key : open.keys()) {

@@ -5,7 +5,7 @@ import java.io.ByteArrayInputStream;
 import java.io.InputStream;
 
 /**
- * Passes replies to the in-process transport. Calls on sockets do not need it, because a {@link
+ * Passes responses to the in-process transport. Calls on sockets do not need it, because a {@link
  * EncodedResponse} encodes itself for them.
  *
  * <p>A response's body may refer to pages that are only pinned while it is being sent. The

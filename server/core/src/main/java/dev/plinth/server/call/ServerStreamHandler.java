@@ -20,7 +20,8 @@ public final class ServerStreamHandler<Q>
     /** Produces the whole stream. */
     public interface Method<Q> {
         /**
-         * Waits, if necessary, until this member knows what the response and the rights depend on.
+         * Waits, if necessary, until this member knows what the response and the permissions depend
+         * on.
          */
         default void prepare(Q request) throws RefusedException, InterruptedException {}
 

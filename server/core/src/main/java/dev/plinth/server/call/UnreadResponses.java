@@ -22,7 +22,7 @@ public final class UnreadResponses {
     public static final Attributes.Key<UnreadResponses> KEY =
             Attributes.Key.create("dev.plinth.untaken-answers");
 
-    /** Shorter answers are not counted, because they take less memory than the call itself. */
+    /** Shorter responses are not counted, because they take less memory than the call itself. */
     static final int COUNTED_BYTES_MIN = 4096;
 
     /**

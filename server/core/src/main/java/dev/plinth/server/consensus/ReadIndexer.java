@@ -123,7 +123,7 @@ final class ReadIndexer {
         node.readIndex(Bytes.wrap(ByteBuffer.allocate(Long.BYTES).putLong(id).array()));
     }
 
-    /** Handles answers from raft, which arrived in this term. */
+    /** Handles responses from raft, which arrived in this term. */
     void confirmed(List<ReadState> states, long term) {
         for (ReadState state : states) {
             Round out = round;

@@ -17,8 +17,8 @@ import org.junit.jupiter.api.io.TempDir;
 /**
  * Sends the same random requests to the real etcd 3.5 and to Plinth: keys, transactions, leases,
  * compactions, watches, users and roles, from callers with and without permissions. Both must give
- * the same answers and errors, send the same events to a watcher of all keys, and end with the same
- * store hash.
+ * the same responses and errors, send the same events to a watcher of all keys, and end with the
+ * same store hash.
  *
  * <p>For a longer run, set {@code -Dplinth.differential.operations=100000}; for other requests,
  * {@code -Dplinth.differential.seed=N}.
@@ -36,7 +36,7 @@ class DifferentialIT {
     @Test
     void randomRequestsGetTheSameAnswers() throws Exception {
         // The request timeout depends on the election timeout, and a long campaign may be paused
-        // for a while. Only answers are compared, so neither server needs to sync its disk.
+        // for a while. Only responses are compared, so neither server needs to sync its disk.
         String[] flags = {
             "--bcrypt-cost=4",
             "--auth-token-ttl=36000",

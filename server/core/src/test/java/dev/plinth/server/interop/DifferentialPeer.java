@@ -64,7 +64,7 @@ import java.util.concurrent.TimeUnit;
 
 /**
  * One of two servers that get the same requests. Sends the calls, keeps the callers' tokens and a
- * watcher of all keys, and formats answers so that equal ones are equal strings.
+ * watcher of all keys, and formats responses so that equal ones are equal strings.
  */
 final class DifferentialPeer implements AutoCloseable {
     private static final Metadata.Key<String> TOKEN =

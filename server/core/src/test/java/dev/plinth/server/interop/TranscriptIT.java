@@ -20,7 +20,7 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.MethodSource;
 
 /**
- * Replays every transcript recorded with etcd 3.5. Plinth must give the same answers, or those of
+ * Replays every transcript recorded with etcd 3.5. Plinth must give the same responses, or those of
  * 3.7 where they are known to differ.
  */
 @Tag("main")

@@ -256,7 +256,7 @@ final class FootprintCommand extends PeerMeasurement {
         measured.first().oldGeneration = OldGeneration.usedBytes(measured.peer().pid()) / MEGA;
     }
 
-    /** A connection that accepts answers of any size. */
+    /** A connection that accepts responses of any size. */
     private record Reader(ManagedChannel channel, KVGrpc.KVBlockingStub stub)
             implements AutoCloseable {
         Reader(PeerProcess peer) {

@@ -37,7 +37,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
 
-/** Tokens that are lost or run out, users without rights, and TLS. */
+/** Tokens that are lost or run out, users without permissions, and TLS. */
 @Timeout(value = 3, unit = TimeUnit.MINUTES)
 abstract class SecurityConformance {
     private static final Bytes KEY = Bytes.of("a/1");

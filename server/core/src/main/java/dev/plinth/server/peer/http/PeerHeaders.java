@@ -53,7 +53,7 @@ public final class PeerHeaders {
                         .collect(Collectors.joining(",")));
     }
 
-    /** Anybody with the right to change members can store a URL that no header may contain. */
+    /** Anybody with permission to change members can store a URL that no header may contain. */
     private static boolean isValid(String url) {
         return url.chars().allMatch(c -> c > ' ' && c < 0x7f);
     }

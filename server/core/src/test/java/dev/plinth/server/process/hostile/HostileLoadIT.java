@@ -105,7 +105,7 @@ class HostileLoadIT {
         heldBytes = program.heldBytes();
     }
 
-    /** A channel with a small window, which reads answers in many small steps. */
+    /** A channel with a small window, which reads responses in many small steps. */
     private static ManagedChannel slowChannel() {
         return NettyChannelBuilder.forTarget(program.process().endpoint())
                 .usePlaintext()
