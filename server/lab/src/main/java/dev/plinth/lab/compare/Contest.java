@@ -3,6 +3,7 @@ package dev.plinth.lab.compare;
 import dev.plinth.tools.cli.CommandFailure;
 import dev.plinth.tools.cli.Flag;
 import dev.plinth.tools.cli.ParsedFlags;
+import dev.plinth.tools.cluster.Folders;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -49,12 +50,7 @@ final class Contest {
             for (PeerCluster peer : peers) {
                 peer.close();
             }
-            try (var paths = Files.walk(data)) {
-                // In this order, the contents of a folder come before the folder.
-                for (Path path : paths.sorted((a, b) -> b.compareTo(a)).toList()) {
-                    Files.delete(path);
-                }
-            }
+            Folders.delete(data);
         }
     }
 

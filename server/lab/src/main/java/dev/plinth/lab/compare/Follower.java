@@ -61,7 +61,7 @@ record Follower(PeerProcess process, PeerProcess leader, boolean isPaused) {
         if (isPaused) {
             process.pause();
         } else {
-            process.close();
+            process.stop();
         }
     }
 

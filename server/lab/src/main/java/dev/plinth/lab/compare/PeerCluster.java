@@ -2,15 +2,12 @@ package dev.plinth.lab.compare;
 
 import dev.plinth.api.etcdserverpb.StatusResponse;
 import dev.plinth.server.ports.FreePorts;
-import dev.plinth.tools.client.StatusQuery;
+import dev.plinth.tools.cluster.Folders;
 import java.io.IOException;
+import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
-import java.util.concurrent.ExecutionException;
-import java.util.concurrent.ExecutorService;
-import java.util.concurrent.Executors;
-import java.util.concurrent.Future;
 
 /**
  * A cluster under test, with all members on this machine. Resource usage is the sum of all members.
@@ -18,8 +15,9 @@ import java.util.concurrent.Future;
  * @param name of the peer
  * @param members one or more
  * @param ports of the members
+ * @param logs folder of their logs
  */
-record PeerCluster(String name, List<PeerProcess> members, FreePorts ports)
+record PeerCluster(String name, List<PeerProcess> members, FreePorts ports, Path logs)
         implements AutoCloseable {
     private static final int STATUS_LIMIT_SECONDS = 30;
 
@@ -38,54 +36,26 @@ record PeerCluster(String name, List<PeerProcess> members, FreePorts ports)
      */
     static PeerCluster start(String name, String command, Path folder, int members)
             throws IOException, InterruptedException {
-        List<String> clients = new ArrayList<>();
-        List<String> cluster = new ArrayList<>();
         FreePorts ports = FreePorts.reserve(2 * members);
-        for (int i = 0; i < members; i++) {
-            clients.add("127.0.0.1:" + ports.get(i));
-            cluster.add(name + (i + 1) + "=http://127.0.0.1:" + ports.get(members + i));
-        }
-        List<Future<PeerProcess>> starting = new ArrayList<>();
-        try (ExecutorService starter = Executors.newVirtualThreadPerTaskExecutor()) {
+        // In memory, so that a server's log does not count as bytes that it wrote to the disk.
+        Path memory = Path.of("/dev/shm");
+        Path logs =
+                Files.createTempDirectory(
+                        Files.isWritable(memory) ? memory : folder, "plinth-bench-");
+        PeerCluster cluster = new PeerCluster(name, new ArrayList<>(), ports, logs);
+        try {
             for (int i = 0; i < members; i++) {
-                String client = clients.get(i);
-                String own = cluster.get(i);
-                starting.add(
-                        starter.submit(() ->
-                                PeerProcess.start(
-                                        name,
-                                        command,
-                                        folder,
-                                        client,
-                                        own,
-                                        String.join(",", cluster))));
+                cluster.members.add(new PeerProcess(name, i + 1, folder, logs, ports.get(2 * i)));
             }
-        }
-        return new PeerCluster(name, all(starting), ports);
-    }
-
-    /** Waits for all members. If one does not start, it stops the others. */
-    private static List<PeerProcess> all(List<Future<PeerProcess>> starting)
-            throws IOException, InterruptedException {
-        List<PeerProcess> started = new ArrayList<>();
-        IOException failure = null;
-        for (Future<PeerProcess> each : starting) {
-            try {
-                started.add(each.get());
-            } catch (ExecutionException e) {
-                failure =
-                        e.getCause() instanceof IOException cause
-                                ? cause
-                                : new IOException(String.valueOf(e.getMessage()), e);
+            for (PeerProcess member : cluster.members) {
+                member.start(List.of(command.strip().split("\\s+")), cluster.members, List.of());
             }
+            PeerProcess.awaitReady(cluster.members);
+            return cluster;
+        } catch (IOException | InterruptedException | RuntimeException e) {
+            cluster.close();
+            throw e;
         }
-        if (failure != null) {
-            for (PeerProcess each : started) {
-                each.close();
-            }
-            throw failure;
-        }
-        return started;
     }
 
     /**
@@ -107,7 +77,7 @@ record PeerCluster(String name, List<PeerProcess> members, FreePorts ports)
             return members.getFirst();
         }
         for (PeerProcess member : members) {
-            StatusResponse status = StatusQuery.of(member.endpoint(), STATUS_LIMIT_SECONDS);
+            StatusResponse status = member.status(STATUS_LIMIT_SECONDS);
             if (status.getLeader() == status.getHeader().getMemberId()) {
                 return member;
             }
@@ -117,7 +87,7 @@ record PeerCluster(String name, List<PeerProcess> members, FreePorts ports)
 
     /** The leader's status, with its revision and the size of its database. */
     StatusResponse status() throws IOException {
-        return StatusQuery.of(leader(), STATUS_LIMIT_SECONDS);
+        return leadingMember().status(STATUS_LIMIT_SECONDS);
     }
 
     /** CPU time of all members so far, user and system. */
@@ -154,12 +124,9 @@ record PeerCluster(String name, List<PeerProcess> members, FreePorts ports)
      */
     @Override
     public void close() throws IOException {
-        for (PeerProcess member : members) {
-            member.askToStop();
-        }
-        for (PeerProcess member : members) {
-            member.close();
-        }
+        members.forEach(PeerProcess::askToStop);
+        members.forEach(PeerProcess::stop);
         ports.close();
+        Folders.delete(logs);
     }
 }

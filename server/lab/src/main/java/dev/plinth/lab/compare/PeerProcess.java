@@ -1,30 +1,24 @@
 package dev.plinth.lab.compare;
 
-import java.io.BufferedReader;
+import dev.plinth.tools.cluster.MemberProcess;
 import java.io.IOException;
-import java.io.InputStreamReader;
-import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.util.ArrayList;
-import java.util.Arrays;
+import java.time.Duration;
 import java.util.List;
 import java.util.Locale;
-import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.ExecutionException;
-import java.util.concurrent.TimeUnit;
-import java.util.concurrent.TimeoutException;
 
 /**
  * A server under test: a new member on loopback, with its resource usage according to the kernel.
  */
-final class PeerProcess implements AutoCloseable {
+final class PeerProcess extends MemberProcess {
     private static final String READY = "ready to serve client requests";
 
     /** A start with ten million keys may take minutes. */
-    private static final int START_LIMIT_SECONDS = 600;
+    private static final Duration START_LIMIT = Duration.ofMinutes(10);
 
-    private static final int STOP_LIMIT_SECONDS = 30;
+    private static final Duration STOP_LIMIT = Duration.ofSeconds(30);
+    private static final int LOG_LINES = 20;
 
     /** Linux reports CPU times in hundredths of a second. */
     private static final double TICKS_PER_SECOND = 100;
@@ -32,50 +26,38 @@ final class PeerProcess implements AutoCloseable {
     private static final int SECTOR_BYTES = 512;
 
     private final String name;
-    private final List<String> words;
-    private final String endpoint;
     private final Path deviceStatistics;
 
-    /** The latest process. Volatile because another thread may read its memory usage. */
-    private volatile Process process;
-
-    private PeerProcess(String name, List<String> words, Path folder, String endpoint)
+    /**
+     * Creates a member that does not run yet.
+     *
+     * @param name of the server under test
+     * @param number 1 for its first member
+     */
+    PeerProcess(String name, int number, Path folder, Path logs, int clientPort)
             throws IOException {
+        super(
+                name + number,
+                folder.resolve(name + number + ".etcd"),
+                logs.resolve(name + number + ".log"),
+                clientPort);
         this.name = name;
-        this.words = words;
-        this.endpoint = endpoint;
         this.deviceStatistics = statisticsOf(folder);
-        this.process = launch(words);
     }
 
     /**
-     * Starts {@code command}, whose words are separated by spaces, with an empty data directory in
-     * {@code folder}. Returns when the log says that the server is ready.
+     * Waits until the log of each member says that it is ready.
      *
-     * @param client host and port for clients
-     * @param self this member's part of {@code cluster}
-     * @param cluster all members as {@code name=peer-url}, separated by commas
-     * @throws IOException with the end of the log if the server does not start
+     * @throws IOException with the end of the log if one does not start
      */
-    static PeerProcess start(
-            String name, String command, Path folder, String client, String self, String cluster)
-            throws IOException, InterruptedException {
-        int equals = self.indexOf('=');
-        String member = self.substring(0, equals);
-        String peer = self.substring(equals + 1);
-        List<String> words = new ArrayList<>(Arrays.asList(command.trim().split("\\s+")));
-        words.addAll(
-                List.of(
-                        "--name=" + member,
-                        "--data-dir=" + folder.resolve(member + ".etcd"),
-                        "--listen-client-urls=http://" + client,
-                        "--advertise-client-urls=http://" + client,
-                        "--listen-peer-urls=" + peer,
-                        "--initial-advertise-peer-urls=" + peer,
-                        "--initial-cluster=" + cluster));
-        PeerProcess started = new PeerProcess(name, words, folder, client);
-        started.awaitReady();
-        return started;
+    static void awaitReady(List<PeerProcess> members) throws IOException, InterruptedException {
+        try {
+            awaitAll(members, member -> member.hasLogged(READY), START_LIMIT, LOG_LINES);
+        } catch (IOException e) {
+            members.forEach(PeerProcess::kill);
+            throw new IOException(
+                    members.getFirst().name + " did not start:\n" + e.getMessage(), e);
+        }
     }
 
     /**
@@ -85,76 +67,15 @@ final class PeerProcess implements AutoCloseable {
      * @throws IOException if it does not start
      */
     long restart() throws IOException, InterruptedException {
-        close();
+        stop();
         long start = System.nanoTime();
-        process = launch(words);
-        awaitReady();
+        startAgain();
+        awaitReady(List.of(this));
         return System.nanoTime() - start;
     }
 
-    /** Suspends the process, as if its machine had stalled. Its sockets stay open. */
-    void pause() throws IOException, InterruptedException {
-        signal("STOP");
-    }
-
-    /** Resumes the process. */
-    void resume() throws IOException, InterruptedException {
-        signal("CONT");
-    }
-
-    private void signal(String name) throws IOException, InterruptedException {
-        int exit = new ProcessBuilder("kill", "-" + name, "" + pid()).inheritIO().start().waitFor();
-        if (exit != 0) {
-            throw new IOException(
-                    String.format(Locale.ROOT, "kill -%s %d: exit code %d", name, pid(), exit));
-        }
-    }
-
-    private static Process launch(List<String> words) throws IOException {
-        return new ProcessBuilder(words).redirectOutput(ProcessBuilder.Redirect.DISCARD).start();
-    }
-
-    private void awaitReady() throws IOException, InterruptedException {
-        Process launched = process;
-        List<String> log = new ArrayList<>();
-        CompletableFuture<Boolean> ready = new CompletableFuture<>();
-        Thread.ofVirtual().start(() -> follow(launched, log, ready));
-        try {
-            ready.get(START_LIMIT_SECONDS, TimeUnit.SECONDS);
-        } catch (ExecutionException | TimeoutException e) {
-            launched.destroyForcibly();
-            synchronized (log) {
-                throw new IOException(
-                        name
-                                + " did not start:\n"
-                                + String.join(
-                                        "\n",
-                                        log.subList(Math.max(0, log.size() - 20), log.size())),
-                        e);
-            }
-        }
-    }
-
-    private static void follow(
-            Process process, List<String> log, CompletableFuture<Boolean> ready) {
-        try (BufferedReader lines =
-                new BufferedReader(
-                        new InputStreamReader(process.getErrorStream(), StandardCharsets.UTF_8))) {
-            for (String line = lines.readLine(); line != null; line = lines.readLine()) {
-                if (line.contains(READY)) {
-                    ready.complete(true);
-                }
-                // Later lines are only read so that the server does not block on a full pipe.
-                if (!ready.isDone()) {
-                    synchronized (log) {
-                        log.add(line);
-                    }
-                }
-            }
-            ready.completeExceptionally(new IOException("the process has ended"));
-        } catch (IOException e) {
-            ready.completeExceptionally(e);
-        }
+    void stop() {
+        stop(STOP_LIMIT);
     }
 
     /** Where the kernel counts what is written to the folder's disk. */
@@ -166,16 +87,8 @@ final class PeerProcess implements AutoCloseable {
         return Path.of(String.format(Locale.ROOT, "/sys/dev/block/%d:%d/stat", major, minor));
     }
 
-    long pid() {
-        return process.pid();
-    }
-
     String name() {
         return name;
-    }
-
-    String endpoint() {
-        return endpoint;
     }
 
     /** CPU time so far, user and system. */
@@ -224,24 +137,6 @@ final class PeerProcess implements AutoCloseable {
     }
 
     private Path proc(String file) {
-        return Path.of("/proc", String.valueOf(process.pid()), file);
-    }
-
-    /** Sends the signal to stop, and does not wait. */
-    void askToStop() {
-        process.destroy();
-    }
-
-    @Override
-    public void close() throws IOException {
-        askToStop();
-        try {
-            if (!process.waitFor(STOP_LIMIT_SECONDS, TimeUnit.SECONDS)) {
-                process.destroyForcibly();
-            }
-        } catch (InterruptedException e) {
-            process.destroyForcibly();
-            Thread.currentThread().interrupt();
-        }
+        return Path.of("/proc", String.valueOf(pid()), file);
     }
 }

@@ -1,6 +1,7 @@
 package dev.plinth.lab.torture;
 
 import dev.plinth.lab.torture.Operation.Outcome;
+import dev.plinth.tools.cluster.Folders;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -148,7 +149,7 @@ final class Campaign {
                         length.toSeconds(),
                         plan.limits()));
         // Delete what an earlier run with the same seed left behind.
-        Member.delete(folder(number));
+        Folders.delete(folder(number));
         interruption.deleteAtEnd(folder(number));
         try {
             return new Round(plan, folder(number), length, guardian, this::say).run(programs);
@@ -202,7 +203,7 @@ final class Campaign {
                                         result.latestNanos() / 1e9),
                         count == 0 ? "good" : count + " VIOLATIONS"));
         if (count == 0) {
-            Member.delete(folder(result.plan().number()));
+            Folders.delete(folder(result.plan().number()));
             return;
         }
         result.violations().first().stream().limit(3).forEach(each -> say(each.toString()));

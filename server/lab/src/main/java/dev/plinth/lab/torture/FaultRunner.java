@@ -12,6 +12,7 @@ import java.util.function.LongSupplier;
 /** Injects a plan's faults on schedule, each on its own thread. */
 final class FaultRunner {
     private static final Duration RECOVERY_LIMIT = Duration.ofMinutes(3);
+    private static final Duration STOP_LIMIT = Duration.ofMinutes(1);
 
     /** The rule that a member breaks if it does not recover. */
     private static final String MEMBERS_COME_BACK = "every member comes back";
@@ -137,7 +138,7 @@ final class FaultRunner {
             case KILL -> {
                 victim.kill();
                 waitOut(fault);
-                victim.restart();
+                victim.startAgain();
                 awaitServing(victim);
             }
             case PAUSE -> {
@@ -157,14 +158,14 @@ final class FaultRunner {
                 }
             }
             case ROLLING_RESTART -> {
-                if (!victim.stop()) {
+                if (!victim.stop(STOP_LIMIT)) {
                     violations.add(
                             Violation.at(
                                     clock.getAsLong(),
                                     "a member exits when asked to",
                                     victim + " did not"));
                 }
-                victim.restart();
+                victim.startAgain();
                 awaitServing(victim);
             }
             case FULL_DISK -> {

@@ -1,5 +1,6 @@
 package dev.plinth.lab.torture;
 
+import dev.plinth.tools.cluster.Folders;
 import dev.plinth.tools.text.Console;
 import java.io.IOException;
 import java.io.UncheckedIOException;
@@ -66,7 +67,7 @@ final class Interruption {
         }
         for (int i = 0; written != null && i < TRIES; i++) {
             try {
-                Member.delete(written);
+                Folders.delete(written);
                 break;
             } catch (IOException | UncheckedIOException _) {
                 // The last members are still exiting.

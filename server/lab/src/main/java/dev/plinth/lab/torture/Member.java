@@ -5,28 +5,23 @@ import dev.plinth.client.EtcdException;
 import dev.plinth.client.PlinthClient;
 import dev.plinth.client.Range;
 import dev.plinth.client.RetryPolicy;
-import java.io.File;
+import dev.plinth.tools.cluster.Folders;
+import dev.plinth.tools.cluster.MemberProcess;
 import java.io.IOException;
-import java.io.InputStream;
-import java.nio.charset.StandardCharsets;
-import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
-import java.util.concurrent.TimeUnit;
 import java.util.concurrent.locks.ReentrantLock;
 import java.util.function.Consumer;
-import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
  * A member process, and the faults that can be injected into it. Whoever injects a fault holds
  * {@link #lock}, so there is one fault at a time.
  */
-final class Member implements AutoCloseable {
-    private static final int STOP_SECONDS = 60;
-    private static final int LOG_LINES_SHOWN = 15;
+final class Member extends MemberProcess implements AutoCloseable {
+    static final int LOG_LINES = 15;
     private static final Duration RESPONSE_LIMIT = Duration.ofSeconds(2);
     private static final long RETRY_MILLIS = 250;
 
@@ -44,8 +39,6 @@ final class Member implements AutoCloseable {
     final ReentrantLock lock = new ReentrantLock();
 
     private final String name;
-    private final Path folder;
-    private final int firstPort;
     private final Program program;
     private final Guardian guardian;
     private final Consumer<String> onDeath;
@@ -54,18 +47,14 @@ final class Member implements AutoCloseable {
     /** Replaced each time the member comes back. */
     private volatile PlinthClient client;
 
-    private String processName;
-    private List<String> lastCommand = List.of();
-    private volatile @Nullable Process process;
+    /** The process that should be running; null if it was stopped on purpose or has exited. */
+    private @Nullable Process expected;
 
     /** Whether there is no space on the disk right now. */
     private boolean isDiskFull;
 
     /** Whether the disk was full at some time since the process started. */
     private boolean hasMetFullDisk;
-
-    /** Length of the log when the process started. */
-    private long logStart;
 
     /**
      * Creates a member that does not run yet.
@@ -84,14 +73,16 @@ final class Member implements AutoCloseable {
             Guardian guardian,
             @Nullable SmallDisk disk,
             Consumer<String> onDeath) {
+        super(
+                name,
+                (disk == null ? folder : disk.folder()).resolve(name),
+                folder.resolve(name + ".log"),
+                firstPort);
         this.name = name;
-        this.folder = folder;
-        this.firstPort = firstPort;
         this.program = program;
         this.guardian = guardian;
         this.onDeath = onDeath;
         this.disk = disk;
-        this.processName = name;
         this.client = newClient();
     }
 
@@ -111,20 +102,19 @@ final class Member implements AutoCloseable {
         return program;
     }
 
-    String endpoint() {
-        return "127.0.0.1:" + firstPort;
-    }
-
+    /** Where the member listens for peers. */
     int listenPort() {
-        return firstPort + 1;
+        return clientPort() + 1;
     }
 
+    /** Where the peers connect. */
     int peerPort() {
-        return firstPort + 2;
+        return clientPort() + 2;
     }
 
-    String peerUrl() {
-        return "http://127.0.0.1:" + peerPort();
+    @Override
+    public String peerUrl() {
+        return url(peerPort());
     }
 
     /** A client that talks to this member only, for administration. */
@@ -132,57 +122,35 @@ final class Member implements AutoCloseable {
         return client;
     }
 
-    /** This member's part of {@code --initial-cluster}. */
-    String inCluster() {
-        return processName + "=" + peerUrl();
-    }
-
-    private Path dataDir() {
-        return (disk == null ? folder : disk.folder()).resolve(processName);
-    }
-
-    private Path log() {
-        return folder.resolve(name + ".log");
-    }
-
-    /** Starts the member with an empty data directory. */
-    void start(String cluster, String state, List<String> flags) throws IOException {
-        String clientUrl = "http://" + endpoint();
+    /**
+     * Starts the member with an empty data directory, and with those flags that its program has.
+     */
+    void start(List<Member> cluster, String state, List<String> flags) throws IOException {
         List<String> command = new ArrayList<>(disk == null ? List.of() : disk.entry());
         command.addAll(program.words());
-        command.addAll(
-                List.of(
-                        "--name=" + processName,
-                        "--data-dir=" + dataDir(),
-                        "--listen-client-urls=" + clientUrl,
-                        "--advertise-client-urls=" + clientUrl,
-                        "--listen-peer-urls=http://127.0.0.1:" + listenPort(),
-                        "--initial-advertise-peer-urls=" + peerUrl(),
-                        "--initial-cluster=" + cluster,
-                        "--initial-cluster-state=" + state));
-        command.addAll(flags);
-        lastCommand = command;
-        restart();
+        List<String> all = new ArrayList<>(program.supported(flags));
+        all.add("--initial-cluster-state=" + state);
+        start(command, cluster, all);
     }
 
-    /** Starts the member with the data that it has. */
-    synchronized void restart() throws IOException {
-        File log = log().toFile();
-        logStart = log.length();
-        Process started =
-                guardian.start(
-                        new ProcessBuilder(lastCommand)
-                                .redirectInput(new File("/dev/null"))
-                                .redirectOutput(ProcessBuilder.Redirect.appendTo(log))
-                                .redirectError(ProcessBuilder.Redirect.appendTo(log)));
-        process = started;
+    @Override
+    public synchronized void startAgain() throws IOException {
+        super.startAgain();
         hasMetFullDisk = isDiskFull;
-        var _ = started.onExit().thenAccept(this::exited);
+    }
+
+    @Override
+    protected synchronized Process launch(ProcessBuilder builder) throws IOException {
+        Process started = guardian.start(builder);
+        expected = started;
+        // On another thread even if it has exited already, so that this start is complete by then.
+        var _ = started.onExit().thenAcceptAsync(this::exited);
+        return started;
     }
 
     /**
-     * Handles the exit of a process. Whoever stops it on purpose detaches it first, and then
-     * nothing happens here.
+     * Handles the exit of a process. Whoever stops it on purpose clears {@link #expected} first,
+     * and then nothing happens here.
      *
      * <p>A member that cannot write exits. It may take so long that the disk has space again by
      * then, so it is restarted here as well as by {@link #startIfEnded}.
@@ -190,17 +158,17 @@ final class Member implements AutoCloseable {
     private void exited(Process ended) {
         String reason = "exit code " + ended.exitValue() + "\n" + endOfLog();
         synchronized (this) {
-            if (!ended.equals(process)) {
+            if (!ended.equals(expected)) {
                 return;
             }
-            process = null;
+            expected = null;
             boolean isOutOfSpace = hasMetFullDisk && hasLogged(DISK_IS_FULL);
             if (isOutOfSpace && isDiskFull) {
                 return;
             }
             if (isOutOfSpace || CANNOT_JOIN_YET.stream().anyMatch(this::hasLogged)) {
                 try {
-                    restart();
+                    startAgain();
                     return;
                 } catch (IOException e) {
                     reason = e + "\n" + reason;
@@ -210,58 +178,26 @@ final class Member implements AutoCloseable {
         onDeath.accept(reason);
     }
 
-    synchronized boolean runs() {
-        return process != null;
+    /** A member that has exited counts as running until {@link #exited} has decided about it. */
+    @Override
+    public synchronized boolean runs() {
+        return expected != null;
     }
 
-    /** Kills the process. This is like a power cut, except that the page cache survives. */
-    void kill() throws InterruptedException {
-        Process running = detach();
-        if (running != null) {
-            var _ = running.destroyForcibly().waitFor();
-        }
+    @Override
+    public void kill() {
+        expectExit();
+        super.kill();
     }
 
-    /** Stops the process as an operator does. Returns false if it had to be killed. */
-    boolean stop() throws InterruptedException {
-        Process running = detach();
-        if (running == null) {
-            return true;
-        }
-        running.destroy();
-        if (running.waitFor(STOP_SECONDS, TimeUnit.SECONDS)) {
-            return true;
-        }
-        var _ = running.destroyForcibly().waitFor();
-        return false;
+    @Override
+    public boolean stop(Duration limit) {
+        expectExit();
+        return super.stop(limit);
     }
 
-    private synchronized @Nullable Process detach() {
-        Process running = process;
-        process = null;
-        return running;
-    }
-
-    /** Suspends all threads. The sockets stay open. */
-    void pause() throws IOException, InterruptedException {
-        signal("STOP");
-    }
-
-    /** Resumes the suspended process. */
-    void resume() throws IOException, InterruptedException {
-        signal("CONT");
-    }
-
-    private void signal(String signal) throws IOException, InterruptedException {
-        Process running = process;
-        if (running != null) {
-            // This fails if the process has exited in the meantime.
-            var _ =
-                    new ProcessBuilder("kill", "-" + signal, "" + running.pid())
-                            .redirectError(ProcessBuilder.Redirect.DISCARD)
-                            .start()
-                            .waitFor();
-        }
+    private synchronized void expectExit() {
+        expected = null;
     }
 
     /** Fills the member's disk, if it has a small one. The process may exit because of that. */
@@ -286,7 +222,7 @@ final class Member implements AutoCloseable {
     synchronized void startIfEnded() throws IOException {
         isDiskFull = false;
         if (!runs()) {
-            restart();
+            startAgain();
         }
     }
 
@@ -326,50 +262,18 @@ final class Member implements AutoCloseable {
 
     /** Deletes all data. The next process gets another name. */
     void forget(int generation) throws IOException {
-        delete(disk == null ? dataDir() : disk.seenFromOutside(dataDir()));
-        processName = name + "-" + generation;
+        Folders.delete(disk == null ? dataDir() : disk.seenFromOutside(dataDir()));
+        rename(name + "-" + generation);
     }
 
-    /** Deletes a folder and everything in it. */
-    static void delete(Path folder) throws IOException {
-        if (!Files.exists(folder)) {
-            return;
-        }
-        try (Stream<Path> files = Files.walk(folder)) {
-            for (Path file : files.sorted(java.util.Comparator.reverseOrder()).toList()) {
-                Files.deleteIfExists(file);
-            }
-        }
-    }
-
-    /** Whether the last process has written this text to its log. */
-    private boolean hasLogged(String text) {
-        try (InputStream in = Files.newInputStream(log())) {
-            in.skipNBytes(logStart);
-            return new String(in.readAllBytes(), StandardCharsets.UTF_8).contains(text);
-        } catch (IOException _) {
-            return false;
-        }
-    }
-
-    /** The last lines of the log. */
     String endOfLog() {
-        try {
-            List<String> lines = Files.readAllLines(log());
-            return String.join(
-                    "\n", lines.subList(Math.max(0, lines.size() - LOG_LINES_SHOWN), lines.size()));
-        } catch (IOException e) {
-            return "no log: " + e.getMessage();
-        }
+        return endOfLog(LOG_LINES);
     }
 
     @Override
     public void close() {
         client.close();
-        Process running = detach();
-        if (running != null) {
-            var _ = running.destroyForcibly().onExit().join();
-        }
+        kill();
     }
 
     @Override

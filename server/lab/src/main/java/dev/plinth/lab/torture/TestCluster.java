@@ -3,16 +3,15 @@ package dev.plinth.lab.torture;
 import dev.plinth.client.ClusterMember;
 import dev.plinth.client.EtcdException;
 import dev.plinth.server.ports.FreePorts;
+import dev.plinth.tools.cluster.MemberProcess;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
-import java.util.Locale;
 import java.util.Optional;
 import java.util.function.BiConsumer;
-import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 
 /** A new cluster of processes that reach each other through proxies. */
@@ -71,21 +70,14 @@ final class TestCluster implements AutoCloseable {
                         new PeerProxy(
                                 network, member.name(), member.peerPort(), member.listenPort()));
             }
-            String all = members.stream().map(Member::inCluster).collect(Collectors.joining(","));
             for (Member member : members) {
-                member.start(all, "new", member.program().supported(flags));
+                member.start(members, "new", flags);
             }
-            for (Member member : members) {
-                if (!member.awaitServing(START_LIMIT)) {
-                    throw new IOException(
-                            String.format(
-                                    Locale.ROOT,
-                                    "%s does not serve after %d s; its log ends with\n%s",
-                                    member,
-                                    START_LIMIT.toSeconds(),
-                                    member.endOfLog()));
-                }
-            }
+            MemberProcess.awaitAll(
+                    members,
+                    each -> each.awaitServing(Duration.ofSeconds(1)),
+                    START_LIMIT,
+                    Member.LOG_LINES);
             for (Member member : members) {
                 registerName(member);
             }
@@ -137,11 +129,10 @@ final class TestCluster implements AutoCloseable {
         List<ClusterMember> now = changedMembers(member, false);
         List<String> urls = now.stream().flatMap(each -> each.peerUrls().stream()).toList();
         // A member that was just replaced has no name in the list yet, so compare the URLs.
-        String others =
+        List<Member> cluster =
                 members.stream()
-                        .filter(each -> each != member && urls.contains(each.peerUrl()))
-                        .map(each -> each.inCluster() + ",")
-                        .collect(Collectors.joining());
+                        .filter(each -> each == member || urls.contains(each.peerUrl()))
+                        .toList();
         now = changedMembers(member, true);
         for (ClusterMember each : now) {
             if (each.peerUrls().contains(member.peerUrl())) {
@@ -152,7 +143,7 @@ final class TestCluster implements AutoCloseable {
             awaitChange(member);
         }
         member.forget(++generation);
-        member.start(others + member.inCluster(), "existing", member.program().supported(flags));
+        member.start(cluster, "existing", flags);
     }
 
     /**

@@ -5,6 +5,7 @@ import dev.plinth.tools.cli.CommandLine;
 import dev.plinth.tools.cli.Flag;
 import dev.plinth.tools.cli.ParsedFlags;
 import dev.plinth.tools.cli.ToolFailure;
+import dev.plinth.tools.cluster.Folders;
 import dev.plinth.tools.text.Console;
 import dev.plinth.tools.text.ProcessWords;
 import java.io.IOException;
@@ -123,7 +124,7 @@ public final class TortureTool {
         Path folder = settings.folder().resolve("small-disk");
         try {
             new SmallDisk(folder, guardian).close();
-            Member.delete(folder);
+            Folders.delete(folder);
             return settings;
         } catch (IOException e) {
             console.println(

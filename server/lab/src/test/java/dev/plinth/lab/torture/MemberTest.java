@@ -6,6 +6,7 @@ import dev.plinth.server.harness.LoopbackPorts;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.time.Duration;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import org.junit.jupiter.api.AfterEach;
@@ -40,7 +41,7 @@ class MemberTest {
         guardian = new Guardian();
         int port = LoopbackPorts.free(3);
         member = new Member("m1", folder, port, program, guardian, null, death::complete);
-        member.start(member.inCluster(), "new", List.of());
+        member.start(List.of(member), "new", List.of());
     }
 
     @AfterEach
@@ -73,7 +74,7 @@ class MemberTest {
         member.emptyDisk();
         member.startIfEnded();
         assertThat(member.runs()).isTrue();
-        assertThat(member.stop()).isTrue();
+        assertThat(member.stop(Duration.ofMinutes(1))).isTrue();
         assertThat(death).isNotDone();
     }
 }

@@ -103,7 +103,8 @@ public final class ClusterCommand {
         return Path.of(flags.text(FOLDER.name()));
     }
 
-    private void start(ParsedFlags flags) throws IOException, ToolFailure, CommandFailure {
+    private void start(ParsedFlags flags)
+            throws IOException, InterruptedException, ToolFailure, CommandFailure {
         List<String> words = flags.arguments();
         if (!words.getFirst().matches("[1-" + LocalCluster.MEMBERS_MAX + "]")) {
             throw new CommandFailure(
@@ -126,19 +127,19 @@ public final class ClusterCommand {
         print(cluster);
     }
 
-    private void print(LocalCluster cluster) throws IOException, ToolFailure {
+    private void print(LocalCluster cluster) throws ToolFailure {
         if (!cluster.print(console)) {
             throw ToolFailure.silent(ToolFailure.ERROR);
         }
     }
 
-    private void stop(ParsedFlags flags) throws IOException, InterruptedException {
+    private void stop(ParsedFlags flags) throws IOException {
         LocalCluster cluster = LocalCluster.open(folder(flags));
         console.println(
                 String.format(
                         Locale.ROOT,
                         "stopped %d of %d members",
                         cluster.down(),
-                        cluster.nodes().size()));
+                        cluster.members().size()));
     }
 }

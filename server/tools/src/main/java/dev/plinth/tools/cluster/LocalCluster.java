@@ -6,42 +6,49 @@ import io.grpc.StatusRuntimeException;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Locale;
-import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.CompletionException;
 import java.util.stream.Collectors;
-import java.util.stream.IntStream;
 
 /**
- * A cluster on this machine, for trying things out: {@code plinth cluster up}. All members keep
- * their data in one directory. Its file {@code cluster} contains the number of members and the
- * client port of the first one, separated by a space.
+ * A cluster on this machine, for trying things out: {@code plinth cluster up}. Everything is in one
+ * folder.
  *
- * @param nodes the members, in the order of their names
+ * <pre>
+ *  FOLDER/cluster  the number of members and the first client port, separated by a space
+ *         m1/      data directory of the first member
+ *         m1.log   its output, with one run after another
+ *         m1.pid   id of its last process, decimal
+ * </pre>
+ *
+ * @param members in the order of their names
  */
-record LocalCluster(List<LocalNode> nodes) {
+record LocalCluster(Path folder, List<MemberProcess> members) {
     static final int MEMBERS_MAX = 9;
 
     /** Distance between the client ports of one member and the next. */
     static final int PORT_STEP = 10;
 
-    /** Name of the file with the number of members and the port. */
     private static final String LAYOUT = "cluster";
-
-    private static final int LAYOUT_BYTES_MAX = 32;
+    private static final int SMALL_FILE_BYTES = 32;
 
     /** Long, because the machine may be busy. */
-    private static final int START_SECONDS = 180;
+    private static final Duration START_LIMIT = Duration.ofMinutes(3);
 
+    private static final Duration STOP_LIMIT = Duration.ofSeconds(30);
     private static final int RESPONSE_SECONDS = 2;
+    private static final int LOG_LINES = 3;
 
-    private static LocalCluster of(Path folder, int count, int port) {
-        return new LocalCluster(
-                IntStream.rangeClosed(1, count)
-                        .mapToObj(i -> new LocalNode(i, folder, port + (i - 1) * PORT_STEP))
-                        .toList());
+    private static String readSmall(Path file) throws IOException {
+        return Files.exists(file) && Files.size(file) <= SMALL_FILE_BYTES
+                ? Files.readString(file).strip()
+                : "";
+    }
+
+    private Path pidFile(MemberProcess member) {
+        return folder.resolve(member.memberName() + ".pid");
     }
 
     /**
@@ -56,12 +63,25 @@ record LocalCluster(List<LocalNode> nodes) {
             throw new IOException(
                     "no cluster in " + absolute + "; to create one, use plinth cluster up");
         }
-        String text = Files.size(layout) > LAYOUT_BYTES_MAX ? "" : Files.readString(layout).strip();
+        String text = readSmall(layout);
         if (!text.matches("[1-" + MEMBERS_MAX + "] [0-9]{1,5}")) {
             throw new IOException(layout + " does not contain a number of members and a port");
         }
         String[] words = text.split(" ");
-        return of(absolute, Integer.parseInt(words[0]), Integer.parseInt(words[1]));
+        LocalCluster cluster = new LocalCluster(absolute, new ArrayList<>());
+        for (int i = 0; i < Integer.parseInt(words[0]); i++) {
+            String name = "m" + (i + 1);
+            int port = Integer.parseInt(words[1]) + i * PORT_STEP;
+            MemberProcess member =
+                    new MemberProcess(
+                            name, absolute.resolve(name), absolute.resolve(name + ".log"), port);
+            String pid = readSmall(cluster.pidFile(member));
+            if (pid.matches("[0-9]{1,18}")) {
+                member.adopt(Long.parseLong(pid));
+            }
+            cluster.members.add(member);
+        }
+        return cluster;
     }
 
     /**
@@ -70,23 +90,22 @@ record LocalCluster(List<LocalNode> nodes) {
      * @throws IOException if it exists with another number of members or another port
      */
     static LocalCluster openOrCreate(Path folder, int count, int port) throws IOException {
-        Path absolute = folder.toAbsolutePath().normalize();
-        if (Files.exists(absolute.resolve(LAYOUT))) {
-            LocalCluster found = open(absolute);
-            if (!found.equals(of(absolute, count, port))) {
-                throw new IOException(
-                        String.format(
-                                Locale.ROOT,
-                                "%s already has a cluster of %d members, starting at port %d",
-                                absolute,
-                                found.nodes.size(),
-                                found.nodes.getFirst().clientPort()));
-            }
-            return found;
+        if (!Files.exists(folder.resolve(LAYOUT))) {
+            Files.writeString(
+                    Files.createDirectories(folder).resolve(LAYOUT), count + " " + port + "\n");
         }
-        Files.createDirectories(absolute);
-        Files.writeString(absolute.resolve(LAYOUT), count + " " + port + "\n");
-        return of(absolute, count, port);
+        LocalCluster found = open(folder);
+        int foundPort = found.members.getFirst().clientPort();
+        if (found.members.size() != count || foundPort != port) {
+            throw new IOException(
+                    String.format(
+                            Locale.ROOT,
+                            "%s already has a cluster of %d members, starting at port %d",
+                            found.folder,
+                            found.members.size(),
+                            foundPort));
+        }
+        return found;
     }
 
     /**
@@ -94,63 +113,36 @@ record LocalCluster(List<LocalNode> nodes) {
      *
      * @throws IOException with the end of the log of a member that does not start
      */
-    void up(String launcher, List<String> flags) throws IOException {
-        String initial =
-                nodes.stream()
-                        .map(node -> node.name() + "=" + node.peerUrl())
-                        .collect(Collectors.joining(","));
-        for (LocalNode node : nodes) {
-            if (node.process().isEmpty()) {
-                node.start(launcher, initial, flags);
+    void up(String launcher, List<String> flags) throws IOException, InterruptedException {
+        for (MemberProcess member : members) {
+            if (!member.runs()) {
+                member.start(List.of(launcher, "server"), members, flags);
+                Files.writeString(pidFile(member), Long.toString(member.pid()));
             }
         }
-        awaitAll();
+        MemberProcess.awaitAll(members, LocalCluster::serves, START_LIMIT, LOG_LINES);
     }
 
-    /**
-     * Waits until all members serve clients. Fails as soon as a member exits, because the others
-     * may need it for a majority and would not serve before the time limit.
-     */
-    private void awaitAll() throws IOException {
-        CompletableFuture<?>[] serving = new CompletableFuture<?>[nodes.size()];
-        for (int i = 0; i < serving.length; i++) {
-            LocalNode node = nodes.get(i);
-            ProcessHandle process =
-                    node.process().orElseThrow(() -> new IOException(node.exitReport()));
-            CompletableFuture<Object> ended =
-                    process.onExit()
-                            .thenApply(_ -> {
-                                throw new CompletionException(new IOException(node.exitReport()));
-                            });
-            serving[i] = CompletableFuture.anyOf(ended, node.serving(START_SECONDS));
-        }
-        CompletableFuture<Void> all = CompletableFuture.allOf(serving);
-        for (CompletableFuture<?> each : serving) {
-            var _ =
-                    each.whenComplete((_, failure) -> {
-                        if (failure != null) {
-                            all.completeExceptionally(failure);
-                        }
-                    });
-        }
+    private static boolean serves(MemberProcess member) {
         try {
-            all.join();
-        } catch (CompletionException e) {
-            throw e.getCause() instanceof IOException failed ? failed : new IOException(e);
+            return member.status(2 * RESPONSE_SECONDS).hasHeader();
+        } catch (StatusRuntimeException _) {
+            return false;
         }
     }
 
     /** Stops the members. Returns how many were running. */
-    int down() throws IOException, InterruptedException {
-        int stopped = 0;
-        for (LocalNode node : nodes) {
-            stopped += node.stop() ? 1 : 0;
+    int down() throws IOException {
+        List<MemberProcess> running = members.stream().filter(MemberProcess::runs).toList();
+        for (MemberProcess member : running) {
+            member.stop(STOP_LIMIT);
+            Files.deleteIfExists(pidFile(member));
         }
-        return stopped;
+        return running.size();
     }
 
     /** Prints the state of each member. Returns whether all are running and agree on the leader. */
-    boolean print(Console console) throws IOException {
+    boolean print(Console console) {
         List<Long> leaders = new ArrayList<>();
         console.println(
                 "%-6s %-8s %-18s %-24s %-9s %5s %9s %9s"
@@ -163,19 +155,19 @@ record LocalCluster(List<LocalNode> nodes) {
                                 "TERM",
                                 "INDEX",
                                 "REVISION"));
-        for (LocalNode node : nodes) {
-            var process = node.process();
-            String pid = process.map(running -> Long.toString(running.pid())).orElse("-");
+        for (MemberProcess member : members) {
+            String pid = member.runs() ? Long.toString(member.pid()) : "-";
             String start =
                     "%-6s %-8s %-18s %-24s "
-                            .formatted(node.name(), pid, node.endpoint(), node.peerUrl());
-            if (process.isEmpty()) {
+                            .formatted(
+                                    member.memberName(), pid, member.endpoint(), member.peerUrl());
+            if (!member.runs()) {
                 console.println(start + "stopped");
                 leaders.add(0L);
                 continue;
             }
             try {
-                StatusResponse status = node.status(RESPONSE_SECONDS);
+                StatusResponse status = member.status(RESPONSE_SECONDS);
                 boolean isLeader = status.getLeader() == status.getHeader().getMemberId();
                 leaders.add(status.getLeader());
                 String state =
@@ -199,6 +191,6 @@ record LocalCluster(List<LocalNode> nodes) {
     }
 
     private String endpoints() {
-        return nodes.stream().map(LocalNode::endpoint).collect(Collectors.joining(","));
+        return members.stream().map(MemberProcess::endpoint).collect(Collectors.joining(","));
     }
 }

@@ -1,6 +1,6 @@
 /**
- * {@code plinth cluster}: a cluster of several members on this machine, for development. Everything
- * is in one directory: a data directory, a log and a process id for each member.
+ * Members as processes on this machine. {@link dev.plinth.tools.cluster.MemberProcess} starts and
+ * stops one, for {@code plinth cluster} here and for the laboratory.
  */
 @NullMarked
 package dev.plinth.tools.cluster;

@@ -1,0 +1,302 @@
+package dev.plinth.tools.cluster;
+
+import dev.plinth.api.etcdserverpb.MaintenanceGrpc;
+import dev.plinth.api.etcdserverpb.StatusRequest;
+import dev.plinth.api.etcdserverpb.StatusResponse;
+import io.grpc.ManagedChannel;
+import io.grpc.StatusRuntimeException;
+import io.grpc.netty.NettyChannelBuilder;
+import java.io.File;
+import java.io.IOException;
+import java.io.InputStream;
+import java.lang.ProcessBuilder.Redirect;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Locale;
+import java.util.concurrent.TimeUnit;
+import java.util.stream.Collectors;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * A member of Plinth or etcd as a process on loopback, with its output in a file. The process
+ * outlives this one unless it is stopped. One thread at a time may start and stop it; any thread
+ * may look at it.
+ */
+public class MemberProcess {
+    /** Short, because benchmarks time a start by it. */
+    private static final long POLL_MILLIS = 2;
+
+    private static final int LOG_TAIL_BYTES = 64 << 10;
+
+    private final Path log;
+    private final int clientPort;
+    private volatile String memberName;
+    private volatile Path dataDir;
+    private volatile List<String> command = List.of();
+    private volatile @Nullable ProcessHandle process;
+
+    /** Length of the log when the process started. */
+    private volatile long logStart;
+
+    /** Tells whether a member has come up. */
+    @FunctionalInterface
+    public interface Probe<M> {
+        boolean isReady(M member) throws InterruptedException;
+    }
+
+    /**
+     * Creates a member that does not run yet.
+     *
+     * @param log gets the output of one run after another
+     * @param clientPort the next port is for peers
+     */
+    public MemberProcess(String memberName, Path dataDir, Path log, int clientPort) {
+        this.memberName = memberName;
+        this.dataDir = dataDir;
+        this.log = log;
+        this.clientPort = clientPort;
+    }
+
+    /** The value of {@code --name}. */
+    public final String memberName() {
+        return memberName;
+    }
+
+    protected final Path dataDir() {
+        return dataDir;
+    }
+
+    protected final Path log() {
+        return log;
+    }
+
+    /** Makes the next {@link #start} that of a new member on the same ports. */
+    protected final void rename(String newName) {
+        memberName = newName;
+        dataDir = dataDir.resolveSibling(newName);
+    }
+
+    public final int clientPort() {
+        return clientPort;
+    }
+
+    /** Host and port for clients. */
+    public final String endpoint() {
+        return "127.0.0.1:" + clientPort;
+    }
+
+    /** Where the other members reach this one. */
+    public String peerUrl() {
+        return url(clientPort + 1);
+    }
+
+    protected String url(int port) {
+        return "http://127.0.0.1:" + port;
+    }
+
+    /**
+     * Starts the process, and does not wait for it.
+     *
+     * @param program the command, to which etcd's flags are added
+     * @param cluster all members, including this one
+     */
+    public final void start(
+            List<String> program, List<? extends MemberProcess> cluster, List<String> flags)
+            throws IOException {
+        String initial =
+                cluster.stream()
+                        .map(each -> each.memberName() + "=" + each.peerUrl())
+                        .collect(Collectors.joining(","));
+        List<String> words = new ArrayList<>(program);
+        words.addAll(
+                List.of(
+                        "--name=" + memberName,
+                        "--data-dir=" + dataDir,
+                        "--listen-client-urls=" + url(clientPort),
+                        "--advertise-client-urls=" + url(clientPort),
+                        "--listen-peer-urls=" + url(clientPort + 1),
+                        "--initial-advertise-peer-urls=" + peerUrl(),
+                        "--initial-cluster=" + initial));
+        words.addAll(flags);
+        command = words;
+        startAgain();
+    }
+
+    /** Runs the command of the last {@link #start} again, and does not wait for it. */
+    public void startAgain() throws IOException {
+        logStart = log.toFile().length();
+        ProcessBuilder builder =
+                new ProcessBuilder(command)
+                        .redirectInput(new File("/dev/null"))
+                        .redirectOutput(Redirect.appendTo(log.toFile()))
+                        .redirectErrorStream(true);
+        process = launch(builder).toHandle();
+    }
+
+    protected Process launch(ProcessBuilder builder) throws IOException {
+        return builder.start();
+    }
+
+    /**
+     * Takes over the process that an earlier command started. Its id may have been reused, so it
+     * only counts if its command line has this member's data directory.
+     */
+    final void adopt(long pid) {
+        try {
+            // ProcessHandle only returns the first 4096 bytes, and a class path is longer.
+            byte[] words = Files.readAllBytes(Path.of("/proc/" + pid + "/cmdline"));
+            if (new String(words, StandardCharsets.UTF_8)
+                    .contains("\0--data-dir=" + dataDir + "\0")) {
+                process = ProcessHandle.of(pid).orElse(null);
+            }
+        } catch (IOException _) {
+            // The process has ended.
+        }
+    }
+
+    /**
+     * Waits until all members are ready. Fails as soon as one exits, because the others may need it
+     * for a majority.
+     *
+     * @throws IOException with the last {@code logLines} of a member that exits or takes too long
+     */
+    public static <M extends MemberProcess> void awaitAll(
+            List<M> members, Probe<M> probe, Duration limit, int logLines)
+            throws IOException, InterruptedException {
+        long deadline = System.nanoTime() + limit.toNanos();
+        for (M awaited : members) {
+            while (!probe.isReady(awaited)) {
+                for (M each : members) {
+                    if (!each.runs()) {
+                        throw new IOException(
+                                "%s has exited; its log %s ends with:%n%s"
+                                        .formatted(
+                                                each.memberName(),
+                                                each.log(),
+                                                each.endOfLog(logLines)));
+                    }
+                }
+                if (System.nanoTime() - deadline > 0) {
+                    throw new IOException(
+                            String.format(
+                                    Locale.ROOT,
+                                    "%s does not serve after %d s; its log ends with:%n%s",
+                                    awaited.memberName(),
+                                    limit.toSeconds(),
+                                    awaited.endOfLog(logLines)));
+                }
+                Thread.sleep(POLL_MILLIS);
+            }
+        }
+    }
+
+    public boolean runs() {
+        ProcessHandle last = process;
+        return last != null && last.isAlive();
+    }
+
+    /** The id of the last process; 0 if there was none. */
+    public final long pid() {
+        ProcessHandle last = process;
+        return last == null ? 0 : last.pid();
+    }
+
+    /** Sends SIGTERM, and does not wait. */
+    public final void askToStop() {
+        ProcessHandle last = process;
+        if (last != null) {
+            last.destroy();
+        }
+    }
+
+    /**
+     * Stops the process as an operator does. Returns false if it had to be killed after {@code
+     * limit}.
+     */
+    public boolean stop(Duration limit) {
+        askToStop();
+        boolean hasEnded = awaitExit(limit);
+        kill();
+        return hasEnded;
+    }
+
+    /** Kills the process. This is like a power cut, except that the page cache survives. */
+    public void kill() {
+        ProcessHandle last = process;
+        if (last != null && last.destroyForcibly()) {
+            awaitExit(Duration.ofMinutes(1));
+        }
+    }
+
+    private boolean awaitExit(Duration limit) {
+        ProcessHandle last = process;
+        return last == null
+                || last.onExit()
+                        .thenApply(_ -> true)
+                        .completeOnTimeout(false, limit.toMillis(), TimeUnit.MILLISECONDS)
+                        .join();
+    }
+
+    /** Suspends the process, as if its machine had stalled. Its sockets stay open. */
+    public final void pause() throws IOException, InterruptedException {
+        signal("STOP");
+    }
+
+    public final void resume() throws IOException, InterruptedException {
+        signal("CONT");
+    }
+
+    private void signal(String name) throws IOException, InterruptedException {
+        ProcessHandle last = process;
+        if (last == null || !last.isAlive()) {
+            return;
+        }
+        var kill = new ProcessBuilder("kill", "-" + name, "" + last.pid());
+        if (kill.redirectError(Redirect.DISCARD).start().waitFor() != 0 && last.isAlive()) {
+            throw new IOException(String.join(" ", kill.command()) + " failed");
+        }
+    }
+
+    /**
+     * Asks the member for its status, without TLS.
+     *
+     * @param waitSeconds how long to wait until it serves clients
+     * @throws StatusRuntimeException if it does not respond
+     */
+    public final StatusResponse status(int waitSeconds) {
+        ManagedChannel channel = NettyChannelBuilder.forTarget(endpoint()).usePlaintext().build();
+        try {
+            return MaintenanceGrpc.newBlockingStub(channel)
+                    .withWaitForReady()
+                    .withDeadlineAfter(waitSeconds, TimeUnit.SECONDS)
+                    .status(StatusRequest.getDefaultInstance());
+        } finally {
+            channel.shutdownNow();
+        }
+    }
+
+    /** Whether the last process has logged this text. */
+    public final boolean hasLogged(String text) {
+        return logFrom(logStart).contains(text);
+    }
+
+    /** The last lines of the log. */
+    public final String endOfLog(int count) {
+        List<String> lines =
+                logFrom(Math.max(0, log.toFile().length() - LOG_TAIL_BYTES)).lines().toList();
+        return String.join("\n", lines.subList(Math.max(0, lines.size() - count), lines.size()));
+    }
+
+    private String logFrom(long offset) {
+        try (InputStream in = Files.newInputStream(log)) {
+            in.skipNBytes(offset);
+            return new String(in.readAllBytes(), StandardCharsets.UTF_8);
+        } catch (IOException e) {
+            return "(it cannot be read: " + e.getMessage() + ")";
+        }
+    }
+}
