@@ -1,6 +1,8 @@
 package dev.plinth.lab.torture;
 
-import dev.plinth.lab.torture.Disturbances.Disturbance;
+import dev.plinth.lab.torture.faults.FaultLog.Disturbance;
+import dev.plinth.lab.torture.history.Operation;
+import dev.plinth.lab.torture.history.Violation;
 import dev.plinth.report.HtmlPage;
 import java.util.Comparator;
 import java.util.HashSet;
@@ -15,7 +17,7 @@ final class FailurePage {
     private static final long BEFORE_NANOS = 3_000_000_000L;
     private static final long AFTER_NANOS = 500_000_000L;
 
-    private final Round.Result result;
+    private final TortureRound.Result result;
     private final String command;
     private final List<String> members;
 
@@ -25,7 +27,7 @@ final class FailurePage {
      * @param command that repeats the same faults
      * @param members their names, in the order of the rows
      */
-    FailurePage(Round.Result result, String command, List<String> members) {
+    FailurePage(TortureRound.Result result, String command, List<String> members) {
         this.result = result;
         this.command = command;
         this.members = members;

@@ -1,5 +1,9 @@
 package dev.plinth.lab.torture;
 
+import dev.plinth.lab.torture.cluster.MemberLimits;
+import dev.plinth.lab.torture.cluster.TortureCluster;
+import dev.plinth.lab.torture.faults.Fault;
+import dev.plinth.lab.torture.traffic.TrafficKind;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
@@ -13,20 +17,17 @@ import java.util.random.RandomGenerator;
  *
  * @param number 1 for the first
  * @param foreigners indexes of the members that run another program
- * @param smallDisk index of the member whose disk can be filled, or {@link #NONE}
+ * @param smallDisk index of the member whose disk can be filled, or {@link TortureCluster#NONE}
  */
 record RoundPlan(
         int number,
         int members,
-        Shape shape,
-        Limits limits,
+        TrafficKind shape,
+        MemberLimits limits,
         Set<Integer> foreigners,
         List<Fault> faults,
         int smallDisk,
         long trafficSeed) {
-    /** No member. */
-    static final int NONE = -1;
-
     private static final long SEED_STEP = 0x9E3779B97F4A7C15L;
     private static final double LEADER_SHARE = 0.4;
     private static final double QUICK_SHARE = 0.3;
@@ -37,7 +38,7 @@ record RoundPlan(
     private static final double WITHOUT_MAJORITY_SECONDS_MAX = 4;
 
     /** What a plan may contain. */
-    record Choices(List<Integer> members, List<Shape> shapes, Set<Fault.Kind> faults) {}
+    record Choices(List<Integer> members, List<TrafficKind> shapes, Set<Fault.Kind> faults) {}
 
     /**
      * Draws a round.
@@ -48,12 +49,12 @@ record RoundPlan(
             long seed, int number, Choices choices, Duration length, boolean hasForeigners) {
         SplittableRandom random = new SplittableRandom(seed + number * SEED_STEP);
         int index = number - 1;
-        List<Shape> shapes = choices.shapes();
+        List<TrafficKind> shapes = choices.shapes();
         List<Integer> sizes = choices.members();
-        Shape shape = shapes.get(index % shapes.size());
+        TrafficKind shape = shapes.get(index % shapes.size());
         // Takes the sizes in turn, and gets to every pair of traffic and size.
         int members = sizes.get((index % shapes.size() + index / shapes.size()) % sizes.size());
-        Limits limits = Limits.draw(random.split());
+        MemberLimits limits = MemberLimits.draw(random.split());
         Set<Integer> foreigners = foreigners(members, hasForeigners, random.split());
         long trafficSeed = random.nextLong();
         List<Fault.Kind> kinds =
@@ -69,7 +70,7 @@ record RoundPlan(
                 limits,
                 foreigners,
                 faults(kinds, members, smallDisk, length, random.split()),
-                kinds.contains(Fault.Kind.FULL_DISK) ? smallDisk : NONE,
+                kinds.contains(Fault.Kind.FULL_DISK) ? smallDisk : TortureCluster.NONE,
                 trafficSeed);
     }
 

@@ -1,6 +1,7 @@
 package dev.plinth.lab.torture;
 
-import dev.plinth.lab.torture.Disturbances.Disturbance;
+import dev.plinth.lab.torture.faults.FaultLog.Disturbance;
+import dev.plinth.lab.torture.history.Operation;
 import dev.plinth.report.HtmlPage;
 import java.util.ArrayList;
 import java.util.List;

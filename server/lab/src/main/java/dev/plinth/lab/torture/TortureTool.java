@@ -1,5 +1,10 @@
 package dev.plinth.lab.torture;
 
+import dev.plinth.lab.torture.cluster.MemberProgram;
+import dev.plinth.lab.torture.cluster.ProcessGuardian;
+import dev.plinth.lab.torture.cluster.SmallDisk;
+import dev.plinth.lab.torture.faults.Fault;
+import dev.plinth.lab.torture.traffic.TrafficKind;
 import dev.plinth.tools.cli.Command;
 import dev.plinth.tools.cli.CommandLine;
 import dev.plinth.tools.cli.Flag;
@@ -55,7 +60,7 @@ public final class TortureTool {
                                 "Choose the same faults as an earlier run; 0 is a new seed"),
                         Flag.number("round", 1, "Begin with this round of the seed"),
                         Flag.texts("members", "3,1,5", "Sizes of the clusters"),
-                        Flag.texts("traffic", words(Shape.values()), "Kinds of traffic"),
+                        Flag.texts("traffic", words(TrafficKind.values()), "Kinds of traffic"),
                         Flag.texts("faults", words(Fault.Kind.values()), "Kinds of faults"),
                         Flag.text(
                                 "program",
@@ -70,8 +75,8 @@ public final class TortureTool {
                 .does(this::torture);
     }
 
-    private static String words(Shape[] shapes) {
-        return String.join(",", Arrays.stream(shapes).map(Shape::word).toList());
+    private static String words(TrafficKind[] shapes) {
+        return String.join(",", Arrays.stream(shapes).map(TrafficKind::word).toList());
     }
 
     private static String words(Fault.Kind[] kinds) {
@@ -79,12 +84,14 @@ public final class TortureTool {
     }
 
     private void torture(ParsedFlags flags) throws ToolFailure {
-        Campaign.Settings settings = settings(flags);
+        TortureCampaign.Settings settings = settings(flags);
         console.println("seed " + settings.seed());
         boolean isGood;
-        try (Guardian guardian = new Guardian()) {
+        try (ProcessGuardian guardian = new ProcessGuardian()) {
             settings = withoutUnsupported(settings, guardian);
-            isGood = new Campaign(settings, new Interruption(guardian, console)).run(guardian);
+            isGood =
+                    new TortureCampaign(settings, new ShutdownCleanup(guardian, console))
+                            .run(guardian);
         } catch (IOException e) {
             throw ToolFailure.error(String.valueOf(e.getMessage()));
         } catch (InterruptedException e) {
@@ -96,7 +103,7 @@ public final class TortureTool {
         }
     }
 
-    private Campaign.Settings settings(ParsedFlags flags) throws ToolFailure {
+    private TortureCampaign.Settings settings(ParsedFlags flags) throws ToolFailure {
         long seed = flags.number("seed");
         Path folder = Path.of(flags.text("dir")).toAbsolutePath().normalize();
         try {
@@ -104,7 +111,7 @@ public final class TortureTool {
         } catch (IOException e) {
             throw ToolFailure.error("cannot make " + folder + ": " + e.getMessage());
         }
-        return new Campaign.Settings(
+        return new TortureCampaign.Settings(
                 seed != 0 ? seed : new SecureRandom().nextInt(1, Integer.MAX_VALUE),
                 Math.toIntExact(flags.number("round")),
                 Duration.ofNanos(flags.nanos("duration")),
@@ -117,7 +124,8 @@ public final class TortureTool {
     }
 
     /** Skips full disks if this machine cannot provide a small one. */
-    private Campaign.Settings withoutUnsupported(Campaign.Settings settings, Guardian guardian) {
+    private TortureCampaign.Settings withoutUnsupported(
+            TortureCampaign.Settings settings, ProcessGuardian guardian) {
         if (!settings.choices().faults().contains(Fault.Kind.FULL_DISK)) {
             return settings;
         }
@@ -158,14 +166,15 @@ public final class TortureTool {
         return members;
     }
 
-    private static List<Shape> shapes(ParsedFlags flags) throws ToolFailure {
-        List<Shape> shapes = new ArrayList<>();
+    private static List<TrafficKind> shapes(ParsedFlags flags) throws ToolFailure {
+        List<TrafficKind> shapes = new ArrayList<>();
         for (String word : flags.texts("traffic")) {
             shapes.add(
-                    Arrays.stream(Shape.values())
+                    Arrays.stream(TrafficKind.values())
                             .filter(shape -> shape.word().equals(word))
                             .findFirst()
-                            .orElseThrow(() -> unknown("traffic", word, words(Shape.values()))));
+                            .orElseThrow(
+                                    () -> unknown("traffic", word, words(TrafficKind.values()))));
         }
         return shapes;
     }
@@ -191,10 +200,10 @@ public final class TortureTool {
                 "--%s: unknown value \"%s\"; expected one of %s".formatted(flag, word, known));
     }
 
-    private Program program(ParsedFlags flags) throws ToolFailure {
+    private MemberProgram program(ParsedFlags flags) throws ToolFailure {
         String command = flags.text("program");
         if (!command.isEmpty()) {
-            return probe("program", Program.words(command));
+            return probe("program", MemberProgram.words(command));
         }
         String launcher = environment.get("PLINTH_LAUNCHER");
         if (launcher == null) {
@@ -204,22 +213,22 @@ public final class TortureTool {
         return probe("plinth", List.of(launcher, "server"));
     }
 
-    private static List<Program> peers(ParsedFlags flags) throws ToolFailure {
-        List<Program> peers = new ArrayList<>();
+    private static List<MemberProgram> peers(ParsedFlags flags) throws ToolFailure {
+        List<MemberProgram> peers = new ArrayList<>();
         for (String word : flags.texts("peer")) {
             int equals = word.indexOf('=');
             if (equals <= 0 || equals == word.length() - 1) {
                 throw ToolFailure.error("--peer takes NAME=COMMAND, not \"" + word + "\"");
             }
             String command = word.substring(equals + 1);
-            peers.add(probe(word.substring(0, equals), Program.words(command)));
+            peers.add(probe(word.substring(0, equals), MemberProgram.words(command)));
         }
         return peers;
     }
 
-    private static Program probe(String name, List<String> command) throws ToolFailure {
+    private static MemberProgram probe(String name, List<String> command) throws ToolFailure {
         try {
-            return Program.of(name, command);
+            return MemberProgram.of(name, command);
         } catch (IOException e) {
             throw ToolFailure.error(String.valueOf(e.getMessage()));
         } catch (InterruptedException e) {

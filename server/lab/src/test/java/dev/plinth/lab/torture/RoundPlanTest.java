@@ -2,6 +2,8 @@ package dev.plinth.lab.torture;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import dev.plinth.lab.torture.faults.Fault;
+import dev.plinth.lab.torture.traffic.TrafficKind;
 import java.time.Duration;
 import java.util.Arrays;
 import java.util.EnumSet;
@@ -14,7 +16,7 @@ class RoundPlanTest {
     private static final RoundPlan.Choices ALL =
             new RoundPlan.Choices(
                     List.of(3, 1, 5),
-                    Arrays.asList(Shape.values()),
+                    Arrays.asList(TrafficKind.values()),
                     EnumSet.allOf(Fault.Kind.class));
 
     private static RoundPlan draw(long seed, int number, int seconds) {

@@ -1,0 +1,88 @@
+package dev.plinth.lab.torture;
+
+import dev.plinth.lab.torture.cluster.ProcessGuardian;
+import dev.plinth.tools.cluster.Folders;
+import dev.plinth.tools.text.Console;
+import java.io.IOException;
+import java.io.UncheckedIOException;
+import java.nio.file.Path;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Cleans up when the user stops the program: kills the members, and deletes the data of the current
+ * round, in which no violation has been found yet. Thread-safe.
+ */
+final class ShutdownCleanup {
+    private static final int TRIES = 5;
+    private static final long RETRY_MILLIS = 100;
+
+    private final ProcessGuardian guardian;
+    private final Console console;
+    private @Nullable Path folder;
+    private boolean isEnding;
+
+    /** Registers the shutdown hook. */
+    ShutdownCleanup(ProcessGuardian guardian, Console console) {
+        this.guardian = guardian;
+        this.console = console;
+        Runtime.getRuntime().addShutdownHook(new Thread(this::end, "end"));
+    }
+
+    /** Sets the folder to delete if the program is stopped; null to keep everything. */
+    synchronized void deleteAtEnd(@Nullable Path now) {
+        folder = now;
+    }
+
+    /**
+     * Prints a line, unless the program is being stopped: findings mean nothing once members are
+     * killed.
+     */
+    synchronized void say(String line) {
+        if (!isEnding) {
+            console.println(line);
+            console.flush();
+        }
+    }
+
+    /** Blocks if the program is being stopped, so that the signal determines the exit code. */
+    void blockIfEnding() throws InterruptedException {
+        boolean ending;
+        synchronized (this) {
+            ending = isEnding;
+        }
+        if (ending) {
+            Thread.sleep(Long.MAX_VALUE);
+        }
+    }
+
+    private void end() {
+        Path written;
+        synchronized (this) {
+            isEnding = true;
+            written = folder;
+        }
+        try {
+            guardian.close();
+        } catch (IOException e) {
+            console.error("some members may be left: " + e.getMessage());
+        }
+        for (int i = 0; written != null && i < TRIES; i++) {
+            try {
+                Folders.delete(written);
+                break;
+            } catch (IOException | UncheckedIOException _) {
+                // The last members are still exiting.
+                pause();
+            }
+        }
+        console.error("interrupted; all members are stopped");
+    }
+
+    private static void pause() {
+        try {
+            Thread.sleep(RETRY_MILLIS);
+        } catch (InterruptedException _) {
+            Thread.currentThread().interrupt();
+        }
+    }
+}

@@ -1,0 +1,239 @@
+package dev.plinth.lab.torture;
+
+import dev.plinth.lab.torture.cluster.MemberProgram;
+import dev.plinth.lab.torture.cluster.ProcessGuardian;
+import dev.plinth.lab.torture.faults.Fault;
+import dev.plinth.lab.torture.history.Operation.Outcome;
+import dev.plinth.tools.cluster.Folders;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.EnumSet;
+import java.util.List;
+import java.util.Locale;
+import java.util.Set;
+import java.util.stream.IntStream;
+
+/**
+ * Runs one round after another until the time is up or a member breaks one of etcd's promises, such
+ * as that no acknowledged write is lost.
+ */
+final class TortureCampaign {
+    private static final Duration ROUND_MAX = Duration.ofSeconds(60);
+    private static final Duration ROUND_MIN = Duration.ofSeconds(5);
+
+    /** Time that a round needs besides its traffic, for the cluster to start and to settle. */
+    private static final Duration OVERHEAD = Duration.ofSeconds(12);
+
+    private static final long FREE_BYTES_MIN = 2L << 30;
+
+    private final Settings settings;
+    private final ShutdownCleanup interruption;
+    private long calls;
+    private long unanswered;
+    private long faults;
+    private int rounds;
+    private int broken;
+
+    /**
+     * What the user asked for.
+     *
+     * @param firstRound 1, or the number of a round to repeat
+     * @param foreign other programs that run some of the members; may be empty
+     * @param keepGoing whether to continue after a broken promise
+     * @param choicesOnCommandLine the flags that led to {@code choices}, each after a space
+     */
+    record Settings(
+            long seed,
+            int firstRound,
+            Duration duration,
+            RoundPlan.Choices choices,
+            MemberProgram program,
+            List<MemberProgram> foreign,
+            Path folder,
+            boolean keepGoing,
+            String choicesOnCommandLine) {
+        /** A copy without one kind of fault. */
+        Settings without(Fault.Kind kind) {
+            Set<Fault.Kind> others = EnumSet.copyOf(choices.faults());
+            others.remove(kind);
+            return new Settings(
+                    seed,
+                    firstRound,
+                    duration,
+                    new RoundPlan.Choices(choices.members(), choices.shapes(), others),
+                    program,
+                    foreign,
+                    folder,
+                    keepGoing,
+                    choicesOnCommandLine);
+        }
+    }
+
+    TortureCampaign(Settings settings, ShutdownCleanup interruption) {
+        this.settings = settings;
+        this.interruption = interruption;
+    }
+
+    /**
+     * Runs the rounds.
+     *
+     * @return whether all promises were kept
+     * @throws IOException if a round could not be run
+     */
+    boolean run(ProcessGuardian guardian) throws IOException, InterruptedException {
+        long end = System.nanoTime() + settings.duration().toNanos();
+        int number = settings.firstRound();
+        do {
+            requireSpace();
+            TortureRound.Result result =
+                    round(number, roundLength(end - System.nanoTime()), guardian);
+            count(result);
+            report(result);
+            if (result.violations().count() > 0) {
+                broken++;
+                if (!settings.keepGoing()) {
+                    break;
+                }
+            }
+            number++;
+        } while (end - System.nanoTime() > OVERHEAD.plus(ROUND_MIN).toNanos());
+        say(
+                String.format(
+                        Locale.ROOT,
+                        "%d rounds, %,d calls (%,d without an answer), %d faults: %s",
+                        rounds,
+                        calls,
+                        unanswered,
+                        faults,
+                        broken == 0
+                                ? "no promise was broken"
+                                : String.format(
+                                        Locale.ROOT, "promises were broken in %d rounds", broken)));
+        return broken == 0;
+    }
+
+    /** Keeps rounds short enough for every kind of traffic to get a turn. */
+    private Duration roundLength(long nanosLeft) {
+        int shapesLeft = Math.max(1, settings.choices().shapes().size() - rounds);
+        Duration length = Duration.ofNanos(nanosLeft / shapesLeft).minus(OVERHEAD);
+        return length.compareTo(ROUND_MIN) < 0
+                ? ROUND_MIN
+                : length.compareTo(ROUND_MAX) > 0 ? ROUND_MAX : length;
+    }
+
+    private TortureRound.Result round(int number, Duration length, ProcessGuardian guardian)
+            throws IOException, InterruptedException {
+        RoundPlan plan =
+                RoundPlan.draw(
+                        settings.seed(),
+                        number,
+                        settings.choices(),
+                        length,
+                        !settings.foreign().isEmpty());
+        List<MemberProgram> programs = new ArrayList<>();
+        for (int i = 0; i < plan.members(); i++) {
+            programs.add(
+                    plan.foreigners().contains(i)
+                            ? settings.foreign().get(number % settings.foreign().size())
+                            : settings.program());
+        }
+        say(
+                String.format(
+                        Locale.ROOT,
+                        "round %d: %s, %d members%s, %d s; %s",
+                        number,
+                        plan.shape().word(),
+                        plan.members(),
+                        plan.foreigners().isEmpty()
+                                ? ""
+                                : " " + programs.stream().map(MemberProgram::name).toList(),
+                        length.toSeconds(),
+                        plan.limits()));
+        // Delete what an earlier run with the same seed left behind.
+        Folders.delete(folder(number));
+        interruption.deleteAtEnd(folder(number));
+        try {
+            return new TortureRound(plan, folder(number), length, guardian, this::say)
+                    .run(programs);
+        } finally {
+            interruption.blockIfEnding();
+            interruption.deleteAtEnd(null);
+        }
+    }
+
+    private Path folder(int number) {
+        return settings.folder()
+                .resolve(String.format(Locale.ROOT, "seed-%d-round-%d", settings.seed(), number));
+    }
+
+    private void requireSpace() throws IOException {
+        long free = Files.getFileStore(settings.folder()).getUsableSpace();
+        if (free < FREE_BYTES_MIN) {
+            throw new IOException(
+                    String.format(
+                            Locale.ROOT,
+                            "%s has %d MiB left; a round needs %d: free some, or choose another folder with --dir",
+                            settings.folder(),
+                            free >> 20,
+                            FREE_BYTES_MIN >> 20));
+        }
+    }
+
+    private void count(TortureRound.Result result) {
+        rounds++;
+        calls += result.operations().size();
+        unanswered +=
+                result.operations().stream().filter(each -> each.outcome() != Outcome.DONE).count();
+        faults += result.disturbances().size();
+    }
+
+    private void report(TortureRound.Result result) throws IOException {
+        int count = result.violations().count();
+        say(
+                String.format(
+                        Locale.ROOT,
+                        "          %,d calls, %,d revisions, %d faults%s: %s",
+                        result.operations().size(),
+                        result.revisions(),
+                        result.disturbances().size(),
+                        result.lateWrites() == 0
+                                ? ""
+                                : String.format(
+                                        Locale.ROOT,
+                                        ", %d writes done after their timeout (by %.1f s at most)",
+                                        result.lateWrites(),
+                                        result.latestNanos() / 1e9),
+                        count == 0 ? "good" : count + " VIOLATIONS"));
+        if (count == 0) {
+            Folders.delete(folder(result.plan().number()));
+            return;
+        }
+        result.violations().first().stream().limit(3).forEach(each -> say(each.toString()));
+        Path folder = folder(result.plan().number());
+        Path page = folder.resolve("report.html");
+        List<String> members =
+                IntStream.rangeClosed(1, result.plan().members())
+                        .mapToObj(number -> "m" + number)
+                        .toList();
+        Files.writeString(
+                page, new FailurePage(result, repeatCommand(result.plan()), members).html());
+        say("see %s for a timeline; data and logs are in the same folder".formatted(page));
+        say("the same faults again: " + repeatCommand(result.plan()));
+    }
+
+    private String repeatCommand(RoundPlan plan) {
+        return String.format(
+                        Locale.ROOT,
+                        "plinth torture --seed %d --round %d",
+                        settings.seed(),
+                        plan.number())
+                + settings.choicesOnCommandLine();
+    }
+
+    private void say(String line) {
+        interruption.say(line);
+    }
+}

@@ -1,0 +1,325 @@
+package dev.plinth.lab.torture;
+
+import dev.plinth.client.CallOptions;
+import dev.plinth.client.EtcdException;
+import dev.plinth.client.PlinthClient;
+import dev.plinth.client.RetryPolicy;
+import dev.plinth.lab.torture.cluster.MemberProgram;
+import dev.plinth.lab.torture.cluster.ProcessGuardian;
+import dev.plinth.lab.torture.cluster.TortureCluster;
+import dev.plinth.lab.torture.cluster.TortureMember;
+import dev.plinth.lab.torture.faults.ErrorCheck;
+import dev.plinth.lab.torture.faults.FaultLog;
+import dev.plinth.lab.torture.faults.FaultRunner;
+import dev.plinth.lab.torture.history.ChangeLog;
+import dev.plinth.lab.torture.history.Operation;
+import dev.plinth.lab.torture.history.StoreCheck;
+import dev.plinth.lab.torture.history.Violation;
+import dev.plinth.lab.torture.history.Violations;
+import dev.plinth.lab.torture.traffic.ChangeWatcher;
+import dev.plinth.lab.torture.traffic.Housekeeper;
+import dev.plinth.lab.torture.traffic.RecordingClient;
+import dev.plinth.lab.torture.traffic.Traffic;
+import dev.plinth.lab.torture.traffic.TrafficContext;
+import java.io.IOException;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Locale;
+import java.util.SplittableRandom;
+import java.util.function.Consumer;
+import java.util.function.LongSupplier;
+import org.jspecify.annotations.Nullable;
+
+/** Runs one cluster with traffic and faults, and judges the result. */
+final class TortureRound {
+    /** Enough to have a read in progress through each member at nearly any moment. */
+    private static final int CLIENTS_PER_MEMBER = 8;
+
+    private static final int CLIENTS_MIN = 8;
+
+    /** Deadline for half of the clients, which give up early as most programs do. */
+    private static final Duration CALL_LIMIT = Duration.ofSeconds(2);
+
+    /**
+     * Deadline for the other half, longer than a member's own timeout, so that they get late
+     * responses.
+     */
+    private static final Duration PATIENT_LIMIT = Duration.ofSeconds(20);
+
+    /** A client may take two minutes to reconnect to a server that was down for long. */
+    private static final Duration QUIET_LIMIT = Duration.ofMinutes(3);
+
+    private static final long AFTER_FAILURE_MILLIS = 20;
+
+    private final RoundPlan plan;
+    private final Path folder;
+    private final Duration length;
+    private final ProcessGuardian guardian;
+    private final Consumer<String> progress;
+    private final Violations violations = new Violations();
+    private final FaultLog disturbances = new FaultLog();
+    private final ChangeLog log = new ChangeLog(violations);
+    private final List<RecordingClient> callers = new ArrayList<>();
+    private final List<PlinthClient> clients = new ArrayList<>();
+    private final SplittableRandom random;
+    private volatile boolean isStopping;
+
+    /** A bug in this program, not in a member. */
+    private volatile @Nullable RuntimeException failure;
+
+    /**
+     * The outcome of a round.
+     *
+     * @param operations all calls
+     * @param lateWrites number of writes that took effect after their client had been told that the
+     *     outcome is unknown
+     * @param latestNanos the longest delay of such a write; the true one may be longer
+     */
+    record Result(
+            RoundPlan plan,
+            List<Operation> operations,
+            long revisions,
+            List<FaultLog.Disturbance> disturbances,
+            Violations violations,
+            int lateWrites,
+            long latestNanos) {}
+
+    TortureRound(
+            RoundPlan plan,
+            Path folder,
+            Duration length,
+            ProcessGuardian guardian,
+            Consumer<String> progress) {
+        this.plan = plan;
+        this.folder = folder;
+        this.length = length;
+        this.guardian = guardian;
+        this.progress = progress;
+        this.random = new SplittableRandom(plan.trafficSeed());
+    }
+
+    /**
+     * Runs the round.
+     *
+     * @throws IOException if the cluster does not start
+     */
+    Result run(List<MemberProgram> programs) throws IOException, InterruptedException {
+        Deaths deaths = new Deaths();
+        try (TortureCluster cluster =
+                new TortureCluster(
+                        folder,
+                        programs,
+                        plan.limits(),
+                        plan.smallDisk(),
+                        guardian,
+                        deaths::died)) {
+            long start = System.nanoTime();
+            LongSupplier clock = () -> System.nanoTime() - start;
+            deaths.clock = clock;
+            List<ChangeWatcher> historians = new ArrayList<>();
+            TrafficContext stage =
+                    new TrafficContext(
+                            cluster.members(),
+                            plan.limits(),
+                            log,
+                            violations,
+                            disturbances,
+                            clock,
+                            (member, client) -> caller(member, client, clock));
+            try (Traffic traffic = plan.shape().traffic(stage)) {
+                for (TortureMember member : cluster.members()) {
+                    historians.add(new ChangeWatcher(member, log, violations, clock));
+                }
+                List<Thread> threads = startCallers(cluster, traffic, clock);
+                try (Housekeeper _ = new Housekeeper(cluster.members(), log, random.split())) {
+                    FaultRunner faults =
+                            new FaultRunner(
+                                    cluster,
+                                    disturbances,
+                                    violations,
+                                    clock,
+                                    progress,
+                                    length.toNanos());
+                    faults.run(plan.faults());
+                    long left = length.toNanos() - clock.getAsLong();
+                    if (left > 0) {
+                        Thread.sleep(Duration.ofNanos(left));
+                    }
+                    faults.awaitEnd();
+                }
+                isStopping = true;
+                for (Thread thread : threads) {
+                    thread.join();
+                }
+                if (settle(cluster, traffic, clock)) {
+                    traffic.check();
+                }
+            } finally {
+                isStopping = true;
+                historians.forEach(ChangeWatcher::close);
+                clients.forEach(PlinthClient::close);
+            }
+        }
+        RuntimeException failed = failure;
+        if (failed != null) {
+            throw new IOException("a client of this tool failed: " + failed, failed);
+        }
+        return judge();
+    }
+
+    /** Reports members that exit on their own. */
+    private final class Deaths {
+        private volatile LongSupplier clock = () -> 0;
+
+        void died(TortureMember member, String log) {
+            violations.add(
+                    Violation.at(
+                            clock.getAsLong(),
+                            "a member does not exit on its own",
+                            member + " did: " + log));
+        }
+    }
+
+    private List<Thread> startCallers(TortureCluster cluster, Traffic traffic, LongSupplier clock) {
+        int count = Math.max(CLIENTS_MIN, CLIENTS_PER_MEMBER * cluster.members().size());
+        List<Thread> threads = new ArrayList<>();
+        for (int i = 0; i < count; i++) {
+            TortureMember member = cluster.members().get(i % cluster.members().size());
+            PlinthClient client =
+                    PlinthClient.builder(member.endpoint())
+                            .retry(RetryPolicy.NONE)
+                            .checksHealth(false)
+                            .defaultDeadline(
+                                    i / cluster.members().size() % 2 == 0
+                                            ? CALL_LIMIT
+                                            : PATIENT_LIMIT)
+                            .build();
+            clients.add(client);
+            RecordingClient caller = caller(member, client, clock);
+            threads.add(Thread.ofVirtual().start(() -> call(caller, traffic)));
+        }
+        return threads;
+    }
+
+    private synchronized RecordingClient caller(
+            TortureMember member, PlinthClient client, LongSupplier clock) {
+        RecordingClient caller =
+                new RecordingClient(
+                        callers.size() + 1, member.name(), client, random.split(), clock);
+        callers.add(caller);
+        return caller;
+    }
+
+    private void call(RecordingClient caller, Traffic traffic) {
+        try {
+            while (!isStopping) {
+                if (!traffic.step(caller)) {
+                    Thread.sleep(AFTER_FAILURE_MILLIS);
+                }
+            }
+        } catch (InterruptedException _) {
+            Thread.currentThread().interrupt();
+        } catch (RuntimeException e) {
+            failure = e;
+        }
+    }
+
+    /**
+     * Waits until all members serve and all their watchers are up to date, then compares the
+     * members' data.
+     *
+     * @return whether the change log is complete
+     */
+    private boolean settle(TortureCluster cluster, Traffic traffic, LongSupplier clock)
+            throws InterruptedException {
+        for (TortureMember member : cluster.members()) {
+            if (!member.awaitServing(QUIET_LIMIT)) {
+                violations.add(
+                        Violation.at(
+                                clock.getAsLong(),
+                                "every member comes back",
+                                "%s does not serve although all faults are over; its log ends with\n%s"
+                                        .formatted(member, member.endOfLog())));
+                return false;
+            }
+        }
+        TortureMember first = cluster.members().getFirst();
+        traffic.settle(caller(first, first.client(), clock));
+        // Read everything once more, through each member.
+        long last = 0;
+        for (TortureMember member : cluster.members()) {
+            PlinthClient client =
+                    member.client().with(CallOptions.DEFAULT.withDeadline(QUIET_LIMIT));
+            RecordingClient caller = caller(member, client, clock);
+            if (caller.list("").isEmpty()) {
+                violations.add(
+                        Violation.of(
+                                "every member comes back",
+                                "it did not answer although all faults were over",
+                                caller.history().getLast()));
+                return false;
+            }
+            last = Math.max(last, caller.history().getLast().revision());
+        }
+        boolean isComplete = true;
+        for (TortureMember member : cluster.members()) {
+            if (!log.await(member.name(), last, QUIET_LIMIT.toMillis())) {
+                violations.add(
+                        Violation.at(
+                                clock.getAsLong(),
+                                "a watch reports every change once, in order",
+                                String.format(
+                                        Locale.ROOT,
+                                        "the watcher at %s reported changes up to revision %d; the store is at %d",
+                                        member,
+                                        log.position(member.name()),
+                                        last)));
+                isComplete = false;
+            }
+        }
+        compareHashes(cluster, last, clock);
+        return isComplete;
+    }
+
+    private void compareHashes(TortureCluster cluster, long revision, LongSupplier clock) {
+        List<String> hashes = new ArrayList<>();
+        for (TortureMember member : cluster.members()) {
+            try {
+                int hash =
+                        member.client()
+                                .with(CallOptions.DEFAULT.withDeadline(QUIET_LIMIT))
+                                .maintenance()
+                                .hash(revision);
+                hashes.add(Integer.toUnsignedString(hash));
+            } catch (EtcdException e) {
+                hashes.add(String.valueOf(e.getMessage()));
+            }
+        }
+        if (hashes.stream().distinct().count() != 1) {
+            violations.add(
+                    Violation.at(
+                            clock.getAsLong(),
+                            "all members have the same data",
+                            String.format(
+                                    Locale.ROOT, "hashes at revision %d: %s", revision, hashes)));
+        }
+    }
+
+    private Result judge() {
+        List<Operation> operations = new ArrayList<>();
+        callers.forEach(caller -> operations.addAll(caller.history()));
+        StoreCheck check = new StoreCheck(log, operations, violations);
+        check.run();
+        new ErrorCheck(disturbances, violations).run(operations);
+        return new Result(
+                plan,
+                operations,
+                log.last(),
+                disturbances.all(),
+                violations,
+                check.lateWrites(),
+                check.latestNanos());
+    }
+}

@@ -1,0 +1,65 @@
+package dev.plinth.lab.torture.cluster;
+
+import java.util.List;
+import java.util.Locale;
+import java.util.random.RandomGenerator;
+
+/**
+ * MemberLimits that the members of a round are started with. Most are much smaller than in
+ * production. So members take snapshots, delete log files and end batches within seconds, and not
+ * within months.
+ *
+ * @param snapshotCount entries between two snapshots
+ * @param catchUpEntries entries that stay in the log for slow followers after a snapshot
+ * @param backendBatch changes in a transaction of the database file
+ * @param compactionBatch revisions that a compaction processes at once
+ * @param logFiles number of old log files that are kept
+ */
+public record MemberLimits(
+        int snapshotCount,
+        int catchUpEntries,
+        int backendBatch,
+        int compactionBatch,
+        int logFiles) {
+    private static final int[] SNAPSHOT_COUNTS = {50, 300, 1_000, 10_000};
+    private static final int[] CATCH_UP_ENTRIES = {10, 100, 1_000, 5_000};
+    private static final int[] BACKEND_BATCHES = {1, 100, 10_000};
+    private static final int[] COMPACTION_BATCHES = {10, 100, 1_000};
+    private static final int[] LOG_FILES = {1, 5};
+
+    /** Chooses each limit at random. */
+    public static MemberLimits draw(RandomGenerator random) {
+        return new MemberLimits(
+                one(SNAPSHOT_COUNTS, random),
+                one(CATCH_UP_ENTRIES, random),
+                one(BACKEND_BATCHES, random),
+                one(COMPACTION_BATCHES, random),
+                one(LOG_FILES, random));
+    }
+
+    private static int one(int[] values, RandomGenerator random) {
+        return values[random.nextInt(values.length)];
+    }
+
+    /** The limits as flags of the server. */
+    List<String> flags() {
+        return List.of(
+                "--snapshot-count=" + snapshotCount,
+                "--snapshot-catchup-entries=" + catchUpEntries,
+                "--backend-batch-limit=" + backendBatch,
+                "--compaction-batch-limit=" + compactionBatch,
+                "--max-wals=" + logFiles);
+    }
+
+    @Override
+    public String toString() {
+        return String.format(
+                Locale.ROOT,
+                "snapshots every %,d entries, %,d kept for followers, batches of %,d, compaction by %,d, %d log files",
+                snapshotCount,
+                catchUpEntries,
+                backendBatch,
+                compactionBatch,
+                logFiles);
+    }
+}

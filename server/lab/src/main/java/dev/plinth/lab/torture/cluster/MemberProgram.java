@@ -1,0 +1,72 @@
+package dev.plinth.lab.torture.cluster;
+
+import java.io.IOException;
+import java.nio.charset.StandardCharsets;
+import java.util.ArrayList;
+import java.util.Arrays;
+import java.util.List;
+import java.util.regex.Matcher;
+import java.util.regex.Pattern;
+
+/**
+ * A program that can run as a member.
+ *
+ * @param name for people
+ * @param words the command, to which etcd's flags are added
+ * @param help output of {@code --help}
+ * @param version of etcd that it is or emulates, such as 3.5; empty if it does not say
+ */
+public record MemberProgram(String name, List<String> words, String help, String version) {
+    private static final Pattern VERSION = Pattern.compile("etcd Version: ([0-9]+\\.[0-9]+)");
+
+    /** Splits a command at its spaces. */
+    public static List<String> words(String command) {
+        return Arrays.asList(command.strip().split("\\s+"));
+    }
+
+    /**
+     * Asks the program for its flags and its version.
+     *
+     * @throws IOException if it cannot be started, or does not have etcd's flags
+     */
+    public static MemberProgram of(String name, List<String> words)
+            throws IOException, InterruptedException {
+        String help = output(words, "--help");
+        if (!help.contains("--initial-cluster")) {
+            throw new IOException(
+                    "\"%s --help\" does not list etcd's flags: %s"
+                            .formatted(
+                                    String.join(" ", words),
+                                    help.lines().findFirst().orElse("it prints nothing")));
+        }
+        Matcher version = VERSION.matcher(output(words, "--version"));
+        return new MemberProgram(
+                name, List.copyOf(words), help, version.find() ? version.group(1) : "");
+    }
+
+    private static String output(List<String> words, String flag)
+            throws IOException, InterruptedException {
+        List<String> command = new ArrayList<>(words);
+        command.add(flag);
+        Process process =
+                new ProcessBuilder(command)
+                        .redirectErrorStream(true)
+                        .redirectInput(ProcessBuilder.Redirect.from(new java.io.File("/dev/null")))
+                        .start();
+        String output = new String(process.getInputStream().readAllBytes(), StandardCharsets.UTF_8);
+        var _ = process.waitFor();
+        return output;
+    }
+
+    /** Whether this is Plinth and not etcd, which lacks this flag. */
+    boolean isPlinth() {
+        return help.contains("--compat-version");
+    }
+
+    /** Filters out the flags that the program lacks. Older versions lack some. */
+    List<String> supported(List<String> flags) {
+        return flags.stream()
+                .filter(flag -> help.contains(flag.substring(0, flag.indexOf('=')) + " "))
+                .toList();
+    }
+}

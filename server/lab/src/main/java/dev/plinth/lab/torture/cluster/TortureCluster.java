@@ -1,0 +1,215 @@
+package dev.plinth.lab.torture.cluster;
+
+import dev.plinth.client.ClusterMember;
+import dev.plinth.client.EtcdException;
+import dev.plinth.server.ports.FreePorts;
+import dev.plinth.tools.cluster.MemberProcess;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Optional;
+import java.util.function.BiConsumer;
+import org.jspecify.annotations.Nullable;
+
+/** A new cluster of processes that reach each other through proxies. */
+public final class TortureCluster implements AutoCloseable {
+    /** No member. */
+    public static final int NONE = -1;
+
+    private static final int PORTS_PER_MEMBER = 3;
+    private static final Duration START_LIMIT = Duration.ofMinutes(3);
+    private static final Duration CHANGE_LIMIT = Duration.ofMinutes(1);
+    private static final long RETRY_MILLIS = 200;
+
+    private final PeerLinks network = new PeerLinks();
+    private final List<TortureMember> members = new ArrayList<>();
+    private final List<PeerProxy> proxies = new ArrayList<>();
+    private final @Nullable SmallDisk disk;
+    private final FreePorts ports;
+    private final List<String> flags;
+    private int generation = 1;
+
+    /**
+     * Starts the members and returns when all of them serve.
+     *
+     * @param folder empty or missing
+     * @param programs one for each member
+     * @param smallDisk index of the member whose disk can be filled, or {@link #NONE}
+     * @param onDeath receives the member that exited on its own, and the end of its log
+     */
+    public TortureCluster(
+            Path folder,
+            List<MemberProgram> programs,
+            MemberLimits limits,
+            int smallDisk,
+            ProcessGuardian guardian,
+            BiConsumer<TortureMember, String> onDeath)
+            throws IOException, InterruptedException {
+        this.flags = flags(programs, limits);
+        Files.createDirectories(folder);
+        disk = smallDisk == NONE ? null : new SmallDisk(folder.resolve("small-disk"), guardian);
+        ports = FreePorts.reserve(programs.size() * PORTS_PER_MEMBER);
+        for (int i = 0; i < programs.size(); i++) {
+            int index = i;
+            members.add(
+                    new TortureMember(
+                            "m" + (i + 1),
+                            folder,
+                            ports.get(i * PORTS_PER_MEMBER),
+                            programs.get(i),
+                            guardian,
+                            i == smallDisk ? disk : null,
+                            log -> onDeath.accept(members.get(index), log)));
+        }
+        try {
+            for (TortureMember member : members) {
+                proxies.add(
+                        new PeerProxy(
+                                network, member.name(), member.peerPort(), member.listenPort()));
+            }
+            for (TortureMember member : members) {
+                member.start(members, "new", flags);
+            }
+            MemberProcess.awaitAll(
+                    members,
+                    each -> each.awaitServing(Duration.ofSeconds(1)),
+                    START_LIMIT,
+                    TortureMember.LOG_LINES);
+            for (TortureMember member : members) {
+                registerName(member);
+            }
+        } catch (IOException | InterruptedException | RuntimeException e) {
+            close();
+            throw e;
+        }
+    }
+
+    /** If versions differ, newer members must emulate the oldest one from the start. */
+    private static List<String> flags(List<MemberProgram> programs, MemberLimits limits) {
+        List<String> flags = new ArrayList<>(limits.flags());
+        List<String> versions =
+                programs.stream()
+                        .map(MemberProgram::version)
+                        .filter(version -> !version.isEmpty())
+                        .distinct()
+                        .sorted()
+                        .toList();
+        if (versions.size() > 1) {
+            flags.add("--compat-version=" + versions.getFirst());
+        }
+        return flags;
+    }
+
+    private void registerName(TortureMember member) {
+        long id = member.client().maintenance().status().header().memberId();
+        network.named(Long.toHexString(id), member.name());
+    }
+
+    public List<TortureMember> members() {
+        return members;
+    }
+
+    public PeerLinks network() {
+        return network;
+    }
+
+    /** The leader; empty if no member says that it leads. */
+    public Optional<TortureMember> leader() {
+        return members.stream().filter(TortureMember::isLeader).findFirst();
+    }
+
+    /**
+     * Removes a killed member from the cluster, and starts a new one with an empty folder in its
+     * place. Retries until that succeeds, since other faults may be in the way.
+     */
+    public void replace(TortureMember member) throws IOException, InterruptedException {
+        List<ClusterMember> now = changedMembers(member, false);
+        List<String> urls = now.stream().flatMap(each -> each.peerUrls().stream()).toList();
+        // A member that was just replaced has no name in the list yet, so compare the URLs.
+        List<TortureMember> cluster =
+                members.stream()
+                        .filter(each -> each == member || urls.contains(each.peerUrl()))
+                        .toList();
+        now = changedMembers(member, true);
+        for (ClusterMember each : now) {
+            if (each.peerUrls().contains(member.peerUrl())) {
+                network.named(Long.toHexString(each.id()), member.name());
+            }
+        }
+        if (!member.program().isPlinth()) {
+            awaitChange(member);
+        }
+        member.forget(++generation);
+        member.start(cluster, "existing", flags);
+    }
+
+    /**
+     * Waits until all running members know of the last change. A new member of etcd asks any of
+     * them for the list of members. If that one lags behind, the new member takes over the id of
+     * the one that it replaces, and exits because that was removed.
+     */
+    private void awaitChange(TortureMember changed) throws InterruptedException {
+        long end = System.nanoTime() + CHANGE_LIMIT.toNanos();
+        for (TortureMember asked : members) {
+            boolean isKnown = asked == changed;
+            while (!isKnown && asked.runs() && System.nanoTime() < end) {
+                try {
+                    // The response waits until this member has applied the change.
+                    var _ = asked.client().cluster().members();
+                    isKnown = true;
+                } catch (EtcdException _) {
+                    Thread.sleep(RETRY_MILLIS);
+                }
+            }
+        }
+    }
+
+    /**
+     * Adds or removes a member, and retries until the list of members shows it. Returns the list.
+     */
+    private List<ClusterMember> changedMembers(TortureMember member, boolean isWanted)
+            throws InterruptedException {
+        while (true) {
+            for (TortureMember asked : members) {
+                if (asked == member) {
+                    continue;
+                }
+                try {
+                    List<ClusterMember> now = asked.client().cluster().members();
+                    Optional<ClusterMember> found =
+                            now.stream()
+                                    .filter(each -> each.peerUrls().contains(member.peerUrl()))
+                                    .findFirst();
+                    if (found.isPresent() == isWanted) {
+                        return now;
+                    }
+                    if (isWanted) {
+                        var _ = asked.client().cluster().add(List.of(member.peerUrl()));
+                    } else {
+                        var _ = asked.client().cluster().remove(found.orElseThrow().id());
+                    }
+                } catch (EtcdException _) {
+                    // Retry, perhaps through another member.
+                }
+            }
+            Thread.sleep(RETRY_MILLIS);
+        }
+    }
+
+    /** Kills all processes. */
+    @Override
+    public void close() {
+        network.healAll();
+        for (TortureMember member : members) {
+            member.close();
+        }
+        proxies.forEach(PeerProxy::close);
+        ports.close();
+        if (disk != null) {
+            disk.close();
+        }
+    }
+}

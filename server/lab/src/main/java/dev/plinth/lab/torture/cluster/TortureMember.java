@@ -1,0 +1,283 @@
+package dev.plinth.lab.torture.cluster;
+
+import dev.plinth.client.Bytes;
+import dev.plinth.client.EtcdException;
+import dev.plinth.client.PlinthClient;
+import dev.plinth.client.Range;
+import dev.plinth.client.RetryPolicy;
+import dev.plinth.tools.cluster.Folders;
+import dev.plinth.tools.cluster.MemberProcess;
+import java.io.IOException;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.concurrent.locks.ReentrantLock;
+import java.util.function.Consumer;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * A member process, and the faults that can be injected into it. Whoever injects a fault holds
+ * {@link #lock}, so there is one fault at a time.
+ */
+public final class TortureMember extends MemberProcess implements AutoCloseable {
+    static final int LOG_LINES = 15;
+    private static final Duration RESPONSE_LIMIT = Duration.ofSeconds(2);
+    private static final long RETRY_MILLIS = 250;
+
+    /** What the kernel, Plinth and etcd call it. */
+    private static final String DISK_IS_FULL = "no space left on device";
+
+    /**
+     * The errors of a new member that exits because the others are down or do not know it yet. As
+     * with etcd, the operator must start it again.
+     */
+    private static final List<String> CANNOT_JOIN_YET =
+            List.of("could not retrieve cluster information", "member count is unequal");
+
+    /** Held for the duration of a fault. */
+    public final ReentrantLock lock = new ReentrantLock();
+
+    private final String name;
+    private final MemberProgram program;
+    private final ProcessGuardian guardian;
+    private final Consumer<String> onDeath;
+    private final @Nullable SmallDisk disk;
+
+    /** Replaced each time the member comes back. */
+    private volatile PlinthClient client;
+
+    /** The process that should be running; null if it was stopped on purpose or has exited. */
+    private @Nullable Process expected;
+
+    /** Whether there is no space on the disk right now. */
+    private boolean isDiskFull;
+
+    /** Whether the disk was full at some time since the process started. */
+    private boolean hasMetFullDisk;
+
+    /**
+     * Creates a member that does not run yet.
+     *
+     * @param folder of the cluster
+     * @param firstPort for clients. The next port is the one where the member listens for peers,
+     *     and the one after that is where the peers connect.
+     * @param disk for the data; null to keep it in the cluster's folder
+     * @param onDeath receives the end of the log if the process exits on its own
+     */
+    TortureMember(
+            String name,
+            Path folder,
+            int firstPort,
+            MemberProgram program,
+            ProcessGuardian guardian,
+            @Nullable SmallDisk disk,
+            Consumer<String> onDeath) {
+        super(
+                name,
+                (disk == null ? folder : disk.folder()).resolve(name),
+                folder.resolve(name + ".log"),
+                firstPort);
+        this.name = name;
+        this.program = program;
+        this.guardian = guardian;
+        this.onDeath = onDeath;
+        this.disk = disk;
+        this.client = newClient();
+    }
+
+    private PlinthClient newClient() {
+        return PlinthClient.builder(endpoint())
+                .retry(RetryPolicy.NONE)
+                .checksHealth(false)
+                .defaultDeadline(RESPONSE_LIMIT)
+                .build();
+    }
+
+    public String name() {
+        return name;
+    }
+
+    MemberProgram program() {
+        return program;
+    }
+
+    /** Where the member listens for peers. */
+    int listenPort() {
+        return clientPort() + 1;
+    }
+
+    /** Where the peers connect. */
+    int peerPort() {
+        return clientPort() + 2;
+    }
+
+    @Override
+    public String peerUrl() {
+        return url(peerPort());
+    }
+
+    /** A client that talks to this member only, for administration. */
+    public PlinthClient client() {
+        return client;
+    }
+
+    /**
+     * Starts the member with an empty data directory, and with those flags that its program has.
+     */
+    void start(List<TortureMember> cluster, String state, List<String> flags) throws IOException {
+        List<String> command = new ArrayList<>(disk == null ? List.of() : disk.entry());
+        command.addAll(program.words());
+        List<String> all = new ArrayList<>(program.supported(flags));
+        all.add("--initial-cluster-state=" + state);
+        start(command, cluster, all);
+    }
+
+    @Override
+    public synchronized void startAgain() throws IOException {
+        super.startAgain();
+        hasMetFullDisk = isDiskFull;
+    }
+
+    @Override
+    protected synchronized Process launch(ProcessBuilder builder) throws IOException {
+        Process started = guardian.start(builder);
+        expected = started;
+        // On another thread even if it has exited already, so that this start is complete by then.
+        var _ = started.onExit().thenAcceptAsync(this::exited);
+        return started;
+    }
+
+    /**
+     * Handles the exit of a process. Whoever stops it on purpose clears {@link #expected} first,
+     * and then nothing happens here.
+     *
+     * <p>A member that cannot write exits. It may take so long that the disk has space again by
+     * then, so it is restarted here as well as by {@link #startIfEnded}.
+     */
+    private void exited(Process ended) {
+        String reason = "exit code " + ended.exitValue() + "\n" + endOfLog();
+        synchronized (this) {
+            if (!ended.equals(expected)) {
+                return;
+            }
+            expected = null;
+            boolean isOutOfSpace = hasMetFullDisk && hasLogged(DISK_IS_FULL);
+            if (isOutOfSpace && isDiskFull) {
+                return;
+            }
+            if (isOutOfSpace || CANNOT_JOIN_YET.stream().anyMatch(this::hasLogged)) {
+                try {
+                    startAgain();
+                    return;
+                } catch (IOException e) {
+                    reason = e + "\n" + reason;
+                }
+            }
+        }
+        onDeath.accept(reason);
+    }
+
+    /** A member that has exited counts as running until {@link #exited} has decided about it. */
+    @Override
+    public synchronized boolean runs() {
+        return expected != null;
+    }
+
+    @Override
+    public void kill() {
+        expectExit();
+        super.kill();
+    }
+
+    @Override
+    public boolean stop(Duration limit) {
+        expectExit();
+        return super.stop(limit);
+    }
+
+    private synchronized void expectExit() {
+        expected = null;
+    }
+
+    /** Fills the member's disk, if it has a small one. The process may exit because of that. */
+    public void fillDisk() {
+        synchronized (this) {
+            isDiskFull = true;
+            hasMetFullDisk = true;
+        }
+        if (disk != null) {
+            disk.fill();
+        }
+    }
+
+    /** Frees the disk space again. */
+    public void emptyDisk() throws IOException {
+        if (disk != null) {
+            disk.empty();
+        }
+    }
+
+    /** Restarts the process if the full disk made it exit. */
+    public synchronized void startIfEnded() throws IOException {
+        isDiskFull = false;
+        if (!runs()) {
+            startAgain();
+        }
+    }
+
+    /**
+     * Waits until the member answers a linearizable read. Returns false if it exits or takes too
+     * long.
+     */
+    public boolean awaitServing(Duration most) throws InterruptedException {
+        long limit = System.nanoTime() + most.toNanos();
+        while (true) {
+            // A client that has failed for long waits up to two minutes before it reconnects.
+            PlinthClient fresh = newClient();
+            try {
+                var _ = fresh.kv().range(Range.key(Bytes.of("ready")));
+                PlinthClient old = client;
+                client = fresh;
+                old.close();
+                return true;
+            } catch (EtcdException _) {
+                fresh.close();
+                if (!runs() || System.nanoTime() > limit) {
+                    return false;
+                }
+                Thread.sleep(RETRY_MILLIS);
+            }
+        }
+    }
+
+    /** Whether the member believes that it is the leader. */
+    boolean isLeader() {
+        try {
+            return runs() && client.maintenance().status().isLeader();
+        } catch (EtcdException _) {
+            return false;
+        }
+    }
+
+    /** Deletes all data. The next process gets another name. */
+    void forget(int generation) throws IOException {
+        Folders.delete(disk == null ? dataDir() : disk.seenFromOutside(dataDir()));
+        rename(name + "-" + generation);
+    }
+
+    public String endOfLog() {
+        return endOfLog(LOG_LINES);
+    }
+
+    @Override
+    public void close() {
+        client.close();
+        kill();
+    }
+
+    @Override
+    public String toString() {
+        return name;
+    }
+}

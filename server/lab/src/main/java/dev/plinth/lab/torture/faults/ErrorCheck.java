@@ -1,0 +1,37 @@
+package dev.plinth.lab.torture.faults;
+
+import dev.plinth.lab.torture.history.Operation;
+import dev.plinth.lab.torture.history.Operation.Outcome;
+import dev.plinth.lab.torture.history.Violation;
+import dev.plinth.lab.torture.history.Violations;
+import java.time.Duration;
+import java.util.List;
+
+/**
+ * Reports calls that failed for no good reason. During a fault and for some time after it, any
+ * error is fine. At other times, calls may only fail with the errors of a busy machine.
+ */
+public final class ErrorCheck {
+    private static final long AFTERMATH_NANOS = Duration.ofSeconds(10).toNanos();
+    private static final List<String> EXCUSED =
+            List.of("UNAVAILABLE", "DEADLINE_EXCEEDED", "UNKNOWN: etcdserver: too many requests");
+
+    private final FaultLog disturbances;
+    private final Violations violations;
+
+    public ErrorCheck(FaultLog disturbances, Violations violations) {
+        this.disturbances = disturbances;
+        this.violations = violations;
+    }
+
+    public void run(List<Operation> operations) {
+        for (Operation each : operations) {
+            if (each.outcome() != Outcome.DONE
+                    && EXCUSED.stream().noneMatch(each.error()::startsWith)
+                    && !disturbances.isAnyBetween(each.begin() - AFTERMATH_NANOS, each.end())) {
+                violations.add(
+                        Violation.of("calls succeed while there is no fault", "it failed", each));
+            }
+        }
+    }
+}

@@ -1,0 +1,67 @@
+package dev.plinth.lab.torture.faults;
+
+import java.time.Duration;
+import java.util.Locale;
+
+/**
+ * A planned fault.
+ *
+ * @param at time after the first call of the round
+ * @param victim index of the member; {@link #LEADER} for whoever leads at that time
+ * @param length how long it lasts
+ * @param isOneWay for a partition: whether the member can still send, but receives nothing
+ */
+public record Fault(Kind kind, Duration at, int victim, Duration length, boolean isOneWay) {
+    public static final int LEADER = -1;
+
+    /** The kinds of faults. */
+    public enum Kind {
+        /** Kill the process and restart it after a while. */
+        KILL("kill", 1),
+        /** Suspend the process for a while, with its sockets open. */
+        PAUSE("pause", 1),
+        /** Cut the member off from the others for a while. */
+        PARTITION("partition", 2),
+        /** Stop and restart all members, one after the other. */
+        ROLLING_RESTART("rolling-restart", 1),
+        /** Remove the member and its data, and add a new member in its place. */
+        REPLACE("replace", 3),
+        /** Fill the file system that holds the data, for a while. */
+        FULL_DISK("full-disk", 1);
+
+        private final String word;
+        private final int membersMin;
+
+        Kind(String word, int membersMin) {
+            this.word = word;
+            this.membersMin = membersMin;
+        }
+
+        /** The name on the command line. */
+        public String word() {
+            return word;
+        }
+
+        /** The smallest cluster for which the fault makes sense. */
+        public int membersMin() {
+            return membersMin;
+        }
+    }
+
+    /** Describes the fault for people. {@code victimName} is the member that it hit. */
+    String describe(String victimName) {
+        String name = kind == Kind.ROLLING_RESTART ? "all members" : victimName;
+        String side = isOneWay ? " (sends, but receives nothing)" : "";
+        return switch (kind) {
+            case ROLLING_RESTART, REPLACE -> "%s: %s".formatted(kind.word(), name);
+            case KILL, PAUSE, PARTITION, FULL_DISK ->
+                    String.format(
+                            Locale.ROOT,
+                            "%s: %s for %.1f s%s",
+                            kind.word(),
+                            name,
+                            length.toMillis() / 1e3,
+                            side);
+        };
+    }
+}

@@ -1,0 +1,241 @@
+package dev.plinth.lab.torture.faults;
+
+import dev.plinth.lab.torture.cluster.TortureCluster;
+import dev.plinth.lab.torture.cluster.TortureMember;
+import dev.plinth.lab.torture.history.Violation;
+import dev.plinth.lab.torture.history.Violations;
+import java.io.IOException;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Locale;
+import java.util.concurrent.locks.ReentrantLock;
+import java.util.function.Consumer;
+import java.util.function.LongSupplier;
+
+/** Injects a plan's faults on schedule, each on its own thread. */
+public final class FaultRunner {
+    private static final Duration RECOVERY_LIMIT = Duration.ofMinutes(3);
+    private static final Duration STOP_LIMIT = Duration.ofMinutes(1);
+
+    /** The rule that a member breaks if it does not recover. */
+    private static final String MEMBERS_COME_BACK = "every member comes back";
+
+    private final TortureCluster cluster;
+    private final FaultLog disturbances;
+    private final Violations violations;
+    private final LongSupplier clock;
+    private final Consumer<String> progress;
+    private final long end;
+    private final List<Thread> threads = new ArrayList<>();
+    private final ReentrantLock replaceLock = new ReentrantLock();
+
+    /**
+     * Creates a runner that has not started yet.
+     *
+     * @param clock nanoseconds since the start of the round
+     * @param progress receives a line for each fault
+     * @param end when to start undoing the last faults, on the same clock
+     */
+    public FaultRunner(
+            TortureCluster cluster,
+            FaultLog disturbances,
+            Violations violations,
+            LongSupplier clock,
+            Consumer<String> progress,
+            long end) {
+        this.cluster = cluster;
+        this.disturbances = disturbances;
+        this.violations = violations;
+        this.clock = clock;
+        this.progress = progress;
+        this.end = end;
+    }
+
+    /**
+     * Starts each fault at its time. Returns when the last one has started, or at the end of the
+     * round.
+     *
+     * @param faults in the order of their times
+     */
+    public void run(List<Fault> faults) throws InterruptedException {
+        for (Fault fault : faults) {
+            long wait = fault.at().toNanos() - clock.getAsLong();
+            if (fault.at().toNanos() >= end) {
+                return;
+            }
+            if (wait > 0) {
+                Thread.sleep(Duration.ofNanos(wait));
+            }
+            threads.add(Thread.ofVirtual().start(() -> inject(fault)));
+        }
+    }
+
+    /** Waits until all faults are undone. After a while it gives up and reports a violation. */
+    public void awaitEnd() throws InterruptedException {
+        long limit = System.nanoTime() + 2 * RECOVERY_LIMIT.toNanos();
+        for (Thread thread : threads) {
+            if (!thread.join(Duration.ofNanos(Math.max(1, limit - System.nanoTime())))) {
+                thread.interrupt();
+                thread.join();
+                violations.add(
+                        Violation.at(
+                                clock.getAsLong(),
+                                MEMBERS_COME_BACK,
+                                String.format(
+                                        Locale.ROOT,
+                                        "a fault could not be undone in %d s",
+                                        2 * RECOVERY_LIMIT.toSeconds())));
+            }
+        }
+    }
+
+    private void inject(Fault fault) {
+        try {
+            if (fault.kind() == Fault.Kind.ROLLING_RESTART) {
+                for (TortureMember member : cluster.members()) {
+                    inject(fault, member);
+                }
+            } else {
+                inject(fault, victim(fault));
+            }
+        } catch (InterruptedException _) {
+            Thread.currentThread().interrupt();
+        } catch (IOException e) {
+            violations.add(
+                    Violation.at(
+                            clock.getAsLong(), MEMBERS_COME_BACK, fault + ": " + e.getMessage()));
+        }
+    }
+
+    private TortureMember victim(Fault fault) {
+        List<TortureMember> members = cluster.members();
+        return fault.victim() == Fault.LEADER
+                ? cluster.leader().orElse(members.getFirst())
+                : members.get(fault.victim());
+    }
+
+    private void inject(Fault fault, TortureMember victim)
+            throws IOException, InterruptedException {
+        victim.lock.lockInterruptibly();
+        try {
+            long begin = clock.getAsLong();
+            if (begin >= end) {
+                // The member's previous fault took until the end of the round.
+                return;
+            }
+            String what = fault.describe(victim.name());
+            progress.accept(String.format(Locale.ROOT, "%7.1f s  %s", begin / 1e9, what));
+            int number = disturbances.began(victim.name(), what, fault.kind(), begin);
+            try {
+                inject(fault.kind(), fault, victim);
+            } finally {
+                disturbances.ended(number, clock.getAsLong());
+            }
+        } finally {
+            victim.lock.unlock();
+        }
+    }
+
+    private void inject(Fault.Kind kind, Fault fault, TortureMember victim)
+            throws IOException, InterruptedException {
+        switch (kind) {
+            case KILL -> {
+                victim.kill();
+                waitOut(fault);
+                victim.startAgain();
+                awaitServing(victim);
+            }
+            case PAUSE -> {
+                victim.pause();
+                try {
+                    waitOut(fault);
+                } finally {
+                    victim.resume();
+                }
+            }
+            case PARTITION -> {
+                cut(victim, fault.isOneWay());
+                try {
+                    waitOut(fault);
+                } finally {
+                    heal(victim);
+                }
+            }
+            case ROLLING_RESTART -> {
+                if (!victim.stop(STOP_LIMIT)) {
+                    violations.add(
+                            Violation.at(
+                                    clock.getAsLong(),
+                                    "a member exits when asked to",
+                                    victim + " did not"));
+                }
+                victim.startAgain();
+                awaitServing(victim);
+            }
+            case FULL_DISK -> {
+                victim.fillDisk();
+                try {
+                    waitOut(fault);
+                } finally {
+                    victim.emptyDisk();
+                    victim.startIfEnded();
+                }
+                awaitServing(victim);
+            }
+            case REPLACE -> {
+                // One at a time: if two members lose their data, the cluster may lose its majority.
+                replaceLock.lockInterruptibly();
+                try {
+                    victim.kill();
+                    cluster.replace(victim);
+                    awaitServing(victim);
+                } finally {
+                    replaceLock.unlock();
+                }
+            }
+        }
+    }
+
+    /** Waits until the fault or the round is over. */
+    private void waitOut(Fault fault) throws InterruptedException {
+        long left = Math.min(fault.length().toNanos(), end - clock.getAsLong());
+        if (left > 0) {
+            Thread.sleep(Duration.ofNanos(left));
+        }
+    }
+
+    private void awaitServing(TortureMember victim) throws InterruptedException {
+        if (!victim.awaitServing(RECOVERY_LIMIT)) {
+            violations.add(
+                    Violation.at(
+                            clock.getAsLong(),
+                            MEMBERS_COME_BACK,
+                            String.format(
+                                    Locale.ROOT,
+                                    "%s did not serve within %d s; its log ends with\n%s",
+                                    victim,
+                                    RECOVERY_LIMIT.toSeconds(),
+                                    victim.endOfLog())));
+        }
+    }
+
+    /** Stops messages to the victim, and those from it too unless the cut is one-way. */
+    private void cut(TortureMember victim, boolean isOneWay) {
+        for (TortureMember other : cluster.members()) {
+            if (other != victim) {
+                cluster.network().cut(other.name(), victim.name());
+                if (!isOneWay) {
+                    cluster.network().cut(victim.name(), other.name());
+                }
+            }
+        }
+    }
+
+    private void heal(TortureMember victim) {
+        for (TortureMember other : cluster.members()) {
+            cluster.network().heal(other.name(), victim.name());
+            cluster.network().heal(victim.name(), other.name());
+        }
+    }
+}

@@ -1,0 +1,5 @@
+/** The faults of a round: their kinds, their injection, and the record of when they happened. */
+@NullMarked
+package dev.plinth.lab.torture.faults;
+
+import org.jspecify.annotations.NullMarked;

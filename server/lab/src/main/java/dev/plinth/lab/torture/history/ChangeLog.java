@@ -1,0 +1,129 @@
+package dev.plinth.lab.torture.history;
+
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Locale;
+import java.util.Map;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * The history of the store as watchers reported it: which keys each revision changed. Every member
+ * has one watcher of all keys. Each write creates the next revision, so a watcher must report every
+ * revision once, in order, and all watchers must report the same. Thread-safe.
+ */
+public final class ChangeLog {
+    /** The revision of a new cluster, before any write. */
+    public static final long FIRST_REVISION = 1;
+
+    /** What a revision changed, according to the first watcher that reported it. */
+    private record Reported(List<KeyVersion> items, String watcher, long time) {}
+
+    private final Violations violations;
+
+    /** Index 0 is the revision after {@link #FIRST_REVISION}. */
+    private final List<@Nullable Reported> revisions = new ArrayList<>();
+
+    private final Map<String, Long> positions = new HashMap<>();
+
+    public ChangeLog(Violations violations) {
+        this.violations = violations;
+    }
+
+    /**
+     * A watcher reported what a revision changed.
+     *
+     * @param time nanoseconds since the start of the round
+     */
+    public synchronized void reported(
+            String watcher, long revision, List<KeyVersion> items, long time) {
+        long position = positions.getOrDefault(watcher, FIRST_REVISION);
+        if (revision != position + 1) {
+            String what = revision <= position ? "again or out of order" : "with a gap";
+            violations.add(
+                    Violation.at(
+                            time,
+                            "a watch reports every change once, in order",
+                            String.format(
+                                    Locale.ROOT,
+                                    "the watcher at %s reported revision %d %s, after revision %d",
+                                    watcher,
+                                    revision,
+                                    what,
+                                    position)));
+        }
+        positions.put(watcher, Math.max(position, revision));
+        int index = Math.toIntExact(revision - FIRST_REVISION - 1);
+        while (revisions.size() <= index) {
+            revisions.add(null);
+        }
+        Reported known = revisions.get(index);
+        if (known == null) {
+            revisions.set(index, new Reported(List.copyOf(items), watcher, time));
+        } else if (!known.items.equals(items)) {
+            violations.add(
+                    Violation.at(
+                            time,
+                            "all watchers report the same changes",
+                            String.format(
+                                    Locale.ROOT,
+                                    "revision %d at %s: %s; at %s: %s",
+                                    revision,
+                                    known.watcher,
+                                    known.items,
+                                    watcher,
+                                    items)));
+        }
+        notifyAll();
+    }
+
+    /**
+     * The store compacted revisions that the watcher had not reported yet. The watcher continues
+     * after them.
+     */
+    public synchronized void skipped(String watcher, long toRevision) {
+        positions.merge(watcher, toRevision, Math::max);
+        notifyAll();
+    }
+
+    /** The last revision that a watcher reported. */
+    public synchronized long position(String watcher) {
+        return positions.getOrDefault(watcher, FIRST_REVISION);
+    }
+
+    /** The last revision that any watcher reported. */
+    public synchronized long last() {
+        return FIRST_REVISION + revisions.size();
+    }
+
+    /** Waits until a watcher has reported a revision; returns false if that takes too long. */
+    public synchronized boolean await(String watcher, long revision, long millisMax)
+            throws InterruptedException {
+        long limit = System.nanoTime() + millisMax * 1_000_000;
+        while (position(watcher) < revision) {
+            long left = (limit - System.nanoTime()) / 1_000_000;
+            if (left <= 0) {
+                return false;
+            }
+            wait(left);
+        }
+        return true;
+    }
+
+    /** What a revision changed; empty if no watcher reported it. */
+    public synchronized List<KeyVersion> at(long revision) {
+        Reported reported = get(revision);
+        return reported == null ? List.of() : reported.items;
+    }
+
+    /** When the first watcher reported a revision. The change happened before that. */
+    public synchronized long reportedAt(long revision) {
+        Reported reported = get(revision);
+        return reported == null ? Long.MAX_VALUE : reported.time;
+    }
+
+    private @Nullable Reported get(long revision) {
+        long index = revision - FIRST_REVISION - 1;
+        return index < 0 || index >= revisions.size() ? null : revisions.get((int) index);
+    }
+}

@@ -1,0 +1,392 @@
+package dev.plinth.lab.torture.history;
+
+import dev.plinth.lab.torture.history.Operation.Change;
+import dev.plinth.lab.torture.history.Operation.Outcome;
+import java.util.ArrayDeque;
+import java.util.ArrayList;
+import java.util.Comparator;
+import java.util.Deque;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Locale;
+import java.util.Map;
+import java.util.NavigableMap;
+import java.util.TreeMap;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Checks whether a history is strictly serializable: whether the calls could have run one at a
+ * time, each at some moment between its begin and its end.
+ *
+ * <p>In general, this means searching through all possible orders. Here there is no need to search:
+ * every response names the revision at which it was given, and watchers report what each revision
+ * changed. So this class checks a single order, in time proportional to the length of the history.
+ * The order is by revision; within a revision, the write that created it comes first, then the
+ * reads by begin.
+ *
+ * <p>The order explains the history if
+ *
+ * <ol>
+ *   <li>every answered write changed at its revision exactly what it should change, and no other
+ *       write was given that revision;
+ *   <li>every change comes from an answered write, from a write of unknown outcome that had already
+ *       begun and explains no other change, or from the end of a lease;
+ *   <li>every read saw the store with all changes up to its revision, and every conditional write
+ *       saw it with all changes before its own;
+ *   <li>if one call ended before another began, the second one does not have a smaller revision,
+ *       and has a larger one if it is a write.
+ * </ol>
+ *
+ * <p>Rules 1 to 3 mean that a single store that runs the calls in this order gives the same
+ * answers. Rule 4 means that the order respects time: let {@code a} end before {@code b} begins. If
+ * the revision of {@code b} is larger, {@code a} comes first. If both are equal, {@code b} is a
+ * read, and {@code a} is either the write of that revision or a read that began earlier, so {@code
+ * a} comes first too. A write of unknown outcome has no end, so it only has to come after calls
+ * that ended before it began.
+ *
+ * <p>Conversely, every call that violates a rule broke a promise, since revisions are part of the
+ * responses.
+ */
+public final class StoreCheck {
+    /** Prefix of the keys that the client library's recipes write without recording their calls. */
+    public static final String UNRECORDED = "recipe/";
+
+    private static final String LINEARIZABLE = "calls are linearizable";
+    private static final String DURABLE = "an acknowledged write is kept";
+
+    private final ChangeLog log;
+    private final Violations violations;
+    private final List<Operation> operations;
+    private final RealTimeOrder realTime;
+
+    /** Answered writes by revision. */
+    private final Map<Long, Operation> writes = new HashMap<>();
+
+    /** The other writes by value, as indexes into {@link #operations}. */
+    private final Map<Long, Integer> unansweredByValue = new HashMap<>();
+
+    /** The other deletions by key, as indexes into {@link #operations}. */
+    private final Map<String, Deque<Integer>> unansweredDeletions = new HashMap<>();
+
+    private final Map<Long, Long> revisionOfValue = new HashMap<>();
+    private final NavigableMap<String, KeyVersion> store = new TreeMap<>();
+    private int lateWrites;
+    private long latestNanos;
+
+    /** Creates a check of a whole round. */
+    public StoreCheck(ChangeLog log, List<Operation> history, Violations violations) {
+        this.log = log;
+        this.violations = violations;
+        this.operations = new ArrayList<>(history);
+        this.operations.sort(Comparator.comparingLong(Operation::begin));
+        this.realTime = new RealTimeOrder(operations);
+    }
+
+    /**
+     * Number of writes that took effect after their client had been told that the outcome is
+     * unknown.
+     */
+    public int lateWrites() {
+        return lateWrites;
+    }
+
+    /** The longest delay of such a write. The true one may be longer. */
+    public long latestNanos() {
+        return latestNanos;
+    }
+
+    /** Checks the history and adds what is wrong to the violations. */
+    public void run() {
+        List<Operation> reads = new ArrayList<>();
+        for (int i = 0; i < operations.size(); i++) {
+            Operation each = operations.get(i);
+            if (each.outcome() == Outcome.DONE) {
+                checkTime(i);
+                if (each.isWrite()) {
+                    recordWrite(each);
+                } else {
+                    reads.add(each);
+                }
+            } else {
+                each.changes().forEach(recordUnanswered(i));
+            }
+        }
+        reads.sort(Comparator.comparingLong(Operation::revision));
+        int next = 0;
+        long last = log.last();
+        long newestBegin = 0;
+        for (long revision = ChangeLog.FIRST_REVISION; revision <= last; revision++) {
+            if (revision > ChangeLog.FIRST_REVISION) {
+                apply(revision, newestBegin);
+            }
+            Operation write = writes.get(revision);
+            if (write != null) {
+                newestBegin = Math.max(newestBegin, write.begin());
+            }
+            for (; next < reads.size() && reads.get(next).revision() <= revision; next++) {
+                checkObservations(reads.get(next));
+                newestBegin = Math.max(newestBegin, reads.get(next).begin());
+            }
+        }
+        for (Operation read : reads.subList(next, reads.size())) {
+            violations.add(
+                    Violation.of(
+                            DURABLE,
+                            String.format(
+                                    Locale.ROOT,
+                                    "the answer names revision %d, but the last revision is %d",
+                                    read.revision(),
+                                    last),
+                            read));
+        }
+    }
+
+    private void recordWrite(Operation write) {
+        Operation other = writes.putIfAbsent(write.revision(), write);
+        if (other != null) {
+            violations.add(
+                    Violation.of(
+                            LINEARIZABLE, "two writes were given the same revision", other, write));
+        }
+        if (write.revision() > log.last()) {
+            violations.add(
+                    Violation.of(
+                            DURABLE,
+                            "no watcher reported it; the last revision is " + log.last(),
+                            write));
+        }
+    }
+
+    private java.util.function.Consumer<Change> recordUnanswered(int index) {
+        return change -> {
+            if (change.isDeletion()) {
+                unansweredDeletions
+                        .computeIfAbsent(change.key(), _ -> new ArrayDeque<>())
+                        .add(index);
+            } else {
+                unansweredByValue.put(change.value(), index);
+            }
+        };
+    }
+
+    /** Rule 4. */
+    private void checkTime(int index) {
+        Operation each = operations.get(index);
+        Operation before = realTime.newestBefore(index);
+        if (before == null || each.mayBeStale()) {
+            return;
+        }
+        if (each.revision() < before.revision()) {
+            violations.add(
+                    Violation.of(
+                            LINEARIZABLE,
+                            each.isWrite()
+                                    ? "a write was placed before a call that had already ended"
+                                    : "stale read: it returned an older state than a call that had"
+                                            + " ended before it began",
+                            before,
+                            each));
+        } else if (each.isWrite() && each.revision() == before.revision()) {
+            violations.add(
+                    Violation.of(
+                            LINEARIZABLE,
+                            "the revision of a write was seen before the write began",
+                            before,
+                            each));
+        }
+    }
+
+    /** Checks rules 1 and 2 for a revision, and applies its changes to the store. */
+    private void apply(long revision, long newestBegin) {
+        List<KeyVersion> events = log.at(revision);
+        Operation write = writes.get(revision);
+        if (write == null) {
+            write = origin(revision, events, newestBegin);
+        }
+        if (write != null) {
+            checkObservations(write);
+            if (!isAllOf(write.changes(), events)) {
+                violations.add(
+                        Violation.of(
+                                DURABLE,
+                                events.isEmpty()
+                                        ? "no watcher reported revision " + revision
+                                        : String.format(
+                                                Locale.ROOT,
+                                                "revision %d changed something else: %s",
+                                                revision,
+                                                events),
+                                write));
+            }
+        }
+        for (KeyVersion event : events) {
+            apply(event, revision, write);
+        }
+    }
+
+    private static boolean isAllOf(List<Change> changes, List<KeyVersion> events) {
+        return changes.size() == events.size()
+                && changes.stream().allMatch(change -> events.stream().anyMatch(change::matches));
+    }
+
+    private void apply(KeyVersion event, long revision, @Nullable Operation write) {
+        KeyVersion before = store.getOrDefault(event.key(), KeyVersion.absent(event.key()));
+        KeyVersion after =
+                event.exists()
+                        ? before.written(event.value(), revision, event.lease())
+                        : KeyVersion.deletion(event.key(), revision);
+        if (!event.equals(after) || (!event.exists() && !before.exists())) {
+            violations.add(
+                    violation(
+                            "revisions and versions have no gaps",
+                            "watchers reported %s after %s".formatted(event, before),
+                            revision,
+                            write));
+        }
+        if (event.exists()) {
+            store.put(event.key(), event);
+            // 0 stands for the empty value, which only the client library's recipes write, and more
+            // than once.
+            Long other =
+                    event.value() == 0
+                            ? null
+                            : revisionOfValue.putIfAbsent(event.value(), revision);
+            if (other != null && other != revision) {
+                violations.add(
+                        violation(
+                                "a write takes effect once",
+                                String.format(
+                                        Locale.ROOT,
+                                        "%s had already been written at revision %d",
+                                        event,
+                                        other),
+                                revision,
+                                write));
+            }
+        } else {
+            store.remove(event.key());
+        }
+    }
+
+    private Violation violation(
+            String promise, String text, long revision, @Nullable Operation write) {
+        return write == null
+                ? Violation.at(log.reportedAt(revision), promise, text)
+                : Violation.of(promise, text, write);
+    }
+
+    /**
+     * The unanswered write that made these changes. Null if a lease ended, or if nothing explains
+     * them.
+     */
+    private @Nullable Operation origin(long revision, List<KeyVersion> events, long newestBegin) {
+        if (!events.isEmpty() && events.getFirst().key().startsWith(UNRECORDED)) {
+            // The client library's recipes write these keys, and their calls are not in the
+            // history.
+            return null;
+        }
+        if (events.isEmpty()) {
+            violations.add(
+                    Violation.at(
+                            0,
+                            "a watch reports every change once, in order",
+                            "no watcher reported revision " + revision));
+            return null;
+        }
+        KeyVersion first = events.getFirst();
+        Integer index =
+                first.exists() ? unansweredByValue.get(first.value()) : deletion(first, revision);
+        if (index == null) {
+            if (!isEndOfLease(events)) {
+                violations.add(
+                        Violation.at(
+                                log.reportedAt(revision),
+                                LINEARIZABLE,
+                                String.format(
+                                        Locale.ROOT,
+                                        "nobody asked for the change at revision %d: %s",
+                                        revision,
+                                        events)));
+            }
+            return null;
+        }
+        Operation write = operations.get(index);
+        if (write.outcome() == Outcome.REFUSED) {
+            violations.add(
+                    Violation.of(
+                            "a refused write never takes effect",
+                            "it took effect at revision " + revision,
+                            write));
+        }
+        Operation before = realTime.newestBefore(index);
+        if (before != null && before.revision() >= revision) {
+            violations.add(
+                    Violation.of(
+                            LINEARIZABLE,
+                            String.format(
+                                    Locale.ROOT,
+                                    "a write took effect at revision %d, which was seen before it began",
+                                    revision),
+                            before,
+                            write));
+        }
+        recordDelay(write, newestBegin);
+        return write;
+    }
+
+    /**
+     * A call with a smaller revision began at {@code newestBegin}, so the write took effect after
+     * that.
+     */
+    private void recordDelay(Operation write, long newestBegin) {
+        if (newestBegin > write.end()) {
+            lateWrites++;
+            latestNanos = Math.max(latestNanos, newestBegin - write.end());
+        }
+    }
+
+    /**
+     * Finds an unanswered deletion of the key that had begun by then. If there are several, any of
+     * them will do: each could also explain any later deletion.
+     */
+    private @Nullable Integer deletion(KeyVersion event, long revision) {
+        Deque<Integer> candidates = unansweredDeletions.get(event.key());
+        if (candidates == null) {
+            return null;
+        }
+        for (Integer index : candidates) {
+            Operation before = realTime.newestBefore(index);
+            if (operations.get(index).outcome() == Outcome.UNKNOWN
+                    && (before == null || before.revision() < revision)) {
+                candidates.remove(index);
+                return index;
+            }
+        }
+        return null;
+    }
+
+    private boolean isEndOfLease(List<KeyVersion> events) {
+        long lease = 0;
+        for (KeyVersion event : events) {
+            KeyVersion before = store.get(event.key());
+            if (event.exists() || before == null || before.lease() == 0) {
+                return false;
+            }
+            if (lease != 0 && before.lease() != lease) {
+                return false;
+            }
+            lease = before.lease();
+        }
+        return true;
+    }
+
+    /** Rule 3. */
+    private void checkObservations(Operation operation) {
+        for (Observation observation : operation.observations()) {
+            String contradiction = observation.contradiction(store);
+            if (contradiction != null) {
+                violations.add(Violation.of(LINEARIZABLE, contradiction, operation));
+            }
+        }
+    }
+}

@@ -1,0 +1,39 @@
+package dev.plinth.lab.torture.history;
+
+import java.util.List;
+import java.util.Locale;
+
+/**
+ * A promise of etcd that a member has broken.
+ *
+ * @param promise in a few words
+ * @param text what was seen
+ * @param time when it was noticed, in nanoseconds since the start of the round; the report shows
+ *     what happened around then
+ * @param operations calls that prove it
+ */
+public record Violation(String promise, String text, long time, List<Operation> operations) {
+    public static Violation of(String promise, String text, Operation... operations) {
+        long time = 0;
+        for (Operation each : operations) {
+            time = Math.max(time, each.end());
+        }
+        return new Violation(promise, text, time, List.of(operations));
+    }
+
+    public static Violation at(long time, String promise, String text) {
+        return new Violation(promise, text, time, List.of());
+    }
+
+    @Override
+    public String toString() {
+        StringBuilder all =
+                new StringBuilder(
+                        String.format(
+                                Locale.ROOT, "%s (at %.3f s): %s", promise, time / 1e9, text));
+        for (Operation each : operations) {
+            all.append("\n    ").append(each);
+        }
+        return all.toString();
+    }
+}

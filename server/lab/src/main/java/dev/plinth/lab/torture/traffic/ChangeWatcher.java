@@ -1,0 +1,136 @@
+package dev.plinth.lab.torture.traffic;
+
+import dev.plinth.client.EtcdException;
+import dev.plinth.client.KeyRange;
+import dev.plinth.client.PlinthClient;
+import dev.plinth.client.WatchCursor;
+import dev.plinth.client.WatchItem;
+import dev.plinth.client.WatchSignal;
+import dev.plinth.client.WatchSpec;
+import dev.plinth.lab.torture.cluster.TortureMember;
+import dev.plinth.lab.torture.history.ChangeLog;
+import dev.plinth.lab.torture.history.KeyVersion;
+import dev.plinth.lab.torture.history.Violation;
+import dev.plinth.lab.torture.history.Violations;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Locale;
+import java.util.function.LongSupplier;
+
+/**
+ * Watches all keys through one member from the first revision on, and fills the {@link ChangeLog}.
+ */
+public final class ChangeWatcher implements AutoCloseable {
+    private static final long RETRY_MILLIS = 50;
+
+    private final String member;
+    private final ChangeLog log;
+    private final Violations violations;
+    private final LongSupplier clock;
+    private final PlinthClient client;
+    private final Thread thread;
+    private volatile boolean isClosing;
+
+    public ChangeWatcher(
+            TortureMember member, ChangeLog log, Violations violations, LongSupplier clock) {
+        this.member = member.name();
+        this.log = log;
+        this.violations = violations;
+        this.clock = clock;
+        // No pings: if a busy machine answered one late, the client would reopen a watch that no
+        // fault has hit.
+        this.client =
+                PlinthClient.builder(member.endpoint())
+                        .checksHealth(false)
+                        .keepAlive(Duration.ZERO, Duration.ofSeconds(5))
+                        .build();
+        this.thread = Thread.ofVirtual().name("historian-" + member).start(this::run);
+    }
+
+    private void run() {
+        while (!isClosing) {
+            try (WatchCursor cursor =
+                    client.watches()
+                            .open(WatchSpec.of(KeyRange.all()).from(log.position(member) + 1))) {
+                while (true) {
+                    if (cursor.next() instanceof WatchSignal.Batch batch) {
+                        report(batch.items());
+                    }
+                }
+            } catch (EtcdException.Compacted e) {
+                compacted(e.compactRevision());
+            } catch (EtcdException e) {
+                if (!isClosing) {
+                    violations.add(
+                            Violation.at(
+                                    clock.getAsLong(),
+                                    "a watch stays open",
+                                    "the one at %s ended: %s".formatted(member, e.getMessage())));
+                    pause();
+                }
+            }
+        }
+    }
+
+    private void pause() {
+        try {
+            Thread.sleep(RETRY_MILLIS);
+        } catch (InterruptedException _) {
+            isClosing = true;
+        }
+    }
+
+    private void report(List<WatchItem> items) {
+        long time = clock.getAsLong();
+        int begin = 0;
+        while (begin < items.size()) {
+            long revision = items.get(begin).revision();
+            List<KeyVersion> changed = new ArrayList<>();
+            int next = begin;
+            for (; next < items.size() && items.get(next).revision() == revision; next++) {
+                changed.add(
+                        switch (items.get(next)) {
+                            case WatchItem.Put put -> KeyVersion.of(put.now());
+                            case WatchItem.Delete delete ->
+                                    KeyVersion.deletion(delete.key().utf8(), revision);
+                        });
+            }
+            log.reported(member, revision, changed, time);
+            begin = next;
+        }
+    }
+
+    /**
+     * Compaction stops at what the fastest historian has seen, which this one may not have. But if
+     * the revision that it needs next is still there, its watch must not end.
+     */
+    private void compacted(long compactRevision) {
+        long position = log.position(member);
+        if (compactRevision <= position + 1) {
+            violations.add(
+                    Violation.at(
+                            clock.getAsLong(),
+                            "a watch ends as compacted only if it missed changes",
+                            String.format(
+                                    Locale.ROOT,
+                                    "the watcher at %s had reported everything up to revision %d; revision %d was compacted",
+                                    member,
+                                    position,
+                                    compactRevision)));
+            pause();
+        }
+        log.skipped(member, Math.max(position, compactRevision - 1));
+    }
+
+    @Override
+    public void close() {
+        isClosing = true;
+        client.close();
+        try {
+            thread.join();
+        } catch (InterruptedException _) {
+            Thread.currentThread().interrupt();
+        }
+    }
+}

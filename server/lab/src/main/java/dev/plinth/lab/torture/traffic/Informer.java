@@ -1,0 +1,165 @@
+package dev.plinth.lab.torture.traffic;
+
+import dev.plinth.client.Bytes;
+import dev.plinth.client.EtcdException;
+import dev.plinth.client.PlinthClient;
+import dev.plinth.client.WatchCursor;
+import dev.plinth.client.WatchItem;
+import dev.plinth.client.WatchSignal;
+import dev.plinth.client.WatchSpec;
+import dev.plinth.lab.torture.cluster.TortureMember;
+import dev.plinth.lab.torture.history.ChangeLog;
+import dev.plinth.lab.torture.history.KeyVersion;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Locale;
+import java.util.Optional;
+
+/**
+ * Lists the keys with a prefix and then watches them, as Kubernetes' controllers do. Starts over if
+ * the history that it still needs was compacted. Its watches must report the same changes of these
+ * keys as the {@link ChangeLog}.
+ */
+final class Informer implements AutoCloseable {
+    private static final String COMPLETE = "a watch reports every change once, in order";
+    private static final Duration CALL_LIMIT = Duration.ofSeconds(5);
+    private static final long RETRY_MILLIS = 100;
+
+    /** How long a watch may take to catch up when nothing changes any more. */
+    private static final long QUIET_NANOS = Duration.ofMinutes(3).toNanos();
+
+    /**
+     * If members keep at least this many log entries for slow followers, a follower needs a
+     * snapshot only after a fault.
+     */
+    private static final int CATCH_UP_ENTRIES_MIN = 1_000;
+
+    private final TrafficContext stage;
+    private final TortureMember member;
+    private final String prefix;
+    private final PlinthClient client;
+    private final RecordingClient caller;
+    private final WatchPeriods periods = new WatchPeriods();
+    private final Thread thread;
+    private volatile boolean isClosing;
+
+    Informer(TrafficContext stage, TortureMember member, String prefix) {
+        this.stage = stage;
+        this.member = member;
+        this.prefix = prefix;
+        // No pings: if a busy machine answered one late, the client would reopen a watch that no
+        // fault has hit.
+        this.client =
+                PlinthClient.builder(member.endpoint())
+                        .checksHealth(false)
+                        .keepAlive(Duration.ZERO, CALL_LIMIT)
+                        .defaultDeadline(CALL_LIMIT)
+                        .build();
+        this.caller = stage.callers().apply(member, client);
+        this.thread = Thread.ofVirtual().name("informer-" + member).start(this::run);
+    }
+
+    private void run() {
+        try {
+            while (!isClosing) {
+                Optional<List<KeyVersion>> listed = caller.list(prefix);
+                if (listed.isPresent()) {
+                    watch(caller.history().getLast().revision());
+                }
+                Thread.sleep(RETRY_MILLIS);
+            }
+        } catch (InterruptedException _) {
+            Thread.currentThread().interrupt();
+        }
+    }
+
+    private void watch(long revision) {
+        periods.begin(revision);
+        long opened = stage.clock().getAsLong();
+        WatchSpec spec = WatchSpec.prefix(Bytes.of(prefix)).from(revision + 1);
+        try (WatchCursor cursor = client.watches().open(spec)) {
+            while (true) {
+                if (cursor.next() instanceof WatchSignal.Batch batch) {
+                    periods.reported(batch.items().stream().map(Informer::item).toList());
+                }
+            }
+        } catch (EtcdException.Compacted e) {
+            compacted(opened, e.compactRevision());
+        } catch (EtcdException e) {
+            if (!isClosing) {
+                stage.broken(
+                        "a watch stays open",
+                        "the watch of %s at %s ended: %s"
+                                .formatted(prefix, member, e.getMessage()));
+            }
+        }
+    }
+
+    private static KeyVersion item(WatchItem item) {
+        return switch (item) {
+            case WatchItem.Put put -> KeyVersion.of(put.now());
+            case WatchItem.Delete delete ->
+                    KeyVersion.deletion(delete.key().utf8(), delete.revision());
+        };
+    }
+
+    /**
+     * A watch that was never interrupted has missed nothing, even if its keys have not changed for
+     * long, so compaction must not end it. Faults interrupt watches, and so does a snapshot that
+     * the leader sends to a slow follower.
+     */
+    private void compacted(long opened, long revision) {
+        boolean isSteady =
+                stage.members().size() == 1
+                        || stage.limits().catchUpEntries() >= CATCH_UP_ENTRIES_MIN;
+        long now = stage.clock().getAsLong();
+        if (isSteady && !stage.disturbances().isAnyBetween(opened, now)) {
+            stage.broken(
+                    "a watch ends as compacted only if it missed changes",
+                    String.format(
+                            Locale.ROOT,
+                            "the watch of %s at %s was open since %.1f s without a fault, and the compaction of revision %d ended it",
+                            prefix,
+                            member,
+                            opened / 1e9,
+                            revision));
+        }
+    }
+
+    /**
+     * Compares what the watches reported with the log. Call it when the log is complete and nothing
+     * changes any more.
+     */
+    void check() throws InterruptedException {
+        String difference = periods.difference(this::changesSince, QUIET_NANOS);
+        if (difference != null) {
+            stage.broken(
+                    COMPLETE, "the watch of %s at %s %s".formatted(prefix, member, difference));
+        }
+    }
+
+    private List<KeyVersion> changesSince(long revision) {
+        List<KeyVersion> changes = new ArrayList<>();
+        long last = stage.log().last();
+        for (long each = revision + 1; each <= last; each++) {
+            for (KeyVersion item : stage.log().at(each)) {
+                if (item.key().startsWith(prefix)) {
+                    changes.add(item);
+                }
+            }
+        }
+        return changes;
+    }
+
+    @Override
+    public void close() {
+        isClosing = true;
+        client.close();
+        try {
+            thread.join();
+        } catch (InterruptedException _) {
+            Thread.currentThread().interrupt();
+        }
+    }
+}

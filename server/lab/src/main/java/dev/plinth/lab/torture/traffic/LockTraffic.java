@@ -1,0 +1,103 @@
+package dev.plinth.lab.torture.traffic;
+
+import dev.plinth.client.Bytes;
+import dev.plinth.client.EtcdException;
+import dev.plinth.client.recipes.Mutex;
+import dev.plinth.client.recipes.Session;
+import dev.plinth.client.recipes.SessionLostException;
+import dev.plinth.lab.torture.history.StoreCheck;
+import java.time.Duration;
+import java.util.Locale;
+import java.util.Map;
+import java.util.Optional;
+import java.util.concurrent.ConcurrentHashMap;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Clients take turns with locks, using the client library's own recipe. Two clients must never hold
+ * the same lock while both have a session that is alive as far as they know. A step returns whether
+ * its calls were answered.
+ *
+ * <p>The recipe's calls are not in the recorded history, so the names of the locks have a prefix
+ * that the checks of the history leave out.
+ */
+final class LockTraffic implements Traffic {
+    private static final int LOCKS = 2;
+    private static final Duration SESSION = Duration.ofSeconds(4);
+    private static final Duration PATIENCE = Duration.ofSeconds(3);
+
+    /** A client notices the end of its session by a timer, which may be late. */
+    private static final long NOTICE_MILLIS = 1_500;
+
+    private final TrafficContext stage;
+    private final Map<Integer, Session> sessions = new ConcurrentHashMap<>();
+    private final Map<String, Holder> holders = new ConcurrentHashMap<>();
+
+    /** Who holds a lock, until it starts to release it. */
+    private record Holder(RecordingClient caller, Mutex.Held held, long since) {}
+
+    LockTraffic(TrafficContext stage) {
+        this.stage = stage;
+    }
+
+    @Override
+    public boolean step(RecordingClient caller) throws InterruptedException {
+        try {
+            Session session = session(caller);
+            String name = StoreCheck.UNRECORDED + "lock-" + caller.random().nextInt(LOCKS) + "/";
+            Optional<Mutex.Held> held = session.mutex(Bytes.of(name)).tryLock(PATIENCE);
+            if (held.isPresent()) {
+                hold(caller, name, held.get());
+            }
+            return true;
+        } catch (EtcdException | SessionLostException _) {
+            Session failed = sessions.remove(caller.number());
+            if (failed != null) {
+                // Its lease expires, so that others get the locks that it may still have.
+                failed.orphan();
+            }
+            return false;
+        }
+    }
+
+    private Session session(RecordingClient caller) {
+        Session known = sessions.get(caller.number());
+        if (known != null && known.isAlive()) {
+            return known;
+        }
+        Session opened = Session.open(caller.client(), SESSION);
+        sessions.put(caller.number(), opened);
+        return opened;
+    }
+
+    private void hold(RecordingClient caller, String name, Mutex.Held held)
+            throws InterruptedException {
+        Holder mine = new Holder(caller, held, caller.now());
+        @Nullable Holder other = holders.put(name, mine);
+        if (other != null && other.held.isHeld()) {
+            Thread.sleep(NOTICE_MILLIS);
+            if (other.held.isHeld() && held.isHeld()) {
+                stage.broken(
+                        "a lock has one holder",
+                        String.format(
+                                Locale.ROOT,
+                                "clients %d (since %.3f s) and %d (since %.3f s) have %s",
+                                other.caller.number(),
+                                other.since / 1e9,
+                                caller.number(),
+                                mine.since / 1e9,
+                                name));
+            }
+        }
+        // Do some work under the lock.
+        String key = "guarded/" + name.substring(StoreCheck.UNRECORDED.length());
+        var _ = caller.get(key).map(_ -> caller.put(key, RecordingClient.NO_LEASE));
+        holders.remove(name, mine);
+        held.close();
+    }
+
+    @Override
+    public void close() {
+        sessions.values().forEach(Session::orphan);
+    }
+}

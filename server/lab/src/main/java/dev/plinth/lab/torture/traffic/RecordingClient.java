@@ -1,0 +1,384 @@
+package dev.plinth.lab.torture.traffic;
+
+import dev.plinth.client.Bytes;
+import dev.plinth.client.Cmp;
+import dev.plinth.client.Delete;
+import dev.plinth.client.EtcdException;
+import dev.plinth.client.PlinthClient;
+import dev.plinth.client.Put;
+import dev.plinth.client.Range;
+import dev.plinth.client.RangeResult;
+import dev.plinth.client.Reason;
+import dev.plinth.client.Txn;
+import dev.plinth.client.TxnResult;
+import dev.plinth.lab.torture.history.KeyVersion;
+import dev.plinth.lab.torture.history.NumberedValues;
+import dev.plinth.lab.torture.history.Observation;
+import dev.plinth.lab.torture.history.Operation;
+import dev.plinth.lab.torture.history.Operation.Change;
+import dev.plinth.lab.torture.history.Operation.Outcome;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Locale;
+import java.util.Optional;
+import java.util.function.LongSupplier;
+import java.util.function.ToLongFunction;
+import java.util.random.RandomGenerator;
+
+/**
+ * A client that talks to one member. It makes one call at a time and records each one: what the
+ * client saw, and what the call should change. Not thread-safe.
+ */
+public final class RecordingClient {
+    /** For keys that stay until they are deleted. */
+    static final long NO_LEASE = 0;
+
+    /** Gives each client its own range of write numbers. */
+    private static final long CLIENT_STEP = 1_000_000_000_000L;
+
+    private final int number;
+    private final String member;
+    private final PlinthClient client;
+    private final RandomGenerator random;
+    private final LongSupplier clock;
+    private final List<Operation> history = new ArrayList<>();
+    private long lastValue;
+
+    /**
+     * Creates a client.
+     *
+     * @param number 1 for the first
+     * @param clock nanoseconds since the start of the round
+     */
+    public RecordingClient(
+            int number,
+            String member,
+            PlinthClient client,
+            RandomGenerator random,
+            LongSupplier clock) {
+        this.number = number;
+        this.member = member;
+        this.client = client;
+        this.random = random;
+        this.clock = clock;
+        this.lastValue = number * CLIENT_STEP;
+    }
+
+    @FunctionalInterface
+    private interface Call<T> {
+        T send();
+    }
+
+    int number() {
+        return number;
+    }
+
+    PlinthClient client() {
+        return client;
+    }
+
+    RandomGenerator random() {
+        return random;
+    }
+
+    /** Nanoseconds since the start of the round. */
+    long now() {
+        return clock.getAsLong();
+    }
+
+    /** All calls so far. Read it only after the last call. */
+    public List<Operation> history() {
+        return history;
+    }
+
+    /** Whether the item is the result of this client's last write. */
+    boolean hasWritten(KeyVersion item) {
+        return item.value() == lastValue;
+    }
+
+    /** Reads a key; empty if no response came. */
+    Optional<KeyVersion> get(String key) {
+        return read(key, Range.key(Bytes.of(key)), "get " + key, false);
+    }
+
+    /** Reads a key from this member's own data, which may be stale. */
+    Optional<KeyVersion> getSerializable(String key) {
+        return read(key, Range.key(Bytes.of(key)).serializable(), "get --local " + key, true);
+    }
+
+    private Optional<KeyVersion> read(String key, Range range, String what, boolean mayBeStale) {
+        return call(
+                what,
+                List.of(),
+                List.of(),
+                () -> client.kv().range(range),
+                (result, begin) -> {
+                    KeyVersion item = only(key, result);
+                    recordSuccess(
+                            what,
+                            begin,
+                            result.header().revision(),
+                            mayBeStale,
+                            seen(item),
+                            List.of());
+                    return item;
+                });
+    }
+
+    private static KeyVersion only(String key, RangeResult result) {
+        return result.items().isEmpty()
+                ? KeyVersion.absent(key)
+                : KeyVersion.of(result.items().getFirst());
+    }
+
+    private static List<Observation> seen(KeyVersion item) {
+        return List.of(new Observation.Key(item));
+    }
+
+    /** Lists all keys with a prefix; empty if no response came. */
+    public Optional<List<KeyVersion>> list(String prefix) {
+        String what = "list " + prefix;
+        return call(
+                what,
+                List.of(),
+                List.of(),
+                () -> client.kv().range(Range.prefix(Bytes.of(prefix))),
+                (result, begin) -> {
+                    List<KeyVersion> items = result.items().stream().map(KeyVersion::of).toList();
+                    Observation observation =
+                            new Observation.Keys(prefix, items.size(), Observation.digest(items));
+                    recordSuccess(
+                            what,
+                            begin,
+                            result.header().revision(),
+                            false,
+                            List.of(observation),
+                            List.of());
+                    return items;
+                });
+    }
+
+    /** Writes a key; returns false if no response came. */
+    boolean put(String key, long lease) {
+        long value = ++lastValue;
+        List<Change> changes = List.of(new Change(key, value, lease));
+        String what = "put " + key + " = #" + value;
+        return write(
+                what,
+                changes,
+                () -> client.kv().put(Put.of(Bytes.of(key), NumberedValues.of(value)).lease(lease)),
+                result -> result.header().revision());
+    }
+
+    /** Writes several keys in one transaction; returns false if no response came. */
+    boolean putAll(List<String> keys) {
+        List<Change> changes = new ArrayList<>();
+        List<Put> puts = new ArrayList<>();
+        for (String key : keys) {
+            long value = ++lastValue;
+            changes.add(new Change(key, value, 0));
+            puts.add(Put.of(Bytes.of(key), NumberedValues.of(value)));
+        }
+        String what =
+                String.format(Locale.ROOT, "put %d keys from %s on", keys.size(), keys.getFirst());
+        return write(
+                what,
+                changes,
+                () -> client.kv().txn(Txn.of(puts.toArray(Put[]::new))),
+                result -> result.header().revision());
+    }
+
+    /** Sends a write without conditions. Returns whether the server confirmed it. */
+    private <T> boolean write(
+            String what, List<Change> changes, Call<T> call, ToLongFunction<T> revision) {
+        return call(
+                        what,
+                        List.of(),
+                        changes,
+                        call,
+                        (result, begin) -> {
+                            recordSuccess(
+                                    what,
+                                    begin,
+                                    revision.applyAsLong(result),
+                                    false,
+                                    List.of(),
+                                    changes);
+                            return true;
+                        })
+                .orElse(false);
+    }
+
+    /** Deletes a key; returns false if no response came. */
+    boolean delete(String key) {
+        List<Change> changes = List.of(new Change(key, 0, 0));
+        String what = "delete " + key;
+        return call(
+                        what,
+                        List.of(),
+                        changes,
+                        () -> client.kv().delete(Bytes.of(key)),
+                        (result, begin) -> {
+                            boolean existed = result.deleted() > 0;
+                            recordSuccess(
+                                    what,
+                                    begin,
+                                    result.header().revision(),
+                                    false,
+                                    existed ? List.of() : seen(KeyVersion.absent(key)),
+                                    existed ? changes : List.of());
+                            return true;
+                        })
+                .orElse(false);
+    }
+
+    /**
+     * Writes a key if it has not changed since it was seen, and reads it otherwise.
+     *
+     * @return the key as it is now; empty if no response came
+     */
+    Optional<KeyVersion> replace(KeyVersion seen, long lease) {
+        long value = ++lastValue;
+        return sendConditional(
+                seen,
+                new Change(seen.key(), value, lease),
+                Put.of(Bytes.of(seen.key()), NumberedValues.of(value)).lease(lease));
+    }
+
+    /**
+     * Deletes a key if it has not changed since it was seen, and reads it otherwise. Returns the
+     * same as {@link #replace}.
+     */
+    Optional<KeyVersion> remove(KeyVersion seen) {
+        return sendConditional(
+                seen, new Change(seen.key(), 0, 0), Delete.key(Bytes.of(seen.key())));
+    }
+
+    private Optional<KeyVersion> sendConditional(
+            KeyVersion seen, Change change, dev.plinth.client.Op op) {
+        String key = seen.key();
+        Bytes name = Bytes.of(key);
+        String what =
+                String.format(
+                        Locale.ROOT,
+                        "if %s is of revision %d, %s",
+                        key,
+                        seen.modRevision(),
+                        change.isDeletion() ? "delete it" : "put #" + change.value());
+        Txn txn =
+                Txn.when(Cmp.modRevision(name).is(seen.modRevision()))
+                        .then(op)
+                        .orElse(Range.key(name));
+        return call(
+                what,
+                seen(seen),
+                List.of(change),
+                () -> client.kv().txn(txn),
+                (result, begin) -> recordConditional(seen, change, what, begin, result));
+    }
+
+    private KeyVersion recordConditional(
+            KeyVersion seen, Change change, String what, long begin, TxnResult result) {
+        long revision = result.header().revision();
+        if (result.succeeded()) {
+            boolean isChange = seen.exists() || !change.isDeletion();
+            recordSuccess(
+                    what,
+                    begin,
+                    revision,
+                    false,
+                    seen(seen),
+                    isChange ? List.of(change) : List.of());
+            return change.isDeletion()
+                    ? KeyVersion.absent(seen.key())
+                    : seen.written(change.value(), revision, change.lease());
+        }
+        KeyVersion current = only(seen.key(), result.range(0));
+        recordSuccess(
+                what,
+                begin,
+                revision,
+                false,
+                List.of(
+                        new Observation.Key(current),
+                        new Observation.ChangedSince(seen.key(), seen.modRevision())),
+                List.of());
+        return current;
+    }
+
+    @FunctionalInterface
+    private interface ResponseHandler<T, R> {
+        R handle(T response, long begin);
+    }
+
+    /**
+     * Sends a call and records it.
+     *
+     * @param observations what must have been true if the call took effect without a response
+     * @param changes what the call changed in that case
+     */
+    private <T, R> Optional<R> call(
+            String what,
+            List<Observation> observations,
+            List<Change> changes,
+            Call<T> call,
+            ResponseHandler<T, R> onResponse) {
+        long begin = now();
+        T response;
+        try {
+            response = call.send();
+        } catch (EtcdException e) {
+            recordFailure(what, begin, observations, changes, e);
+            return Optional.empty();
+        }
+        return Optional.of(onResponse.handle(response, begin));
+    }
+
+    private void recordSuccess(
+            String what,
+            long begin,
+            long revision,
+            boolean mayBeStale,
+            List<Observation> observations,
+            List<Change> changes) {
+        history.add(
+                new Operation(
+                        number,
+                        member,
+                        what,
+                        begin,
+                        now(),
+                        Outcome.DONE,
+                        revision,
+                        mayBeStale,
+                        observations,
+                        changes,
+                        ""));
+    }
+
+    private void recordFailure(
+            String what,
+            long begin,
+            List<Observation> observations,
+            List<Change> changes,
+            EtcdException failure) {
+        // The write that exceeds the quota takes effect although the server answers "no space".
+        boolean mayTakeEffect =
+                failure instanceof EtcdException.OutcomeUnknown
+                        || failure instanceof EtcdException.Cancelled
+                        || failure.reason() == Reason.NO_SPACE;
+        history.add(
+                new Operation(
+                        number,
+                        member,
+                        what,
+                        begin,
+                        now(),
+                        mayTakeEffect ? Outcome.UNKNOWN : Outcome.REFUSED,
+                        0,
+                        false,
+                        observations,
+                        changes,
+                        failure.code() + ": " + failure.getMessage()));
+    }
+}

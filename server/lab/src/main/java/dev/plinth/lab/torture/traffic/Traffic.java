@@ -1,0 +1,23 @@
+package dev.plinth.lab.torture.traffic;
+
+/** What the clients of a round do. All clients share one instance. */
+public interface Traffic extends AutoCloseable {
+    /**
+     * Makes one or a few calls and waits for the responses.
+     *
+     * @return whether they were answered
+     */
+    boolean step(RecordingClient caller) throws InterruptedException;
+
+    /**
+     * Waits for what must finish on its own, once all faults are over and no client makes calls.
+     */
+    default void settle(RecordingClient caller) throws InterruptedException {}
+
+    /** Checks what only this traffic knows. The change log is complete by then. */
+    default void check() throws InterruptedException {}
+
+    /** Stops whatever this traffic started. */
+    @Override
+    default void close() {}
+}

@@ -1,0 +1,32 @@
+package dev.plinth.lab.torture.traffic;
+
+import dev.plinth.client.PlinthClient;
+import dev.plinth.lab.torture.cluster.MemberLimits;
+import dev.plinth.lab.torture.cluster.TortureMember;
+import dev.plinth.lab.torture.faults.FaultLog;
+import dev.plinth.lab.torture.history.ChangeLog;
+import dev.plinth.lab.torture.history.Violation;
+import dev.plinth.lab.torture.history.Violations;
+import java.util.List;
+import java.util.function.BiFunction;
+import java.util.function.LongSupplier;
+
+/**
+ * Everything that the traffic of a round works with.
+ *
+ * @param clock nanoseconds since the start of the round
+ * @param callers creates a caller whose calls are checked together with all others
+ */
+public record TrafficContext(
+        List<TortureMember> members,
+        MemberLimits limits,
+        ChangeLog log,
+        Violations violations,
+        FaultLog disturbances,
+        LongSupplier clock,
+        BiFunction<TortureMember, PlinthClient, RecordingClient> callers) {
+    /** Reports a violation that was noticed just now. */
+    void broken(String promise, String text) {
+        violations.add(Violation.at(clock.getAsLong(), promise, text));
+    }
+}

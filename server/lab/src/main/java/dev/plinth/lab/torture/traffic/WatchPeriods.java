@@ -1,0 +1,70 @@
+package dev.plinth.lab.torture.traffic;
+
+import dev.plinth.lab.torture.history.KeyVersion;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.concurrent.TimeUnit;
+import java.util.function.LongFunction;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * What the watches of one {@link Informer} reported. Each watch is a period: it starts after the
+ * revision of a list and ends with the next list. Thread-safe.
+ */
+final class WatchPeriods {
+    private record Period(long revision, List<KeyVersion> reported) {}
+
+    private final List<Period> periods = new ArrayList<>();
+
+    /** A watch starts after a revision. The previous watch ends. */
+    synchronized void begin(long revision) {
+        periods.add(new Period(revision, new ArrayList<>()));
+        notifyAll();
+    }
+
+    /** The current watch reported changes. */
+    synchronized void reported(List<KeyVersion> items) {
+        periods.getLast().reported.addAll(items);
+        notifyAll();
+    }
+
+    /**
+     * Compares what was reported with what happened. Waits for the current watch to report
+     * everything; if it ends meanwhile, the next one has to.
+     *
+     * @param changes all changes after a revision
+     * @param limitNanos how long a watch may take to report everything
+     * @return the first difference; null if there is none
+     */
+    synchronized @Nullable String difference(
+            LongFunction<List<KeyVersion>> changes, long limitNanos) throws InterruptedException {
+        for (int number = 0; number < periods.size(); number++) {
+            Period period = periods.get(number);
+            List<KeyVersion> all = changes.apply(period.revision);
+            long deadline = System.nanoTime() + limitNanos;
+            long left = limitNanos;
+            while (isCurrent(number) && period.reported.size() < all.size() && left > 0) {
+                TimeUnit.NANOSECONDS.timedWait(this, left);
+                left = deadline - System.nanoTime();
+            }
+            // A watch that has ended may lack the last changes, but must not report others.
+            int count = period.reported.size();
+            for (int i = 0; i < count; i++) {
+                if (i >= all.size() || !period.reported.get(i).equals(all.get(i))) {
+                    return "reported %s instead of %s"
+                            .formatted(
+                                    period.reported.get(i),
+                                    i < all.size() ? all.get(i) : "nothing");
+                }
+            }
+            if (isCurrent(number) && count < all.size()) {
+                return "did not report " + all.get(count);
+            }
+        }
+        return null;
+    }
+
+    private boolean isCurrent(int number) {
+        return number == periods.size() - 1;
+    }
+}

@@ -1,0 +1,79 @@
+package dev.plinth.lab.torture.cluster;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import dev.plinth.server.harness.LoopbackPorts;
+import java.io.IOException;
+import java.io.InputStream;
+import java.net.InetAddress;
+import java.net.ServerSocket;
+import java.net.Socket;
+import java.net.SocketTimeoutException;
+import java.nio.charset.StandardCharsets;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.Timeout;
+
+/** Runs a proxy between a peer that sends its id and a member that listens. */
+@Timeout(30)
+class PeerProxyTest {
+    private static final String HEAD = "GET /raft HTTP/1.1\r\nX-Server-From: a1\r\n\r\n";
+
+    private final PeerLinks network = new PeerLinks();
+    private final ServerSocket member = new ServerSocket(0, 5, InetAddress.getLoopbackAddress());
+    private final int port = LoopbackPorts.free();
+    private final PeerProxy proxy = new PeerProxy(network, "m2", port, member.getLocalPort());
+
+    PeerProxyTest() throws IOException {
+        network.named("a1", "m1");
+    }
+
+    @AfterEach
+    void close() throws IOException {
+        proxy.close();
+        member.close();
+    }
+
+    private Socket peer() throws IOException {
+        Socket peer = new Socket(InetAddress.getLoopbackAddress(), port);
+        send(peer, HEAD);
+        return peer;
+    }
+
+    private static void send(Socket socket, String text) throws IOException {
+        socket.getOutputStream().write(text.getBytes(StandardCharsets.US_ASCII));
+    }
+
+    private static String read(InputStream in, int length) throws IOException {
+        return new String(in.readNBytes(length), StandardCharsets.US_ASCII);
+    }
+
+    @Test
+    void forwardsBytesBothWays() throws IOException {
+        try (Socket peer = peer();
+                Socket taken = member.accept()) {
+            assertThat(read(taken.getInputStream(), HEAD.length())).isEqualTo(HEAD);
+            send(taken, "answer");
+            assertThat(read(peer.getInputStream(), 6)).isEqualTo("answer");
+        }
+    }
+
+    @Test
+    void dataSentOverACutLinkArrivesWhenTheLinkHeals() throws IOException {
+        try (Socket peer = peer();
+                Socket taken = member.accept()) {
+            assertThat(read(taken.getInputStream(), HEAD.length())).isEqualTo(HEAD);
+            network.cut("m1", "m2");
+            send(peer, "late");
+            // The link in the other direction is open.
+            send(taken, "answer");
+            assertThat(read(peer.getInputStream(), 6)).isEqualTo("answer");
+            taken.setSoTimeout(100);
+            org.assertj.core.api.Assertions.assertThatThrownBy(() -> taken.getInputStream().read())
+                    .isInstanceOf(SocketTimeoutException.class);
+            network.heal("m1", "m2");
+            taken.setSoTimeout(0);
+            assertThat(read(taken.getInputStream(), 4)).isEqualTo("late");
+        }
+    }
+}

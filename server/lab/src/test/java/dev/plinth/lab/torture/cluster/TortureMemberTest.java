@@ -1,0 +1,81 @@
+package dev.plinth.lab.torture.cluster;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import dev.plinth.server.harness.LoopbackPorts;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.List;
+import java.util.concurrent.CompletableFuture;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.Timeout;
+import org.junit.jupiter.api.io.TempDir;
+
+/**
+ * A member that exits on its own. Its program is a shell that waits until the test opens a pipe,
+ * complains about a full disk, prints a long stack trace as etcd does, and exits.
+ */
+@Timeout(value = 60, threadMode = Timeout.ThreadMode.SEPARATE_THREAD)
+class TortureMemberTest {
+    private static final String SCRIPT =
+            "cat \"$0\"; echo no space left on device; seq 100; : >\"$0.done\"; exit 1";
+
+    @TempDir private Path folder = Path.of("");
+
+    private final CompletableFuture<String> death = new CompletableFuture<>();
+    private Path pipe = Path.of("");
+    private ProcessGuardian guardian;
+    private TortureMember member;
+
+    @BeforeEach
+    void start() throws IOException, InterruptedException {
+        pipe = folder.resolve("pipe");
+        assertThat(new ProcessBuilder("mkfifo", pipe + "", pipe + ".done").start().waitFor())
+                .isZero();
+        MemberProgram program =
+                new MemberProgram(
+                        "shell", List.of("/bin/sh", "-c", SCRIPT, pipe.toString()), "", "");
+        guardian = new ProcessGuardian();
+        int port = LoopbackPorts.free(3);
+        member = new TortureMember("m1", folder, port, program, guardian, null, death::complete);
+        member.start(List.of(member), "new", List.of());
+    }
+
+    @AfterEach
+    void stop() throws IOException {
+        member.close();
+        guardian.close();
+    }
+
+    /** Lets the waiting process continue, and returns when it has written its last line. */
+    private void letProcessExit() throws IOException {
+        Files.newOutputStream(pipe).close();
+        Files.newInputStream(Path.of(pipe + ".done")).close();
+    }
+
+    @Test
+    void isRestartedIfItExitsWhenTheDiskHasSpaceAgain() throws IOException {
+        member.fillDisk();
+        member.emptyDisk();
+        member.startIfEnded();
+        letProcessExit();
+        // Only a second process can open the pipe now. Its disk has never been full.
+        letProcessExit();
+        assertThat(death.join()).contains("exit code 1", "100");
+    }
+
+    @Test
+    void isRestartedWhenTheDiskHasSpaceAgain() throws IOException, InterruptedException {
+        member.fillDisk();
+        letProcessExit();
+        member.emptyDisk();
+        member.startIfEnded();
+        assertThat(member.runs()).isTrue();
+        assertThat(member.stop(Duration.ofMinutes(1))).isTrue();
+        assertThat(death).isNotDone();
+    }
+}
