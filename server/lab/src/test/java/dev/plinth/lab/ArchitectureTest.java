@@ -7,6 +7,7 @@ import static com.tngtech.archunit.library.dependencies.SlicesRuleDefinition.sli
 import com.tngtech.archunit.core.domain.JavaClasses;
 import com.tngtech.archunit.core.importer.ClassFileImporter;
 import com.tngtech.archunit.core.importer.ImportOption;
+import java.util.List;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Test;
 
@@ -31,7 +32,9 @@ class ArchitectureTest {
                                 "dev.plinth.server",
                                 "dev.plinth.client",
                                 "dev.plinth.report",
-                                "dev.plinth.tools");
+                                "dev.plinth.tools",
+                                "dev.plinth.proxy",
+                                "dev.plinth.lab");
     }
 
     @Test
@@ -123,6 +126,7 @@ class ArchitectureTest {
                         "io.grpc..",
                         "java.nio.file..",
                         "dev.plinth.server.api",
+                        "dev.plinth.server.call",
                         "dev.plinth.server.boot")
                 .check(all);
     }
@@ -148,6 +152,85 @@ class ArchitectureTest {
                 .orShould()
                 .callMethod(Thread.class, "sleep", long.class)
                 .check(all);
+    }
+
+    private static void forbid(List<String> from, String... to) {
+        noClasses()
+                .that()
+                .resideInAnyPackage(from.toArray(String[]::new))
+                .should()
+                .dependOnClassesThat()
+                .resideInAnyPackage(to)
+                .check(all);
+    }
+
+    @Test
+    void filesDoNotKnowTheNetwork() {
+        forbid(
+                List.of("dev.plinth.server.storage.."),
+                "io.netty..",
+                "dev.plinth.server.peer..",
+                "dev.plinth.server.socket",
+                "dev.plinth.server.api",
+                "dev.plinth.server.call",
+                "dev.plinth.server.listener",
+                "dev.plinth.server.gateway..");
+    }
+
+    @Test
+    void peersDoNotKnowTheClientServices() {
+        forbid(
+                List.of("dev.plinth.server.peer..", "dev.plinth.server.socket"),
+                "dev.plinth.server.api",
+                "dev.plinth.server.call",
+                "dev.plinth.server.concurrency",
+                "dev.plinth.server.listener",
+                "dev.plinth.server.gateway..");
+    }
+
+    @Test
+    void servicesDoNotKnowTheSockets() {
+        forbid(
+                List.of("dev.plinth.server.api", "dev.plinth.server.concurrency"),
+                "io.netty.channel..",
+                "dev.plinth.server.socket",
+                "dev.plinth.server.listener");
+    }
+
+    /** So no request runs through it. */
+    @Test
+    void noPartOfAMemberKnowsBoot() {
+        noClasses()
+                .that()
+                .resideInAPackage("dev.plinth.server..")
+                .and()
+                .resideOutsideOfPackages("dev.plinth.server.boot", "dev.plinth.server.training")
+                .should()
+                .dependOnClassesThat()
+                .resideInAPackage("dev.plinth.server.boot")
+                .check(all);
+    }
+
+    @Test
+    void serverAndToolsKnowNeitherProxiesNorLaboratory() {
+        forbid(
+                List.of("dev.plinth.server..", "dev.plinth.client..", "dev.plinth.tools.."),
+                "dev.plinth.proxy..",
+                "dev.plinth.lab..");
+        forbid(List.of("dev.plinth.server.."), "dev.plinth.tools..", "dev.plinth.client..");
+    }
+
+    /** They share only command lines, output, connections and local members with the tools. */
+    @Test
+    void proxiesAndLaboratoryKnowNeitherEtcdsToolsNorEachOther() {
+        forbid(
+                List.of("dev.plinth.proxy..", "dev.plinth.lab.."),
+                "dev.plinth.tools.ctl..",
+                "dev.plinth.tools.util..",
+                "dev.plinth.tools.bolt..",
+                "dev.plinth.tools.dump..");
+        forbid(List.of("dev.plinth.proxy.."), "dev.plinth.lab..");
+        forbid(List.of("dev.plinth.lab.."), "dev.plinth.proxy..");
     }
 
     /** Its module is not among those that {@code server/dist/assemble} puts into a release. */

@@ -1,6 +1,5 @@
 package dev.plinth.server.repair;
 
-import dev.plinth.server.boot.SelfRepair;
 import dev.plinth.server.member.LocalMember;
 import dev.plinth.server.observe.Log;
 import dev.plinth.server.peer.EnoughOthers;
@@ -12,7 +11,7 @@ import org.jspecify.annotations.Nullable;
 /**
  * Handles damage that is found while the member is running. As long as the others may need its
  * data, it continues with the damaged files and logs this. As soon as they do not, it marks itself
- * for a repair and restarts. {@link SelfRepair} then asks the others, who decide.
+ * for a repair and restarts. {@code SelfRepair} then asks the others, who decide.
  */
 public final class FoundDamage {
     private final LocalMember member;

@@ -1,6 +1,5 @@
 package dev.plinth.server.threads;
 
-import dev.plinth.server.boot.Bootstrap;
 import dev.plinth.server.observe.Log;
 import java.util.ArrayDeque;
 import java.util.Deque;
@@ -9,7 +8,7 @@ import java.util.concurrent.atomic.AtomicBoolean;
 /**
  * The running parts of a member. Stops them in the reverse order of their start.
  *
- * <p>{@link Bootstrap} adds parts as they start. So if the start fails halfway, the parts that
+ * <p>{@code Bootstrap} adds parts as they start. So if the start fails halfway, the parts that
  * already run are stopped. Any thread may call {@link #close}, and calling it again does nothing.
  */
 public final class RunningParts implements AutoCloseable {
