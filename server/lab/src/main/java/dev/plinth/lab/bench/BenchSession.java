@@ -7,8 +7,11 @@ import dev.plinth.tools.cli.ToolFailure;
 import dev.plinth.tools.client.CallFailure;
 import dev.plinth.tools.client.ClientSettings;
 import dev.plinth.tools.client.EtcdClient;
+import dev.plinth.tools.load.LoadPace;
+import dev.plinth.tools.load.LoadRun;
 import dev.plinth.walio.io.Clock;
 import io.grpc.Deadline;
+import java.util.SplittableRandom;
 import java.util.concurrent.TimeUnit;
 
 /** A running benchmark: its flags, connections and results. */
@@ -107,20 +110,33 @@ final class BenchSession implements AutoCloseable {
     }
 
     /** The pace according to {@code --rate} and {@code --open-loop}, starting now. */
-    Pace pace() throws ToolFailure {
+    LoadPace pace() throws ToolFailure {
         int rate = BenchFlags.count(flags, "rate", 0);
         long now = clock().monotonicNanos();
-        return flags.isOn("open-loop") ? Pace.steady(rate, now) : Pace.limited(rate, now);
+        return flags.isOn("open-loop") ? LoadPace.steady(rate, now) : LoadPace.limited(rate, now);
+    }
+
+    /** Starts the clients. */
+    LoadRun start(long total, LoadPace pace, GrpcCaller.Requests requests) {
+        LoadRun run = new LoadRun(clock(), pace, clients, total);
+        SplittableRandom seeds = new SplittableRandom(1); // Each run draws the same keys.
+        for (int i = 0; i < clients; i++) {
+            new GrpcCaller(run, i, connections.connection(i), requests, seeds.split()).start();
+        }
+        return run;
     }
 
     /** Makes calls of one kind and prints their report. */
-    void measure(String name, long total, Pace pace, CallLoop.Requests requests)
+    void measure(String name, long total, LoadPace pace, GrpcCaller.Requests requests)
             throws InterruptedException {
-        long start = clock().monotonicNanos();
-        Latencies[] latencies =
-                new CallLoop(connections, clock(), pace, requests, total, 1)
-                        .run(clients, waiting());
-        report.add("", new Section(name, latencies[0], clock().monotonicNanos() - start));
+        report.add("", new Section(name, start(total, pace, requests).await(waiting())));
+    }
+
+    /** Likewise, for clients that need several requests for a call. */
+    void measureBlocking(String name, long total, LoadRun.BlockingCall call)
+            throws ToolFailure, InterruptedException {
+        LoadRun run = new LoadRun(clock(), pace(), clients, total).startBlocking(call);
+        report.add("", new Section(name, run.await(waiting())));
     }
 
     BenchReport report() {

@@ -3,6 +3,7 @@ package dev.plinth.lab.bench;
 import dev.plinth.api.etcdserverpb.LeaseGrantRequest;
 import dev.plinth.api.etcdserverpb.LeaseGrpc;
 import dev.plinth.api.etcdserverpb.LeaseKeepAliveRequest;
+import dev.plinth.lab.load.UnreadResponses;
 import dev.plinth.tools.cli.Command;
 import dev.plinth.tools.cli.Flag;
 import dev.plinth.tools.cli.ToolFailure;
@@ -18,7 +19,7 @@ import java.util.List;
 final class LeaseCommand {
     private static final long TTL_SECONDS = 100;
     private static final MethodDescriptor<LeaseKeepAliveRequest, Boolean> KEEP_ALIVE =
-            Call.unread(LeaseGrpc.getLeaseKeepAliveMethod());
+            UnreadResponses.of(LeaseGrpc.getLeaseKeepAliveMethod());
 
     private final BenchContext context;
 

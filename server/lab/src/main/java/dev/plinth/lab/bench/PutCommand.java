@@ -9,6 +9,7 @@ import dev.plinth.api.etcdserverpb.MaintenanceGrpc;
 import dev.plinth.api.etcdserverpb.PutRequest;
 import dev.plinth.api.etcdserverpb.RangeRequest;
 import dev.plinth.api.etcdserverpb.StatusRequest;
+import dev.plinth.lab.load.UnreadResponses;
 import dev.plinth.server.config.GoDuration;
 import dev.plinth.tools.cli.Command;
 import dev.plinth.tools.cli.Flag;
@@ -26,7 +27,7 @@ import java.util.concurrent.TimeUnit;
 /** {@code plinth bench put}: measures puts. */
 final class PutCommand {
     private static final MethodDescriptor<PutRequest, Boolean> PUT =
-            Call.unread(KVGrpc.getPutMethod());
+            UnreadResponses.of(KVGrpc.getPutMethod());
 
     private final BenchContext context;
 

@@ -4,6 +4,7 @@ import com.google.protobuf.ByteString;
 import dev.plinth.api.etcdserverpb.KVGrpc;
 import dev.plinth.api.etcdserverpb.RangeRequest;
 import dev.plinth.api.etcdserverpb.RangeResponse;
+import dev.plinth.lab.load.UnreadResponses;
 import dev.plinth.server.key.KeyBytes;
 import dev.plinth.tools.cli.Command;
 import dev.plinth.tools.cli.Flag;
@@ -19,9 +20,9 @@ import java.util.List;
 final class RangeCommand {
     private static final int PAGE_KEYS = 10_000;
     private static final MethodDescriptor<RangeRequest, Boolean> RANGE =
-            Call.unread(KVGrpc.getRangeMethod());
+            UnreadResponses.of(KVGrpc.getRangeMethod());
     private static final MethodDescriptor<RangeRequest, Boolean> STREAM =
-            Call.unread(KVGrpc.getRangeStreamMethod());
+            UnreadResponses.of(KVGrpc.getRangeStreamMethod());
 
     private final BenchContext context;
 
@@ -83,8 +84,11 @@ final class RangeCommand {
         RangeRequest request = request(flags, arguments, isSerializable(session));
         int total = BenchFlags.count(flags, "total", 1);
         if (flags.isOn("paginate")) {
-            new BlockingLoop(session, total)
-                    .run("range", (client, _) -> readPages(client, request));
+            session.measureBlocking(
+                    "range",
+                    total,
+                    (client, _) ->
+                            readPages(session.connections().connection(client).client(), request));
             return;
         }
         Call<RangeRequest> call = new Call<>(flags.isOn("stream") ? STREAM : RANGE, request, 0);

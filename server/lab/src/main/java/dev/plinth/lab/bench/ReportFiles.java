@@ -1,5 +1,6 @@
 package dev.plinth.lab.bench;
 
+import dev.plinth.tools.load.Latencies;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;

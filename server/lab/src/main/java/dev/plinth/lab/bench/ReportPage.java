@@ -3,6 +3,8 @@ package dev.plinth.lab.bench;
 import dev.plinth.report.HtmlPage;
 import dev.plinth.report.LineChart;
 import dev.plinth.report.Point;
+import dev.plinth.tools.load.Latencies;
+import dev.plinth.tools.load.SecondSeries;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Locale;

@@ -1,5 +1,8 @@
 package dev.plinth.lab.bench;
 
+import dev.plinth.tools.load.Latencies;
+import dev.plinth.tools.load.LoadResult;
+
 /**
  * A section of a report, for one kind of call.
  *
@@ -8,7 +11,11 @@ package dev.plinth.lab.bench;
  * @param elapsedNanos from the start of the first call to the end of the last
  */
 record Section(String name, Latencies latencies, long elapsedNanos) {
+    Section(String name, LoadResult result) {
+        this(name, result.latencies(), result.elapsedNanos());
+    }
+
     double perSecond() {
-        return latencies.count() * 1e9 / Math.max(1, elapsedNanos);
+        return new LoadResult(latencies, elapsedNanos).perSecond();
     }
 }

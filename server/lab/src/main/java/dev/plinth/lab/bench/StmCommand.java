@@ -138,17 +138,20 @@ final class StmCommand {
             for (int i = 0; i < session.clients(); i++) {
                 guards.add(guard(locker, session.connections().connection(i).client(), leases));
             }
-            new BlockingLoop(session, BenchFlags.count(flags, "total", 1))
-                    .run(
-                            "stm",
-                            (client, index) -> {
-                                Release release = guards.get(index).lock();
-                                try {
-                                    transact(client, isolation, load);
-                                } finally {
-                                    release.unlock();
-                                }
-                            });
+            session.measureBlocking(
+                    "stm",
+                    BenchFlags.count(flags, "total", 1),
+                    (index, _) -> {
+                        Release release = guards.get(index).lock();
+                        try {
+                            transact(
+                                    session.connections().connection(index).client(),
+                                    isolation,
+                                    load);
+                        } finally {
+                            release.unlock();
+                        }
+                    });
         } finally {
             leases.forEach(LeaseSession::close);
         }

@@ -12,6 +12,7 @@ import dev.plinth.tools.cli.Command;
 import dev.plinth.tools.cli.Flag;
 import dev.plinth.tools.cli.ParsedFlags;
 import dev.plinth.tools.cli.ToolFailure;
+import dev.plinth.tools.load.Latencies;
 import dev.plinth.walio.io.Clock;
 import dev.plinth.walio.io.Disk;
 import java.io.IOException;

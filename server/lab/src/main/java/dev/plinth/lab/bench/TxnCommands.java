@@ -6,6 +6,7 @@ import dev.plinth.api.etcdserverpb.PutRequest;
 import dev.plinth.api.etcdserverpb.RangeRequest;
 import dev.plinth.api.etcdserverpb.RequestOp;
 import dev.plinth.api.etcdserverpb.TxnRequest;
+import dev.plinth.lab.load.UnreadResponses;
 import dev.plinth.server.key.KeyBytes;
 import dev.plinth.tools.cli.Command;
 import dev.plinth.tools.cli.CommandFailure;
@@ -13,6 +14,7 @@ import dev.plinth.tools.cli.Flag;
 import dev.plinth.tools.cli.GoNumbers;
 import dev.plinth.tools.cli.ParsedFlags;
 import dev.plinth.tools.cli.ToolFailure;
+import dev.plinth.tools.load.LoadRun;
 import dev.plinth.tools.text.RawText;
 import io.grpc.MethodDescriptor;
 import java.util.Locale;
@@ -27,9 +29,9 @@ final class TxnCommands {
     private static final int READ = 0;
 
     private static final int WRITE = 1;
-    private static final int KINDS = 2;
+
     private static final MethodDescriptor<TxnRequest, Boolean> TXN =
-            Call.unread(KVGrpc.getTxnMethod());
+            UnreadResponses.of(KVGrpc.getTxnMethod());
 
     private final BenchContext context;
 
@@ -125,34 +127,19 @@ final class TxnCommands {
         Call<TxnRequest> read = read(session);
         double ratio = ratio(flags.text("rw-ratio"));
         double readShare = ratio / (1 + ratio);
-        long start = session.clock().monotonicNanos();
-        CallLoop loop =
-                new CallLoop(
-                        session.connections(),
-                        session.clock(),
+        LoadRun run =
+                session.start(
+                        BenchFlags.count(flags, "total", 1),
                         session.pace(),
                         (_, _, random) ->
                                 random.nextDouble() < readShare
                                         ? read
-                                        : writes.call(random.nextInt(writes.keySpace()), WRITE),
-                        BenchFlags.count(flags, "total", 1),
-                        KINDS);
-        Latencies[] latencies = loop.run(session.clients(), session.waiting());
-        long elapsed = session.clock().monotonicNanos() - start;
+                                        : writes.call(random.nextInt(writes.keySpace()), WRITE));
+        Section reads = new Section("reads", run.await(session.waiting()));
+        Section written = new Section("writes", run.result(WRITE));
+        session.report().add("Total Read Ops: " + reads.latencies().count() + "\nDetails:", reads);
         session.report()
-                .add(
-                        String.format(
-                                Locale.ROOT,
-                                "Total Read Ops: %d\nDetails:",
-                                latencies[READ].count()),
-                        new Section("reads", latencies[READ], elapsed));
-        session.report()
-                .add(
-                        String.format(
-                                Locale.ROOT,
-                                "\nTotal Write Ops: %d\nDetails:",
-                                latencies[WRITE].count()),
-                        new Section("writes", latencies[WRITE], elapsed));
+                .add("\nTotal Write Ops: " + written.latencies().count() + "\nDetails:", written);
     }
 
     private static double ratio(String text) throws ToolFailure {

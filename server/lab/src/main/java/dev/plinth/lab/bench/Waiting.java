@@ -1,5 +1,6 @@
 package dev.plinth.lab.bench;
 
+import dev.plinth.tools.load.LoadRun;
 import dev.plinth.tools.text.Console;
 import dev.plinth.tools.text.WorkProgress;
 import java.util.concurrent.CountDownLatch;
@@ -7,7 +8,7 @@ import java.util.concurrent.TimeUnit;
 import java.util.function.LongSupplier;
 
 /** Waits for a run to finish, and shows a progress bar on a terminal. */
-final class Waiting {
+final class Waiting implements LoadRun.Progress {
     private static final long REDRAW_MILLIS = 100;
 
     private final Console console;
@@ -16,10 +17,9 @@ final class Waiting {
         this.console = console;
     }
 
-    /**
-     * Returns when the latch is at zero. Until then, the bar shows how much of the total is done.
-     */
-    void await(CountDownLatch latch, LongSupplier done, long total) throws InterruptedException {
+    @Override
+    public void await(CountDownLatch latch, LongSupplier done, long total)
+            throws InterruptedException {
         if (!console.isErrorTerminal()) {
             latch.await();
             return;

@@ -10,6 +10,10 @@ import dev.plinth.tools.cli.ParsedFlags;
 import dev.plinth.tools.cli.ToolFailure;
 import dev.plinth.tools.client.CallFailure;
 import dev.plinth.tools.client.EtcdClient;
+import dev.plinth.tools.load.Latencies;
+import dev.plinth.tools.load.LoadPace;
+import dev.plinth.tools.load.LoadResult;
+import dev.plinth.tools.load.LoadRun;
 import dev.plinth.walio.io.Clock;
 import java.util.ArrayList;
 import java.util.Arrays;
@@ -19,9 +23,6 @@ import java.util.List;
 import java.util.Locale;
 import java.util.Map;
 import java.util.SplittableRandom;
-import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.ExecutionException;
-import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicLongArray;
 
 /** {@code bench watch}, {@code watch-latency} and {@code watch-get}. */
@@ -92,18 +93,10 @@ final class WatchCommands {
                                     "watch creation", creations, clock.monotonicNanos() - start));
             long begin = clock.monotonicNanos();
             WatchStreams.Expectation all = open.expectEvents(events);
-            Pace pace = Pace.limited(BenchFlags.count(flags, "put-rate", 0), begin);
-            requireAll(
-                    new CallLoop(
-                                    session.connections(),
-                                    clock,
-                                    pace,
-                                    (_, number, _) ->
-                                            PutCommand.put(
-                                                    keys.get((int) (number % keys.size())), VALUE),
-                                    puts,
-                                    1)
-                            .run(session.clients(), session.waiting())[0]);
+            LoadPace pace = LoadPace.limited(BenchFlags.count(flags, "put-rate", 0), begin);
+            GrpcCaller.Requests put =
+                    (_, number, _) -> PutCommand.put(keys.get((int) (number % keys.size())), VALUE);
+            requireAll(session.start(puts, pace, put).await(session.waiting()).latencies());
             open.await(all, session.waiting());
             session.report()
                     .add(
@@ -196,7 +189,8 @@ final class WatchCommands {
         int watchers = watchers(flags, streams, "watchers-per-stream");
         int puts = BenchFlags.count(flags, "put-total", 1);
         Clock clock = session.clock();
-        Pace pace = Pace.limited(BenchFlags.count(flags, "put-rate", 0), clock.monotonicNanos());
+        LoadPace pace =
+                LoadPace.limited(BenchFlags.count(flags, "put-rate", 0), clock.monotonicNanos());
         Latencies[] received = newLatencies(session.connections().threadCount());
         // When the put of each event returned; 0 if it has not returned yet.
         AtomicLongArray returned = new AtomicLongArray(puts);
@@ -219,11 +213,9 @@ final class WatchCommands {
                             session.waiting());
             long start = clock.monotonicNanos();
             WatchStreams.Expectation all = open.expectEvents((long) puts * watchers);
-            Latencies putTimes = putOneByOne(session, pace, key, value, returned);
-            long putsEnd = clock.monotonicNanos();
+            LoadResult putTimes = putOneByOne(session, pace, key, value, returned);
             open.await(all, session.waiting());
-            session.report()
-                    .add("\nPut summary:\n", new Section("puts", putTimes, putsEnd - start));
+            session.report().add("\nPut summary:\n", new Section("puts", putTimes));
             session.report()
                     .add(
                             "\nWatch events summary:\n",
@@ -232,29 +224,32 @@ final class WatchCommands {
         }
     }
 
-    private static Latencies putOneByOne(
+    private static LoadResult putOneByOne(
             BenchSession session,
-            Pace pace,
+            LoadPace pace,
             ByteString key,
             ByteString value,
             AtomicLongArray returned)
-            throws CallFailure {
+            throws ToolFailure, InterruptedException {
         PutRequest put = PutRequest.newBuilder().setKey(key).setValue(value).build();
         Clock clock = session.clock();
-        Latencies times = new Latencies();
-        for (int i = 0; i < returned.length(); i++) {
-            long now = clock.monotonicNanos();
-            long due = pace.reserve(now);
-            if (due > now) {
-                EtcdClient.pause(due - now);
-            }
-            long begin = clock.monotonicNanos();
-            session.client().call(KVGrpc.getPutMethod(), put, null);
-            long end = clock.monotonicNanos();
-            returned.set(i, end);
-            times.record(begin, end);
+        LoadRun run = new LoadRun(clock, pace, 1, returned.length());
+        LoadResult result =
+                run.startBlocking(
+                                (_, number) -> {
+                                    try {
+                                        session.client().call(KVGrpc.getPutMethod(), put, null);
+                                    } catch (CallFailure e) {
+                                        run.stop();
+                                        throw e;
+                                    }
+                                    returned.set((int) number, clock.monotonicNanos());
+                                })
+                        .await();
+        if (result.latencies().failures() > 0) {
+            throw ToolFailure.error(result.latencies().firstError());
         }
-        return times;
+        return result;
     }
 
     // ---------------------------------------------------------------- watch-get
@@ -295,14 +290,17 @@ final class WatchCommands {
             firstRevision = i == 0 ? revision : firstRevision;
         }
         Clock clock = session.clock();
-        long start = clock.monotonicNanos();
-        AtomicBoolean isDone = new AtomicBoolean();
-        CompletableFuture<Latencies> gets = new CompletableFuture<>();
+        RangeRequest get =
+                RangeRequest.newBuilder()
+                        .setKey(ByteString.copyFromUtf8("abc"))
+                        .setSerializable(true)
+                        .build();
+        LoadRun gets = new LoadRun(clock, LoadPace.UNLIMITED, 1, LoadRun.ENDLESS);
         try (EtcdClient reader = EtcdClient.connect(session.settings());
                 WatchStreams open =
                         new WatchStreams(
                                 session.connections(), clock, streams, (_, _, _, _) -> {})) {
-            var _ = Thread.ofVirtual().start(() -> gets.complete(getUntil(isDone, reader, clock)));
+            gets.startBlocking((_, _) -> reader.call(KVGrpc.getRangeMethod(), get, null));
             var _ =
                     open.create(
                             Collections.nCopies(watchers, key),
@@ -310,33 +308,10 @@ final class WatchCommands {
                             false,
                             session.waiting());
             open.await(open.expectEvents((long) watchers * events), session.waiting());
-            isDone.set(true);
-            long elapsed = clock.monotonicNanos() - start;
-            session.report()
-                    .add("Get during watch summary:\n", new Section("get", gets.get(), elapsed));
-        } catch (ExecutionException e) {
-            throw new IllegalStateException(e);
+            gets.stop();
+            session.report().add("Get during watch summary:\n", new Section("get", gets.await()));
         } finally {
-            isDone.set(true);
+            gets.stop();
         }
-    }
-
-    private static Latencies getUntil(AtomicBoolean isDone, EtcdClient client, Clock clock) {
-        RangeRequest get =
-                RangeRequest.newBuilder()
-                        .setKey(ByteString.copyFromUtf8("abc"))
-                        .setSerializable(true)
-                        .build();
-        Latencies times = new Latencies();
-        while (!isDone.get()) {
-            long begin = clock.monotonicNanos();
-            try {
-                client.call(KVGrpc.getRangeMethod(), get, null);
-                times.record(begin, clock.monotonicNanos());
-            } catch (CallFailure e) {
-                times.failed(e.text());
-            }
-        }
-        return times;
     }
 }

@@ -8,6 +8,7 @@ import dev.plinth.api.etcdserverpb.WatchGrpc;
 import dev.plinth.api.etcdserverpb.WatchRequest;
 import dev.plinth.api.etcdserverpb.WatchResponse;
 import dev.plinth.tools.client.CallFailure;
+import dev.plinth.tools.load.Latencies;
 import dev.plinth.walio.io.Clock;
 import io.grpc.CallOptions;
 import io.grpc.ClientCall;

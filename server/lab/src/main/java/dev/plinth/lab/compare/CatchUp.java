@@ -3,7 +3,7 @@ package dev.plinth.lab.compare;
 import static java.lang.Double.NaN;
 
 import dev.plinth.lab.compare.ComparisonTable.Figure;
-import dev.plinth.lab.load.PacedPuts;
+import dev.plinth.tools.load.Latencies;
 import java.util.List;
 
 /** Measurements of a follower that catches up. Figures that were not measured are NaN. */
@@ -37,7 +37,7 @@ final class CatchUp {
     record Times(double p50, double p99, double max) {
         static final Times UNKNOWN = new Times(NaN, NaN, NaN);
 
-        static Times of(PacedPuts.Phase phase) {
+        static Times of(Latencies phase) {
             return new Times(phase.millisAt(50), phase.millisAt(99), phase.millisAt(100));
         }
     }

@@ -6,6 +6,7 @@ import dev.plinth.tools.cli.Command;
 import dev.plinth.tools.cli.CommandFailure;
 import dev.plinth.tools.cli.Flag;
 import dev.plinth.tools.cli.ParsedFlags;
+import dev.plinth.tools.load.Latencies;
 import dev.plinth.tools.text.Console;
 import java.io.IOException;
 import java.time.Duration;
@@ -138,7 +139,7 @@ final class CatchUpCommand extends PeerMeasurement {
             progress(cluster, "bringing the follower back");
             try (ResidentPeak peak = new ResidentPeak(leader)) {
                 Return end = bringBack(follower, Duration.ZERO);
-                PacedPuts.Phase phase = puts.nextPhase();
+                Latencies phase = puts.nextPhase();
                 result.catchingUp = CatchUp.Times.of(phase);
                 result.failures = phase.failures();
                 result.seconds = end.seconds();

@@ -2,6 +2,7 @@ package dev.plinth.lab.compare;
 
 import dev.plinth.lab.compare.ComparisonTable.Figure;
 import dev.plinth.lab.load.PacedPuts;
+import dev.plinth.tools.load.Latencies;
 import java.io.IOException;
 import java.util.List;
 
@@ -13,8 +14,7 @@ import java.util.List;
  * @param seconds how long the work took
  * @param size how much work it was; see {@link Cause}
  */
-record Disturbance(
-        PacedPuts.Phase undisturbed, PacedPuts.Phase during, double seconds, double size) {
+record Disturbance(Latencies undisturbed, Latencies during, double seconds, double size) {
 
     /** The work. */
     enum Cause {
@@ -58,7 +58,7 @@ record Disturbance(
     }
 
     /** Does the work while the puts go on. The size is unknown until {@link #withSize}. */
-    static Disturbance by(Work work, PacedPuts puts, PacedPuts.Phase undisturbed)
+    static Disturbance by(Work work, PacedPuts puts, Latencies undisturbed)
             throws IOException, InterruptedException {
         puts.startPhase();
         long start = System.nanoTime();

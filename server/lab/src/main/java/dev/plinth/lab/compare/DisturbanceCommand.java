@@ -15,6 +15,7 @@ import dev.plinth.tools.cli.Command;
 import dev.plinth.tools.cli.CommandFailure;
 import dev.plinth.tools.cli.Flag;
 import dev.plinth.tools.cli.ParsedFlags;
+import dev.plinth.tools.load.Latencies;
 import dev.plinth.tools.text.Console;
 import java.io.IOException;
 import java.time.Duration;
@@ -155,7 +156,7 @@ final class DisturbanceCommand extends PeerMeasurement {
     private Map<Cause, Disturbance> maintain(PeerCluster peer)
             throws IOException, InterruptedException {
         Map<Cause, Disturbance> round = new EnumMap<>(Cause.class);
-        PacedPuts.Phase calm = undisturbed(peer, rate);
+        Latencies calm = undisturbed(peer, rate);
         try (ClosedLoop admin = new ClosedLoop(peer.leader(), CONNECTIONS)) {
             admin.load(data, history);
             try (PacedPuts puts = new PacedPuts(peer.leader(), rate, small.value())) {
@@ -223,7 +224,7 @@ final class DisturbanceCommand extends PeerMeasurement {
     private Disturbance catchUp(PeerCluster peer) throws IOException, InterruptedException {
         Follower follower = Follower.of(peer, isPaused);
         String leader = follower.leader().endpoint();
-        PacedPuts.Phase calm = undisturbed(peer, clusterRate);
+        Latencies calm = undisturbed(peer, clusterRate);
         long sentBefore = follower.snapshotsSent();
         follower.takeAway();
         follower.writeToLeader(missed, missed.keySpace());
@@ -248,7 +249,7 @@ final class DisturbanceCommand extends PeerMeasurement {
     }
 
     /** Comes before the writes of a round, whose aftermath would make the quotient look better. */
-    private PacedPuts.Phase undisturbed(PeerCluster peer, int perSecond)
+    private Latencies undisturbed(PeerCluster peer, int perSecond)
             throws IOException, InterruptedException {
         try (PacedPuts puts = new PacedPuts(peer.leader(), perSecond, small.value())) {
             runFor(settle);

@@ -182,7 +182,7 @@ final class KubernetesCommand extends PeerMeasurement {
         }
     }
 
-    private KubernetesRound measureOnce(Measured each) throws IOException {
+    private KubernetesRound measureOnce(Measured each) throws IOException, InterruptedException {
         PeerCluster peer = each.peer();
         if (peer == null) {
             // Do not compact: others may need the history of this cluster.

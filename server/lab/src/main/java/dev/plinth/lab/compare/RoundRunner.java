@@ -2,6 +2,7 @@ package dev.plinth.lab.compare;
 
 import dev.plinth.lab.load.ClosedLoop;
 import dev.plinth.lab.load.Workload;
+import dev.plinth.tools.load.LoadResult;
 import java.io.IOException;
 import java.util.function.Consumer;
 
@@ -56,7 +57,7 @@ record RoundRunner(
                 loop.run(workload, requests, WARM_UP_CLIENTS, calls);
                 calls = Math.max(1, calls / 10); // few clients need longer for each
             }
-            ClosedLoop.Outcome outcome = loop.run(workload, requests, clients, calls);
+            LoadResult outcome = loop.run(workload, requests, clients, calls);
             return Math.max(clients, (long) (outcome.perSecond() * seconds));
         }
     }
@@ -68,22 +69,22 @@ record RoundRunner(
             loop.run(workload, requests, clients, clients); // opens the connections
             double cpuBefore = peer.cpuSeconds();
             long writtenBefore = peer.deviceBytesWritten();
-            ClosedLoop.Outcome outcome = loop.run(workload, requests, clients, calls);
+            LoadResult outcome = loop.run(workload, requests, clients, calls);
             double cpu = peer.cpuSeconds() - cpuBefore;
             long written = peer.deviceBytesWritten() - writtenBefore;
-            if (outcome.failures() > 0) {
+            if (outcome.latencies().failures() > 0) {
                 warnings.accept(peer.name() + ": " + outcome.failuresText());
             }
             return new Round(
                     outcome.perSecond(),
-                    outcome.latencies().getValueAtPercentile(50) / MEGA,
-                    outcome.latencies().getValueAtPercentile(99) / MEGA,
-                    outcome.latencies().getValueAtPercentile(99.9) / MEGA,
+                    outcome.latencies().millisAt(50),
+                    outcome.latencies().millisAt(99),
+                    outcome.latencies().millisAt(99.9),
                     cpu * CALLS_OF_CPU_FIGURE / calls,
                     (double) written / calls,
                     peer.peakResidentBytes() / MEGA,
                     peer.anonymousBytes() / MEGA,
-                    outcome.failures());
+                    outcome.latencies().failures());
         }
     }
 }

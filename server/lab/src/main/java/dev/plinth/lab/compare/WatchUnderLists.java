@@ -10,18 +10,20 @@ import dev.plinth.api.etcdserverpb.WatchGrpc;
 import dev.plinth.api.etcdserverpb.WatchRequest;
 import dev.plinth.api.etcdserverpb.WatchResponse;
 import dev.plinth.api.mvccpb.Event;
+import dev.plinth.lab.load.UnreadResponses;
 import dev.plinth.lab.load.Workload;
+import dev.plinth.tools.load.Latencies;
+import dev.plinth.tools.load.LoadRun;
+import dev.plinth.walio.io.SystemClock;
 import io.grpc.CallOptions;
 import io.grpc.ManagedChannel;
 import io.grpc.MethodDescriptor;
-import io.grpc.MethodDescriptor.Marshaller;
 import io.grpc.netty.NettyChannelBuilder;
 import io.grpc.stub.ClientCalls;
 import io.grpc.stub.StreamObserver;
 import java.io.IOException;
 import java.io.InputStream;
 import java.io.OutputStream;
-import java.io.UncheckedIOException;
 import java.net.HttpURLConnection;
 import java.net.URI;
 import java.nio.ByteBuffer;
@@ -36,7 +38,6 @@ import java.util.concurrent.ScheduledExecutorService;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
 import java.util.concurrent.atomic.AtomicLong;
-import org.HdrHistogram.Histogram;
 
 /**
  * Measures one watcher while other clients list all keys over and over: some through gRPC on the
@@ -56,35 +57,14 @@ final class WatchUnderLists implements AutoCloseable {
     /** The first key behind all those that begin with {@link #FROM}. */
     private static final String TO = "bench0";
 
-    /** Reads a response without decoding it. */
-    private static final Marshaller<byte[]> SKIP =
-            new Marshaller<>() {
-                @Override
-                public InputStream stream(byte[] value) {
-                    throw new UnsupportedOperationException("answers are not sent");
-                }
-
-                @Override
-                public byte[] parse(InputStream answer) {
-                    try {
-                        answer.transferTo(OutputStream.nullOutputStream());
-                        return new byte[0];
-                    } catch (IOException e) {
-                        throw new UncheckedIOException(e);
-                    }
-                }
-            };
-
-    private static final MethodDescriptor<RangeRequest, byte[]> LIST =
-            KVGrpc.getRangeMethod().toBuilder(KVGrpc.getRangeMethod().getRequestMarshaller(), SKIP)
-                    .build();
+    private static final MethodDescriptor<RangeRequest, Boolean> LIST =
+            UnreadResponses.of(KVGrpc.getRangeMethod());
 
     private final ManagedChannel watching;
     private final ManagedChannel writing;
     private final ScheduledExecutorService pace = Executors.newSingleThreadScheduledExecutor();
     private final URI httpList;
-    private final Histogram latencies = new Histogram(3);
-    private final AtomicLong sent = new AtomicLong();
+    private final Latencies latencies = new Latencies();
     private final AtomicLong lists = new AtomicLong();
     private final AtomicLong httpLists = new AtomicLong();
     private final CompletableFuture<Void> created = new CompletableFuture<>();
@@ -102,8 +82,7 @@ final class WatchUnderLists implements AutoCloseable {
 
     private volatile boolean isListing = true;
 
-    /** Number of puts, which is unknown until the last one is sent. */
-    private volatile long expected = Long.MAX_VALUE;
+    private volatile long puts;
 
     private volatile long seen;
 
@@ -148,22 +127,11 @@ final class WatchUnderLists implements AutoCloseable {
         for (int i = 0; i < httpLoops; i++) {
             Thread.ofVirtual().start(this::listByHttp);
         }
-        var puts =
-                pace.scheduleAtFixedRate(
-                        this::put, 0, 1_000_000_000L / putsPerSecond, TimeUnit.NANOSECONDS);
-        // While puts are sent, only a failure can finish the round.
-        if (finished.await(seconds, TimeUnit.SECONDS)) {
-            await(failure);
-        }
-        puts.cancel(false);
-        pace.shutdown();
-        if (!pace.awaitTermination(LIMIT_SECONDS, TimeUnit.SECONDS)) {
-            throw new IOException("a put could not be sent");
-        }
-        expected = sent.get();
-        if (seen < expected && !finished.await(LIMIT_SECONDS, TimeUnit.SECONDS)) {
+        puts = (long) putsPerSecond * seconds;
+        LoadRun.open(new SystemClock(), pace, putsPerSecond, puts, (_, _) -> put());
+        if (!finished.await(seconds + LIMIT_SECONDS, TimeUnit.SECONDS)) {
             throw new IOException(
-                    String.format(Locale.ROOT, "the watcher saw %d of %d", seen, expected));
+                    String.format(Locale.ROOT, "the watcher saw %d of %d", seen, puts));
         }
         if (failure.isDone()) {
             await(failure);
@@ -177,15 +145,11 @@ final class WatchUnderLists implements AutoCloseable {
         }
         isListing = false;
         return new Starvation(
-                millis(50),
-                millis(99),
-                latencies.getMaxValue() / 1e6,
+                latencies.millisAt(50),
+                latencies.millisAt(99),
+                latencies.slowestNanos() / 1e6,
                 (double) lists.get() / seconds,
                 (double) httpLists.get() / seconds);
-    }
-
-    private double millis(double percentile) {
-        return latencies.getValueAtPercentile(percentile) / 1e6;
     }
 
     private static void await(CompletableFuture<Void> future)
@@ -229,16 +193,16 @@ final class WatchUnderLists implements AutoCloseable {
 
     private void recordEvent(Event event) {
         long sentNanos = event.getKv().getValue().asReadOnlyByteBuffer().getLong();
-        latencies.recordValue(System.nanoTime() - sentNanos);
-        seen = latencies.getTotalCount();
-        if (seen >= expected) {
+        latencies.record(sentNanos, System.nanoTime());
+        seen = latencies.count();
+        if (seen >= puts) {
             finished.countDown();
         }
     }
 
     private void put() {
         byte[] now = ByteBuffer.allocate(Long.BYTES).putLong(System.nanoTime()).array();
-        sent.incrementAndGet();
+
         KVGrpc.newStub(writing)
                 .put(
                         PutRequest.newBuilder()
@@ -260,9 +224,9 @@ final class WatchUnderLists implements AutoCloseable {
         ClientCalls.asyncUnaryCall(
                 watching.newCall(LIST, CallOptions.DEFAULT),
                 all,
-                new Responses<byte[]>() {
+                new Responses<Boolean>() {
                     @Override
-                    public void onNext(byte[] answer) {
+                    public void onNext(Boolean response) {
                         lists.incrementAndGet();
                         listed.complete(null);
                     }

@@ -10,6 +10,8 @@ import dev.plinth.client.WatchCursor;
 import dev.plinth.client.WatchItem;
 import dev.plinth.client.WatchSignal;
 import dev.plinth.lab.kubernetes.RequestTimes.Kind;
+import dev.plinth.tools.load.LoadPace;
+import dev.plinth.tools.load.LoadRun;
 import dev.plinth.walio.io.Clock;
 import java.nio.ByteBuffer;
 import java.time.Duration;
@@ -18,11 +20,14 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
-import java.util.concurrent.Semaphore;
+import java.util.concurrent.ScheduledExecutorService;
+import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.concurrent.atomic.AtomicLongArray;
+import java.util.concurrent.atomic.AtomicReference;
 import java.util.function.Supplier;
 import java.util.random.RandomGenerator;
+import org.jspecify.annotations.Nullable;
 
 /**
  * The load that the API servers of a busy Kubernetes cluster put on etcd:
@@ -89,6 +94,9 @@ public final class ClusterLoad implements AutoCloseable {
 
     private volatile RequestTimes times;
 
+    /** Requests at a steady rate. Each has a virtual thread, so they may block. */
+    private record Task(double perSecond, LoadRun.OpenCall call) {}
+
     private record ApiServer(
             PlinthClient client,
             ObjectStorage storage,
@@ -150,27 +158,21 @@ public final class ClusterLoad implements AutoCloseable {
      * @throws EtcdException if one could not be created
      */
     public void fill() throws InterruptedException {
-        Semaphore free = new Semaphore(LOADERS);
-        List<EtcdException> failed = new ArrayList<>();
-        try (ExecutorService loaders = Executors.newVirtualThreadPerTaskExecutor()) {
-            for (int i = 0; i < pods.length(); i++) {
-                int place = i;
-                free.acquire();
-                loaders.execute(() -> {
+        AtomicReference<@Nullable EtcdException> failure = new AtomicReference<>();
+        LoadRun.BlockingCall loader =
+                (_, place) -> {
                     try {
-                        fillPatiently(place);
+                        fillPatiently((int) place);
                     } catch (EtcdException e) {
-                        synchronized (failed) {
-                            failed.add(e);
-                        }
-                    } finally {
-                        free.release();
+                        failure.compareAndSet(null, e);
                     }
-                });
-            }
-        }
-        if (!failed.isEmpty()) {
-            throw failed.getFirst();
+                };
+        new LoadRun(clock, LoadPace.UNLIMITED, LOADERS, pods.length())
+                .startBlocking(loader)
+                .await();
+        EtcdException first = failure.get();
+        if (first != null) {
+            throw first;
         }
         for (ApiServer server : servers) {
             for (Bytes kind : KINDS) {
@@ -230,45 +232,72 @@ public final class ClusterLoad implements AutoCloseable {
         long now = clock.monotonicNanos();
         for (WatchItem change : changes) {
             if (change instanceof WatchItem.Put put) {
-                times.note(Kind.EVENT, now - put.now().value().asByteBuffer().getLong());
+                times.note(Kind.EVENT, put.now().value().asByteBuffer().getLong(), now);
             }
         }
     }
 
     /** Starts requests for some seconds; returns when all of them have ended. */
-    public RequestTimes run(int seconds) {
+    public RequestTimes run(int seconds) throws InterruptedException {
         RequestTimes measured = new RequestTimes(clock);
         times = measured;
-        AtomicLong renewed = new AtomicLong();
-        AtomicLong reported = new AtomicLong();
-        AtomicLong replaced = new AtomicLong();
-        try (Timetable timetable = new Timetable(clock, seconds)) {
-            timetable.every(
-                    (double) nodes / LEASE_SECONDS,
-                    due -> {
-                        int node = (int) (renewed.getAndIncrement() % nodes);
-                        report(Kind.NODE_LEASE, due, LEASES, leases, node, LEASE_BYTES);
-                    });
-            timetable.every(
-                    (double) nodes / STATUS_SECONDS,
-                    due -> {
-                        int node = (int) (reported.getAndIncrement() % nodes);
-                        report(Kind.NODE_STATUS, due, NODES, states, node, NODE_BYTES);
-                    });
-            double changes = (double) nodes / NODES_PER_CHANGE;
-            timetable.every(
-                    changes,
-                    due -> replace(due, (int) (replaced.getAndIncrement() % pods.length())));
-            timetable.every(
-                    changes,
-                    due -> times.time(Kind.REVISION, due, () -> next().storage().list(PODS, 1)));
-            timetable.every(LISTS_PER_SECOND, this::listAll);
+        long end = clock.monotonicNanos() + TimeUnit.SECONDS.toNanos(seconds);
+        double changes = (double) nodes / NODES_PER_CHANGE;
+        List<Task> tasks =
+                List.of(
+                        new Task(
+                                (double) nodes / LEASE_SECONDS,
+                                (n, due) ->
+                                        report(
+                                                Kind.NODE_LEASE,
+                                                due,
+                                                LEASES,
+                                                leases,
+                                                n,
+                                                LEASE_BYTES)),
+                        new Task(
+                                (double) nodes / STATUS_SECONDS,
+                                (n, due) ->
+                                        report(
+                                                Kind.NODE_STATUS,
+                                                due,
+                                                NODES,
+                                                states,
+                                                n,
+                                                NODE_BYTES)),
+                        new Task(changes, (n, due) -> replace(due, (int) (n % pods.length()))),
+                        new Task(
+                                changes,
+                                (_, due) ->
+                                        times.time(
+                                                Kind.REVISION,
+                                                due,
+                                                () -> next().storage().list(PODS, 1))),
+                        new Task(LISTS_PER_SECOND, (_, due) -> listAll(due)));
+        try (ExecutorService work = Executors.newVirtualThreadPerTaskExecutor();
+                ScheduledExecutorService timer = Executors.newSingleThreadScheduledExecutor()) {
+            List<LoadRun> runs = new ArrayList<>();
+            for (Task task : tasks) {
+                long total = (long) Math.ceil(task.perSecond() * seconds);
+                runs.add(
+                        LoadRun.open(
+                                clock,
+                                timer,
+                                task.perSecond(),
+                                total,
+                                (n, due) -> work.execute(() -> task.call().start(n, due))));
+            }
+            for (LoadRun run : runs) {
+                run.await();
+            }
+            TimeUnit.NANOSECONDS.sleep(end - clock.monotonicNanos());
         }
         return measured;
     }
 
     private void report(
-            Kind kind, long due, Bytes prefix, AtomicLongArray revisions, int node, int bytes) {
+            Kind kind, long due, Bytes prefix, AtomicLongArray revisions, long number, int bytes) {
+        int node = (int) (number % nodes);
         Bytes key = prefix.concat("node-" + node);
         times.time(
                 kind,

@@ -1,20 +1,14 @@
 package dev.plinth.lab.kubernetes;
 
 import dev.plinth.client.EtcdException;
+import dev.plinth.tools.load.Latencies;
 import dev.plinth.walio.io.Clock;
 import java.util.EnumMap;
 import java.util.Map;
-import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicLong;
-import org.HdrHistogram.ConcurrentHistogram;
-import org.HdrHistogram.Histogram;
 
 /** Latencies of requests by kind. Thread-safe. */
 public final class RequestTimes {
-    private static final long LONGEST_NANOS = TimeUnit.MINUTES.toNanos(10);
-
-    /** How many significant decimal digits of a time the histograms keep. */
-    private static final int DIGITS = 3;
 
     /** What a request does. */
     public enum Kind {
@@ -37,15 +31,12 @@ public final class RequestTimes {
     }
 
     private final Clock clock;
-    private final Map<Kind, Histogram> times = new EnumMap<>(Kind.class);
-    private final Histogram writes = new ConcurrentHistogram(LONGEST_NANOS, DIGITS);
+    private final Map<Kind, Latencies> times = new EnumMap<>(Kind.class);
+    private final Latencies writes = new Latencies();
     private final AtomicLong failures = new AtomicLong();
 
     RequestTimes(Clock clock) {
         this.clock = clock;
-        for (Kind kind : Kind.values()) {
-            times.put(kind, new ConcurrentHistogram(LONGEST_NANOS, DIGITS));
-        }
     }
 
     /**
@@ -60,7 +51,7 @@ public final class RequestTimes {
             fail();
             return false;
         }
-        note(kind, clock.monotonicNanos() - dueNanos);
+        note(kind, dueNanos, clock.monotonicNanos());
         return true;
     }
 
@@ -68,43 +59,32 @@ public final class RequestTimes {
         failures.incrementAndGet();
     }
 
-    void note(Kind kind, long nanos) {
-        // The histograms reject times outside this range.
-        long bounded = Math.clamp(nanos, 0, LONGEST_NANOS);
-        of(kind).recordValue(bounded);
+    synchronized void note(Kind kind, long beginNanos, long endNanos) {
+        of(kind).record(beginNanos, endNanos);
         switch (kind) {
-            case NODE_LEASE, NODE_STATUS, CREATION, UPDATE, DELETION -> writes.recordValue(bounded);
+            case NODE_LEASE, NODE_STATUS, CREATION, UPDATE, DELETION ->
+                    writes.record(beginNanos, endNanos);
             case REVISION, LIST, EVENT -> {}
         }
     }
 
-    private Histogram of(Kind kind) {
-        Histogram histogram = times.get(kind);
-        if (histogram == null) {
-            throw new IllegalStateException("no times of " + kind);
-        }
-        return histogram;
+    private Latencies of(Kind kind) {
+        return times.computeIfAbsent(kind, _ -> new Latencies());
     }
 
     /** A percentile of the latency in milliseconds; NaN if there were no requests. */
-    public double millisAt(Kind kind, double percent) {
-        return millisAt(of(kind), percent);
+    public synchronized double millisAt(Kind kind, double percent) {
+        return of(kind).millisAt(percent);
     }
 
     /** The same for all writes. */
-    public double writeMillisAt(double percent) {
-        return millisAt(writes, percent);
-    }
-
-    private static double millisAt(Histogram histogram, double percent) {
-        return histogram.getTotalCount() == 0
-                ? Double.NaN
-                : histogram.getValueAtPercentile(percent) / 1e6;
+    public synchronized double writeMillisAt(double percent) {
+        return writes.millisAt(percent);
     }
 
     /** Returns the number of successful writes. */
-    public long writes() {
-        return writes.getTotalCount();
+    public synchronized long writes() {
+        return writes.count();
     }
 
     /** Returns the number of failed requests of all kinds. */

@@ -4,6 +4,10 @@ import com.google.protobuf.MessageLite;
 import dev.plinth.api.etcdserverpb.KVGrpc;
 import dev.plinth.api.etcdserverpb.LeaseGrantRequest;
 import dev.plinth.api.etcdserverpb.LeaseGrpc;
+import dev.plinth.tools.load.LoadPace;
+import dev.plinth.tools.load.LoadResult;
+import dev.plinth.tools.load.LoadRun;
+import dev.plinth.walio.io.SystemClock;
 import io.grpc.MethodDescriptor;
 import java.io.IOException;
 import java.time.Duration;
@@ -11,9 +15,9 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.ThreadLocalRandom;
 import java.util.concurrent.TimeUnit;
-import java.util.function.IntConsumer;
+import java.util.function.IntFunction;
 import java.util.function.LongFunction;
-import org.HdrHistogram.Histogram;
+import java.util.stream.IntStream;
 
 /**
  * Logical clients that share some connections. Each one sends its next request when the previous
@@ -51,32 +55,12 @@ public final class ClosedLoop implements AutoCloseable {
         }
     }
 
-    /** The result of a run; {@code firstError} is empty if no call failed. */
-    public record Outcome(
-            Histogram latencies, long elapsedNanos, long failures, String firstError) {
-        public double perSecond() {
-            return latencies.getTotalCount() * 1e9 / elapsedNanos;
-        }
-
-        public String failuresText() {
-            return failures + " calls failed, the first with " + firstError;
-        }
-
-        /** For runs on whose effect a measurement depends. */
-        public Outcome requireNoFailure() throws IOException {
-            if (failures > 0) {
-                throw new IOException(failuresText());
-            }
-            return this;
-        }
-    }
-
     /**
      * Makes {@code total} calls with {@code clients} clients.
      *
      * @throws IOException with the first error if every call failed
      */
-    public Outcome run(Workload workload, Workload.Requests requests, int clients, long total)
+    public LoadResult run(Workload workload, Workload.Requests requests, int clients, long total)
             throws IOException, InterruptedException {
         LongFunction<MessageLite> numbered = number -> workload.request(requests, number);
         return workload == Workload.LEASE_KEEP_ALIVE
@@ -85,23 +69,27 @@ public final class ClosedLoop implements AutoCloseable {
     }
 
     /** Likewise, for any method that takes a single request. Requests are numbered from 0. */
-    public Outcome run(
+    public LoadResult run(
             MethodDescriptor<?, ?> method,
             LongFunction<MessageLite> requests,
             int clients,
             long total)
             throws IOException, InterruptedException {
-        return call(new ClosedLoopRun(clients, total, Long.MAX_VALUE), method, requests);
+        return call(newRun(clients, total), clients, method, requests);
     }
 
     /** Makes calls until the time is over; each client makes at least one. */
-    public Outcome runFor(
+    public LoadResult runFor(
             MethodDescriptor<?, ?> method,
             LongFunction<MessageLite> requests,
             int clients,
             Duration time)
             throws IOException, InterruptedException {
-        return call(new ClosedLoopRun(clients, Long.MAX_VALUE, time.toNanos()), method, requests);
+        return call(
+                newRun(clients, LoadRun.ENDLESS).endAfter(time.toNanos()),
+                clients,
+                method,
+                requests);
     }
 
     /**
@@ -120,13 +108,23 @@ public final class ClosedLoop implements AutoCloseable {
                 .requireNoFailure();
     }
 
-    private Outcome call(
-            ClosedLoopRun run, MethodDescriptor<?, ?> method, LongFunction<MessageLite> requests)
-            throws IOException, InterruptedException {
-        return complete(run, client -> run.startCaller(connectionOf(client), method, requests));
+    private static LoadRun newRun(int clients, long total) {
+        return new LoadRun(new SystemClock(), LoadPace.UNLIMITED, clients, total);
     }
 
-    private Outcome renew(LongFunction<MessageLite> renewals, int clients, long total)
+    private LoadResult call(
+            LoadRun run,
+            int clients,
+            MethodDescriptor<?, ?> method,
+            LongFunction<MessageLite> requests)
+            throws IOException, InterruptedException {
+        return complete(
+                run,
+                clients,
+                client -> new LeanClients.Caller(run, connectionOf(client), method, requests));
+    }
+
+    private LoadResult renew(LongFunction<MessageLite> renewals, int clients, long total)
             throws IOException, InterruptedException {
         if (leases < clients) {
             long first = firstLease + leases;
@@ -134,12 +132,13 @@ public final class ClosedLoop implements AutoCloseable {
             run(LeaseGrpc.getLeaseGrantMethod(), number -> grant(first + number), missing, missing);
             leases = clients;
         }
-        ClosedLoopRun run = new ClosedLoopRun(clients, total, Long.MAX_VALUE);
+        LoadRun run = newRun(clients, total);
         return complete(
                 run,
+                clients,
                 client ->
-                        run.startRenewer(
-                                connectionOf(client), renewals.apply(firstLease + client)));
+                        new LeanClients.Renewer(
+                                run, connectionOf(client), renewals.apply(firstLease + client)));
     }
 
     private static LeaseGrantRequest grant(long lease) {
@@ -150,15 +149,17 @@ public final class ClosedLoop implements AutoCloseable {
         return connections.get(client % connections.size());
     }
 
-    private Outcome complete(ClosedLoopRun run, IntConsumer startClient)
+    private LoadResult complete(LoadRun run, int clients, IntFunction<LoadRun.Client> client)
             throws IOException, InterruptedException {
-        loop.group()
-                .execute(() -> {
-                    for (int client = 0; client < run.clients(); client++) {
-                        startClient.accept(client);
-                    }
-                });
-        return run.await();
+        List<LoadRun.Client> all = IntStream.range(0, clients).mapToObj(client).toList();
+        // In one task, so that the first requests of a connection share a write like the later
+        // ones.
+        loop.group().execute(() -> all.forEach(LoadRun.Client::start));
+        LoadResult result = run.await();
+        if (result.latencies().count() == 0) {
+            throw new IOException("every call failed: " + result.latencies().firstError());
+        }
+        return result;
     }
 
     @Override

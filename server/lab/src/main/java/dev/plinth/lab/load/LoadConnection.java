@@ -88,6 +88,10 @@ final class LoadConnection {
         stream.finish();
     }
 
+    EventLoop thread() {
+        return channel.eventLoop();
+    }
+
     void wantsToWrite(LoadStream stream) {
         writers.add(stream);
         if (!isFlushDue) {

@@ -1,13 +1,8 @@
 package dev.plinth.lab.load;
 
-import io.grpc.ManagedChannel;
-import io.grpc.netty.NettyChannelBuilder;
 import io.netty.channel.EventLoopGroup;
 import io.netty.channel.MultiThreadIoEventLoopGroup;
 import io.netty.channel.epoll.EpollIoHandler;
-import io.netty.channel.epoll.EpollSocketChannel;
-import java.util.ArrayList;
-import java.util.List;
 import java.util.concurrent.TimeUnit;
 
 /**
@@ -17,20 +12,6 @@ import java.util.concurrent.TimeUnit;
 final class LoopThread implements AutoCloseable {
     private final EventLoopGroup group =
             new MultiThreadIoEventLoopGroup(1, EpollIoHandler.newFactory());
-    private final List<ManagedChannel> connections = new ArrayList<>();
-
-    /** Opens a connection. Its callbacks run on the thread. */
-    ManagedChannel connect(String endpoint) {
-        ManagedChannel connection =
-                NettyChannelBuilder.forTarget(endpoint)
-                        .usePlaintext()
-                        .eventLoopGroup(group)
-                        .channelType(EpollSocketChannel.class)
-                        .directExecutor()
-                        .build();
-        connections.add(connection);
-        return connection;
-    }
 
     /** Opens a connection for load. Only the thread may use it. */
     LoadConnection open(String endpoint) {
@@ -44,7 +25,7 @@ final class LoopThread implements AutoCloseable {
 
     @Override
     public void close() {
-        connections.forEach(ManagedChannel::shutdownNow);
+
         group.shutdownGracefully(0, 1, TimeUnit.SECONDS).syncUninterruptibly();
     }
 }

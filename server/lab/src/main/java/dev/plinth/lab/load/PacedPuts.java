@@ -3,6 +3,9 @@ package dev.plinth.lab.load;
 import com.google.protobuf.ByteString;
 import dev.plinth.api.etcdserverpb.KVGrpc;
 import dev.plinth.api.etcdserverpb.PutRequest;
+import dev.plinth.tools.load.Latencies;
+import dev.plinth.tools.load.LoadRun;
+import dev.plinth.walio.io.SystemClock;
 import io.grpc.Status;
 import io.netty.buffer.ByteBuf;
 import java.io.IOException;
@@ -13,7 +16,6 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
-import org.HdrHistogram.Histogram;
 
 /**
  * Sends puts at a steady rate, no matter how fast the server answers. The latency of a put counts
@@ -26,48 +28,28 @@ public final class PacedPuts implements AutoCloseable {
     /** The size of the values in all measurements. */
     public static final int VALUE_BYTES = 256;
 
-    private static final long HIGHEST_LATENCY_NANOS = TimeUnit.MINUTES.toNanos(5);
+    private static final long LIMIT_MINUTES = 5;
     private static final int KEYS = 1000;
 
     private final LoopThread loop = new LoopThread();
     private final LoadConnection connection;
     private final List<PutRequest> requests = new ArrayList<>();
-    private final long periodNanos;
+    private final LoadRun run;
 
-    // Only the event loop uses these.
+    // Only the event loop uses this.
     private Phase phase = new Phase();
-    private long begin;
-    private long sent;
 
     /** The puts that were due in some span of time. */
-    public static final class Phase {
-        private final Histogram latencies = new Histogram(HIGHEST_LATENCY_NANOS, 3);
-        private final CompletableFuture<Phase> answered = new CompletableFuture<>();
-        private long failures;
-        private long unanswered;
-        private boolean hasEnded;
+    private static final class Phase {
+        final Latencies latencies = new Latencies();
+        final CompletableFuture<Latencies> complete = new CompletableFuture<>();
+        long pending;
+        boolean hasEnded;
 
-        private Phase() {}
-
-        private void completeIfAnswered() {
-            if (hasEnded && unanswered == 0) {
-                answered.complete(this);
+        void completeIfDone() {
+            if (hasEnded && pending == 0) {
+                complete.complete(latencies);
             }
-        }
-
-        /** A percentile in milliseconds; NaN if nothing was answered. */
-        public double millisAt(double percentile) {
-            return latencies.getTotalCount() == 0
-                    ? Double.NaN
-                    : latencies.getValueAtPercentile(percentile) / 1e6;
-        }
-
-        public long count() {
-            return latencies.getTotalCount();
-        }
-
-        public long failures() {
-            return failures;
         }
     }
 
@@ -77,29 +59,23 @@ public final class PacedPuts implements AutoCloseable {
             ByteString key = ByteString.copyFromUtf8(String.format(Locale.ROOT, "paced/%04d", i));
             requests.add(PutRequest.newBuilder().setKey(key).setValue(value).build());
         }
-        this.periodNanos = TimeUnit.SECONDS.toNanos(1) / perSecond;
+
         this.connection = loop.open(endpoint);
-        loop.group()
-                .execute(() -> {
-                    begin = System.nanoTime();
-                    var _ =
-                            loop.group()
-                                    .scheduleAtFixedRate(
-                                            this::sendDuePuts,
-                                            0,
-                                            periodNanos,
-                                            TimeUnit.NANOSECONDS);
-                });
+        this.run =
+                LoadRun.open(
+                        new SystemClock(),
+                        connection.thread(),
+                        perSecond,
+                        LoadRun.ENDLESS,
+                        this::put);
     }
 
-    private void sendDuePuts() {
-        for (long due = begin + sent * periodNanos;
-                due <= System.nanoTime();
-                due = begin + sent * periodNanos) {
-            PutRequest put = requests.get((int) (sent++ % KEYS));
-            phase.unanswered++;
-            connection.call(KVGrpc.getPutMethod(), put, new Response(due, phase));
-        }
+    private void put(long number, long due) {
+        phase.pending++;
+        connection.call(
+                KVGrpc.getPutMethod(),
+                requests.get((int) (number % KEYS)),
+                new Response(due, phase));
     }
 
     private record Response(long due, Phase phase) implements LoadStream.Listener {
@@ -111,13 +87,12 @@ public final class PacedPuts implements AutoCloseable {
         @Override
         public void ended(Status status) {
             if (status.isOk()) {
-                long latency = System.nanoTime() - due;
-                phase.latencies.recordValue(Math.min(latency, HIGHEST_LATENCY_NANOS));
+                phase.latencies.record(due, System.nanoTime());
             } else {
-                phase.failures++;
+                phase.latencies.failed(HeaderCodec.text(status));
             }
-            phase.unanswered--;
-            phase.completeIfAnswered();
+            phase.pending--;
+            phase.completeIfDone();
         }
     }
 
@@ -132,11 +107,11 @@ public final class PacedPuts implements AutoCloseable {
      *
      * @throws IOException if a put has no response after five minutes
      */
-    public Phase nextPhase() throws IOException, InterruptedException {
+    public Latencies nextPhase() throws IOException, InterruptedException {
         try {
-            return endPhase().answered.get(HIGHEST_LATENCY_NANOS, TimeUnit.NANOSECONDS);
+            return endPhase().complete.get(LIMIT_MINUTES, TimeUnit.MINUTES);
         } catch (ExecutionException | TimeoutException e) {
-            throw new IOException("a put got no answer", e);
+            throw new IOException("a put got no response", e);
         }
     }
 
@@ -146,7 +121,7 @@ public final class PacedPuts implements AutoCloseable {
                     Phase ended = phase;
                     phase = new Phase();
                     ended.hasEnded = true;
-                    ended.completeIfAnswered();
+                    ended.completeIfDone();
                     return ended;
                 })
                 .syncUninterruptibly()
@@ -155,6 +130,7 @@ public final class PacedPuts implements AutoCloseable {
 
     @Override
     public void close() {
+        run.stop();
         loop.close();
     }
 }

@@ -2,6 +2,7 @@ package dev.plinth.lab.bench;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import dev.plinth.tools.load.Latencies;
 import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.Test;
 

@@ -12,6 +12,7 @@ import dev.plinth.api.etcdserverpb.LeaseKeepAliveResponse;
 import dev.plinth.api.etcdserverpb.PutRequest;
 import dev.plinth.api.etcdserverpb.PutResponse;
 import dev.plinth.api.mvccpb.KeyValue;
+import dev.plinth.tools.load.LoadResult;
 import io.grpc.BindableService;
 import io.grpc.Server;
 import io.grpc.Status;
@@ -79,7 +80,7 @@ class ClosedLoopTest {
         response.onCompleted();
     }
 
-    private static ClosedLoop.Outcome put(
+    private static LoadResult put(
             String endpoint, Workload.Requests requests, int clients, int total)
             throws IOException, InterruptedException {
         try (ClosedLoop loop = new ClosedLoop(endpoint, 1)) {
@@ -97,9 +98,9 @@ class ClosedLoopTest {
                     }
                     echo(request, response);
                 });
-        ClosedLoop.Outcome outcome = put(endpoint, large, 2 * STREAMS_MAX, 12);
-        assertThat(outcome.firstError()).isEmpty();
-        assertThat(outcome.latencies().getTotalCount()).isEqualTo(12);
+        LoadResult outcome = put(endpoint, large, 2 * STREAMS_MAX, 12);
+        assertThat(outcome.latencies().firstError()).isEmpty();
+        assertThat(outcome.latencies().count()).isEqualTo(12);
         assertThat(calls).hasValue(12);
     }
 
@@ -117,10 +118,10 @@ class ClosedLoopTest {
                     }
                     response.onError(Status.ABORTED.withDescription("no " + number).asException());
                 });
-        ClosedLoop.Outcome outcome = put(endpoint, SMALL, 1, 10);
-        assertThat(outcome.failures()).isEqualTo(2);
-        assertThat(outcome.firstError()).isEqualTo("ABORTED: no 1");
-        assertThat(outcome.latencies().getTotalCount()).isEqualTo(8);
+        LoadResult outcome = put(endpoint, SMALL, 1, 10);
+        assertThat(outcome.latencies().failures()).isEqualTo(2);
+        assertThat(outcome.latencies().firstError()).isEqualTo("ABORTED: no 1");
+        assertThat(outcome.latencies().count()).isEqualTo(8);
     }
 
     @Test
@@ -131,7 +132,7 @@ class ClosedLoopTest {
             assertThatThrownBy(() -> loop.run(Workload.PUT, tooLarge, 1, STREAMS_MAX + 1))
                     .isInstanceOf(IOException.class)
                     .hasMessageStartingWith("every call failed");
-            assertThat(loop.run(Workload.PUT, SMALL, 1, 1).failures()).isZero();
+            assertThat(loop.run(Workload.PUT, SMALL, 1, 1).latencies().failures()).isZero();
         }
     }
 
@@ -145,7 +146,7 @@ class ClosedLoopTest {
                         servers.getFirst().shutdownNow();
                     }
                 });
-        assertThat(put(endpoint, SMALL, 1, 10_000).failures()).isEqualTo(9995);
+        assertThat(put(endpoint, SMALL, 1, 10_000).latencies().failures()).isEqualTo(9995);
     }
 
     /** Grants all leases, and lets a lease expire after three renewals. */
@@ -189,7 +190,8 @@ class ClosedLoopTest {
         Leases leases = new Leases();
         try (ClosedLoop loop = new ClosedLoop(serve(leases), 1)) {
             for (int run = 0; run < 3; run++) {
-                assertThat(loop.run(Workload.LEASE_KEEP_ALIVE, SMALL, 2, 2).failures()).isZero();
+                assertThat(loop.run(Workload.LEASE_KEEP_ALIVE, SMALL, 2, 2).latencies().failures())
+                        .isZero();
             }
             assertThat(leases.left.values()).containsExactly(0, 0);
             assertThatThrownBy(() -> loop.run(Workload.LEASE_KEEP_ALIVE, SMALL, 2, 10))
@@ -219,9 +221,8 @@ class ClosedLoopTest {
     @Test
     void everyClientCallsOnceEvenIfTheTimeIsOver() throws Exception {
         try (ClosedLoop loop = new ClosedLoop(serve(ClosedLoopTest::echo), 1)) {
-            ClosedLoop.Outcome outcome =
-                    loop.runFor(KVGrpc.getPutMethod(), SMALL::put, 2, Duration.ZERO);
-            assertThat(outcome.latencies().getTotalCount()).isEqualTo(2);
+            LoadResult outcome = loop.runFor(KVGrpc.getPutMethod(), SMALL::put, 2, Duration.ZERO);
+            assertThat(outcome.latencies().count()).isEqualTo(2);
         }
     }
 }

@@ -7,6 +7,7 @@ import dev.plinth.api.etcdserverpb.DeleteRangeRequest;
 import dev.plinth.api.etcdserverpb.DeleteRangeResponse;
 import dev.plinth.api.etcdserverpb.KVGrpc;
 import dev.plinth.api.etcdserverpb.MaintenanceGrpc;
+import dev.plinth.api.etcdserverpb.PutRequest;
 import dev.plinth.api.etcdserverpb.RangeRequest;
 import dev.plinth.client.engine.TlsFiles;
 import dev.plinth.server.key.KeyBytes;
@@ -17,13 +18,20 @@ import dev.plinth.tools.cli.ParsedFlags;
 import dev.plinth.tools.cli.ToolFailure;
 import dev.plinth.tools.client.CallFailure;
 import dev.plinth.tools.client.EtcdClient;
+import dev.plinth.tools.load.LoadPace;
+import dev.plinth.tools.load.LoadResult;
+import dev.plinth.tools.load.LoadRun;
 import dev.plinth.tools.text.Console;
+import dev.plinth.walio.io.Clock;
+import dev.plinth.walio.io.SystemClock;
 import java.nio.charset.StandardCharsets;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Locale;
 import java.util.Random;
 import java.util.concurrent.TimeUnit;
+import java.util.concurrent.locks.ReadWriteLock;
+import java.util.concurrent.locks.ReentrantReadWriteLock;
 
 /**
  * The commands {@code check perf} and {@code check datascale}. They write to the cluster and judge
@@ -41,6 +49,7 @@ final class CheckCommand {
     private static final int SCALE_BYTES = 512;
 
     private static final long SEED = 1;
+    private static final int CONNECTIONS_MAX = 16;
 
     /**
      * A load.
@@ -109,7 +118,7 @@ final class CheckCommand {
                 flags,
                 session -> {
                     KeyFlags.Range range = freeRange(flags, session);
-                    LoadRun.Outcome outcome;
+                    LoadResult outcome;
                     try {
                         outcome =
                                 underLoad(
@@ -129,13 +138,13 @@ final class CheckCommand {
     }
 
     /** Prints the verdict with etcdctl's words, which is why some failures lack "FAIL:". */
-    private static void judge(Console console, LoadRun.Outcome outcome, long limit)
-            throws ToolFailure {
+    private static void judge(Console console, LoadResult outcome, long limit) throws ToolFailure {
         boolean isPassed = true;
-        outcome.errors()
+        outcome.latencies()
+                .errors()
                 .forEach((error, count) ->
                         console.println("FAIL: ERROR(" + error + ") -> " + count));
-        if (!outcome.errors().isEmpty()) {
+        if (!outcome.latencies().errors().isEmpty()) {
             console.println("FAIL: too many errors");
             isPassed = false;
         }
@@ -146,7 +155,7 @@ final class CheckCommand {
         } else {
             console.println("PASS: Throughput is " + writes + " writes/s");
         }
-        double slowest = outcome.slowestNanos() / 1e9;
+        double slowest = outcome.latencies().slowestNanos() / 1e9;
         if (slowest > SLOWEST_SECONDS_MAX) {
             console.println(
                     String.format(Locale.ROOT, "Slowest request took too long: %fs", slowest));
@@ -154,13 +163,12 @@ final class CheckCommand {
         } else {
             console.println(String.format(Locale.ROOT, "PASS: Slowest request took %fs", slowest));
         }
-        if (outcome.stddevSeconds() > STDDEV_SECONDS_MAX) {
-            console.println(
-                    String.format(Locale.ROOT, "Stddev too high: %fs", outcome.stddevSeconds()));
+        double deviation = outcome.latencies().deviationNanos() / 1e9;
+        if (deviation > STDDEV_SECONDS_MAX) {
+            console.println(String.format(Locale.ROOT, "Stddev too high: %fs", deviation));
             isPassed = false;
         } else {
-            console.println(
-                    String.format(Locale.ROOT, "PASS: Stddev is %fs", outcome.stddevSeconds()));
+            console.println(String.format(Locale.ROOT, "PASS: Stddev is %fs", deviation));
         }
         console.println(isPassed ? "PASS" : "FAIL");
         if (!isPassed) {
@@ -209,7 +217,7 @@ final class CheckCommand {
                                     2 * SCALE_BYTES,
                                     load.clients()));
                     console.flush();
-                    LoadRun.Outcome outcome;
+                    LoadResult outcome;
                     double after;
                     try {
                         outcome =
@@ -226,10 +234,11 @@ final class CheckCommand {
                     } finally {
                         cleanUp(flags, session, range);
                     }
-                    outcome.errors()
+                    outcome.latencies()
+                            .errors()
                             .forEach((error, count) ->
                                     console.println("FAIL: ERROR(" + error + ") -> " + count));
-                    if (!outcome.errors().isEmpty()) {
+                    if (!outcome.latencies().errors().isEmpty()) {
                         throw ToolFailure.silent(ToolFailure.ERROR);
                     }
                     console.println(
@@ -271,7 +280,7 @@ final class CheckCommand {
      * @param perSecond highest rate; 0 for no limit
      * @param keyBytes size of a key without the prefix
      */
-    private LoadRun.Outcome underLoad(
+    private LoadResult underLoad(
             CtlSession session,
             KeyFlags.Range range,
             Load load,
@@ -281,27 +290,49 @@ final class CheckCommand {
             int keyBytes,
             ByteString value)
             throws CallFailure {
-        try (LoadRun run = new LoadRun(session.client().settings(), load.clients());
-                EndSignals.Registration _ =
-                        context.signals()
-                                .onEnd(() -> {
-                                    run.halt();
-                                    try {
-                                        delete(session, range);
-                                    } catch (CallFailure e) {
-                                        session.console().error("Error: " + e.text());
-                                    }
-                                })) {
-            return run.run(
-                    load.clients(),
-                    total,
-                    durationNanos,
-                    perSecond,
-                    number -> key(range.key(), number, keyBytes),
-                    value);
+        List<EtcdClient> connections = new ArrayList<>();
+        // Each put holds the read lock, so none comes after the deletion of the keys.
+        ReadWriteLock puts = new ReentrantReadWriteLock();
+        try (EndSignals.Registration _ =
+                context.signals()
+                        .onEnd(() -> {
+                            puts.writeLock().lock();
+                            try {
+                                delete(session, range);
+                            } catch (CallFailure e) {
+                                session.console().error("Error: " + e.text());
+                            }
+                        })) {
+            while (connections.size() < Math.min(CONNECTIONS_MAX, load.clients())) {
+                connections.add(EtcdClient.connect(session.client().settings()));
+            }
+            LoadRun.BlockingCall put =
+                    (client, number) -> {
+                        PutRequest request =
+                                PutRequest.newBuilder()
+                                        .setKey(key(range.key(), number, keyBytes))
+                                        .setValue(value)
+                                        .build();
+                        puts.readLock().lock();
+                        try {
+                            connections
+                                    .get(client % connections.size())
+                                    .call(KVGrpc.getPutMethod(), request, null);
+                        } finally {
+                            puts.readLock().unlock();
+                        }
+                    };
+            Clock clock = new SystemClock();
+            LoadPace pace = LoadPace.limited(perSecond, clock.monotonicNanos());
+            return new LoadRun(clock, pace, load.clients(), total)
+                    .endAfter(durationNanos)
+                    .startBlocking(put)
+                    .await();
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt();
             throw CallFailure.local("interrupted");
+        } finally {
+            connections.forEach(EtcdClient::close);
         }
     }
 

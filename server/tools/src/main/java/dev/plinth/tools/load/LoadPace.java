@@ -1,16 +1,19 @@
-package dev.plinth.lab.bench;
+package dev.plinth.tools.load;
 
 import java.util.concurrent.atomic.AtomicLong;
 
 /** Decides when calls may start. Thread-safe. */
-final class Pace {
+public final class LoadPace {
     private static final long NO_INTERVAL = 0;
+
+    /** Each call starts at once. */
+    public static final LoadPace UNLIMITED = new LoadPace(NO_INTERVAL, false, 0);
 
     private final long intervalNanos;
     private final boolean isSteady;
     private final AtomicLong next;
 
-    private Pace(long intervalNanos, boolean isSteady, long startNanos) {
+    private LoadPace(long intervalNanos, boolean isSteady, long startNanos) {
         this.intervalNanos = intervalNanos;
         this.isSteady = isSteady;
         this.next = new AtomicLong(startNanos);
@@ -22,20 +25,20 @@ final class Pace {
      *
      * @param perSecond 0 for no limit
      */
-    static Pace limited(long perSecond, long startNanos) {
-        return new Pace(interval(perSecond), false, startNanos);
+    public static LoadPace limited(double perSecond, long startNanos) {
+        return new LoadPace(interval(perSecond), false, startNanos);
     }
 
     /**
      * Exactly this many calls per second, on a fixed schedule. The latency of a late call counts
      * from the time at which it was due.
      */
-    static Pace steady(long perSecond, long startNanos) {
-        return new Pace(interval(perSecond), true, startNanos);
+    public static LoadPace steady(double perSecond, long startNanos) {
+        return new LoadPace(interval(perSecond), true, startNanos);
     }
 
-    private static long interval(long perSecond) {
-        return perSecond == 0 ? NO_INTERVAL : Math.max(1, 1_000_000_000L / perSecond);
+    private static long interval(double perSecond) {
+        return perSecond == 0 ? NO_INTERVAL : Math.max(1, (long) (1e9 / perSecond));
     }
 
     /** Whether latencies count from the scheduled start. */

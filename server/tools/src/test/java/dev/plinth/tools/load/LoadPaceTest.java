@@ -1,21 +1,21 @@
-package dev.plinth.lab.bench;
+package dev.plinth.tools.load;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
 import org.junit.jupiter.api.Test;
 
 /** All times are in nanoseconds. */
-class PaceTest {
+class LoadPaceTest {
     @Test
     void doesNotDelayWithoutARate() {
-        Pace pace = Pace.limited(0, 0);
+        LoadPace pace = LoadPace.limited(0, 0);
         assertThat(pace.reserve(7)).isEqualTo(7);
         assertThat(pace.reserve(7)).isEqualTo(7);
     }
 
     @Test
     void losesUnusedTime() {
-        Pace pace = Pace.limited(1_000_000, 0);
+        LoadPace pace = LoadPace.limited(1_000_000, 0);
         assertThat(pace.reserve(0)).isZero();
         assertThat(pace.reserve(0)).isEqualTo(1000);
         assertThat(pace.reserve(10_000)).isEqualTo(10_000);
@@ -24,7 +24,7 @@ class PaceTest {
 
     @Test
     void fixedScheduleDoesNotWaitForLateCalls() {
-        Pace pace = Pace.steady(1_000_000, 500);
+        LoadPace pace = LoadPace.steady(1_000_000, 500);
         assertThat(pace.reserve(500)).isEqualTo(500);
         assertThat(pace.reserve(10_000)).isEqualTo(1500);
         assertThat(pace.reserve(10_000)).isEqualTo(2500);

@@ -1,4 +1,4 @@
-package dev.plinth.lab.bench;
+package dev.plinth.tools.load;
 
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.within;

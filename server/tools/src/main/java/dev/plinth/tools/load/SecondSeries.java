@@ -1,10 +1,10 @@
-package dev.plinth.lab.bench;
+package dev.plinth.tools.load;
 
 import java.util.Arrays;
 import java.util.TreeMap;
 
 /** Counts and latencies for each second of a run. One thread writes. */
-final class SecondSeries {
+public final class SecondSeries {
     private static final long SECOND = 1_000_000_000L;
 
     /** Positions in the array with the figures of a second. */
@@ -20,7 +20,7 @@ final class SecondSeries {
      * @param number of the second, on the clock that timed the calls
      * @param count calls that began in it
      */
-    record Second(long number, long count, long shortest, long mean, long longest) {}
+    public record Second(long number, long count, long shortest, long mean, long longest) {}
 
     private final TreeMap<Long, long[]> seconds = new TreeMap<>();
     private long current = Long.MIN_VALUE;
@@ -62,7 +62,7 @@ final class SecondSeries {
     }
 
     /** All seconds from the first to the last, including those without calls. */
-    Second[] all() {
+    public Second[] all() {
         if (seconds.isEmpty()) {
             return new Second[0];
         }

@@ -1,4 +1,4 @@
-package dev.plinth.lab.bench;
+package dev.plinth.tools.load;
 
 import java.util.Map;
 import java.util.TreeMap;
@@ -13,19 +13,20 @@ import org.HdrHistogram.HistogramIterationValue;
  * histogram with three significant digits, so they are off by a thousandth at most. Recording a
  * call allocates nothing and takes a few nanoseconds, no matter how many there are.
  */
-final class Latencies {
+public final class Latencies {
     private static final int DIGITS = 3;
 
     private final Histogram histogram = new Histogram(DIGITS);
     private final SecondSeries seconds = new SecondSeries();
     private final Map<String, Integer> errors = new TreeMap<>();
+    private String firstError = "";
     private long fastest = Long.MAX_VALUE;
     private long slowest;
     private double sum;
     private double squares;
 
     /** Records a call by its begin and end, in nanoseconds of the same clock. */
-    void record(long beginNanos, long endNanos) {
+    public void record(long beginNanos, long endNanos) {
         long nanos = Math.max(0, endNanos - beginNanos);
         histogram.recordValue(nanos);
         fastest = Math.min(fastest, nanos);
@@ -36,7 +37,7 @@ final class Latencies {
     }
 
     /** Records several events that happened at the same moment and took no time. */
-    void recordMoments(long nowNanos, int count) {
+    public void recordMoments(long nowNanos, int count) {
         if (count > 0) {
             histogram.recordValueWithCount(0, count);
             fastest = 0;
@@ -45,13 +46,15 @@ final class Latencies {
     }
 
     /** Records a call that failed. */
-    void failed(String error) {
+    public void failed(String error) {
+        firstError = errors.isEmpty() ? error : firstError;
         errors.merge(error, 1, Integer::sum);
     }
 
     /** Adds everything that another object recorded. */
-    void add(Latencies other) {
+    public void add(Latencies other) {
         histogram.add(other.histogram);
+        firstError = errors.isEmpty() ? other.firstError : firstError;
         seconds.add(other.seconds);
         other.errors.forEach((error, count) -> errors.merge(error, count, Integer::sum));
         fastest = Math.min(fastest, other.fastest);
@@ -61,34 +64,49 @@ final class Latencies {
     }
 
     /** Number of successful calls. */
-    long count() {
+    public long count() {
         return histogram.getTotalCount();
     }
 
-    long fastestNanos() {
+    public long fastestNanos() {
         return count() == 0 ? 0 : fastest;
     }
 
-    long slowestNanos() {
+    public long slowestNanos() {
         return slowest;
     }
 
-    double meanNanos() {
+    public double meanNanos() {
         return count() == 0 ? 0 : sum / count();
     }
 
     /** Standard deviation of the whole population, not of a sample. */
-    double deviationNanos() {
+    public double deviationNanos() {
         double mean = meanNanos();
         return count() == 0 ? 0 : Math.sqrt(Math.max(0, squares / count() - mean * mean));
     }
 
     /** Number of failed calls by error. */
-    Map<String, Integer> errors() {
+    public Map<String, Integer> errors() {
         return errors;
     }
 
-    SecondSeries seconds() {
+    /** Number of failed calls. */
+    public long failures() {
+        return errors.values().stream().mapToLong(Integer::longValue).sum();
+    }
+
+    /** Empty if no call failed. */
+    public String firstError() {
+        return firstError;
+    }
+
+    /** A percentile in milliseconds; NaN if no call succeeded. */
+    public double millisAt(double percent) {
+        return count() == 0 ? Double.NaN : nanosAt(percent) / 1e6;
+    }
+
+    public SecondSeries seconds() {
         return seconds;
     }
 
@@ -98,7 +116,7 @@ final class Latencies {
      *
      * @param percent above 0, at most 100
      */
-    long nanosAt(double percent) {
+    public long nanosAt(double percent) {
         if (count() == 0) {
             return 0;
         }
@@ -112,7 +130,7 @@ final class Latencies {
      *
      * @param index from 0 to the number of calls minus one
      */
-    long nanosAtIndex(long index) {
+    public long nanosAtIndex(long index) {
         long seen = 0;
         for (HistogramIterationValue step : histogram.recordedValues()) {
             seen += step.getCountAddedInThisIterationStep();
@@ -129,7 +147,7 @@ final class Latencies {
      *
      * @param limits in ascending order; the last one must not be below the longest time
      */
-    long[] countsUpTo(double[] limits) {
+    public long[] countsUpTo(double[] limits) {
         long[] counts = new long[limits.length];
         int at = 0;
         for (HistogramIterationValue step : histogram.recordedValues()) {

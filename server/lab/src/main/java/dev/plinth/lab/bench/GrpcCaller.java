@@ -1,0 +1,73 @@
+package dev.plinth.lab.bench;
+
+import dev.plinth.tools.client.CallFailure;
+import dev.plinth.tools.load.LoadRun;
+import io.grpc.CallOptions;
+import io.grpc.Channel;
+import io.grpc.ClientCall;
+import io.grpc.Metadata;
+import io.grpc.MethodDescriptor.MethodType;
+import io.grpc.Status;
+import java.util.random.RandomGenerator;
+
+/** A client of a benchmark that makes its calls through grpc-java, with TLS and tokens. */
+final class GrpcCaller extends LoadRun.Client {
+    /** Supplies the calls. */
+    @FunctionalInterface
+    interface Requests {
+        /** Clients and calls are numbered from 0. */
+        Call<?> next(int client, long number, RandomGenerator random);
+    }
+
+    private final int index;
+    private final Channel channel;
+    private final Requests requests;
+    private final RandomGenerator random;
+
+    GrpcCaller(
+            LoadRun run,
+            int index,
+            Connections.Connection connection,
+            Requests requests,
+            RandomGenerator random) {
+        super(run, connection.loop());
+        this.index = index;
+        this.channel = connection.client().direct();
+        this.requests = requests;
+        this.random = random;
+    }
+
+    @Override
+    protected void send(long number) {
+        send(requests.next(index, number, random));
+    }
+
+    private <Q> void send(Call<Q> call) {
+        restartLatency();
+        ClientCall<Q, Boolean> started = channel.newCall(call.method(), CallOptions.DEFAULT);
+        started.start(
+                new ClientCall.Listener<>() {
+                    private long responseNanos;
+
+                    @Override
+                    public void onMessage(Boolean response) {
+                        responseNanos = now();
+                    }
+
+                    @Override
+                    public void onClose(Status status, Metadata trailers) {
+                        if (status.isOk()) {
+                            // The latency on a stream ends with the response, not with the stream.
+                            boolean isStream = call.method().getType() == MethodType.BIDI_STREAMING;
+                            succeeded(call.kind(), isStream ? responseNanos : now());
+                        } else {
+                            failed(call.kind(), CallFailure.of(status).text());
+                        }
+                    }
+                },
+                new Metadata());
+        started.request(Integer.MAX_VALUE);
+        started.sendMessage(call.request());
+        started.halfClose();
+    }
+}

@@ -1,0 +1,124 @@
+package dev.plinth.lab.load;
+
+import com.google.protobuf.MessageLite;
+import dev.plinth.api.etcdserverpb.LeaseKeepAliveResponse;
+import dev.plinth.tools.load.LoadRun;
+import io.grpc.MethodDescriptor;
+import io.grpc.Status;
+import io.netty.buffer.ByteBuf;
+import java.io.IOException;
+import java.util.function.LongFunction;
+import org.jspecify.annotations.Nullable;
+
+/** The clients of a {@link ClosedLoop}. Only the event loop of their connection runs them. */
+final class LeanClients {
+    private static final Status NO_RESPONSE =
+            Status.INTERNAL.withDescription("the call ended without a response");
+    private static final Status EXPIRED = Status.NOT_FOUND.withDescription("the lease has expired");
+
+    private LeanClients() {}
+
+    abstract static class LeanClient extends LoadRun.Client implements LoadStream.Listener {
+        final LoadConnection connection;
+
+        LeanClient(LoadRun run, LoadConnection connection) {
+            super(run, connection.thread());
+            this.connection = connection;
+        }
+
+        final void count(Status status) {
+            if (status.isOk()) {
+                succeeded(0, now());
+            } else {
+                failed(0, HeaderCodec.text(status));
+            }
+        }
+    }
+
+    /** Makes a call for each request. */
+    static final class Caller extends LeanClient {
+        private final MethodDescriptor<?, ?> method;
+        private final LongFunction<MessageLite> requests;
+        private boolean hasResponse;
+
+        Caller(
+                LoadRun run,
+                LoadConnection connection,
+                MethodDescriptor<?, ?> method,
+                LongFunction<MessageLite> requests) {
+            super(run, connection);
+            this.method = method;
+            this.requests = requests;
+        }
+
+        @Override
+        protected void send(long number) {
+            hasResponse = false;
+            connection.call(method, requests.apply(number), this);
+        }
+
+        @Override
+        public void data(ByteBuf bytes) {
+            hasResponse = true;
+        }
+
+        @Override
+        public void ended(Status status) {
+            count(status.isOk() && !hasResponse ? NO_RESPONSE : status);
+        }
+    }
+
+    /** Renews a lease over and over, on one stream. */
+    static final class Renewer extends LeanClient {
+        private final MessageLite request;
+        private LoadMessageReader responses = new LoadMessageReader(this::renewed);
+        private @Nullable LoadStream stream;
+        private boolean awaitsResponse;
+
+        Renewer(LoadRun run, LoadConnection connection, MessageLite request) {
+            super(run, connection);
+            this.request = request;
+        }
+
+        @Override
+        protected void send(long number) {
+            if (stream == null) {
+                stream = new LoadStream(connection, Workload.LEASE_KEEP_ALIVE.method(), this);
+            }
+            awaitsResponse = true;
+            stream.send(request);
+        }
+
+        @Override
+        public void data(ByteBuf bytes) throws IOException {
+            responses.add(bytes);
+        }
+
+        private void renewed(ByteBuf message) throws IOException {
+            if (!awaitsResponse) {
+                throw new IOException("more responses than renewals");
+            }
+            // A server reports a missing lease in the response, not as an error.
+            long ttl = LeaseKeepAliveResponse.parseFrom(message.nioBuffer()).getTTL();
+            awaitsResponse = false;
+            count(ttl > 0 ? Status.OK : EXPIRED);
+        }
+
+        @Override
+        protected void finished() {
+            if (stream != null) {
+                stream.finish();
+            }
+        }
+
+        @Override
+        public void ended(Status status) {
+            stream = null;
+            responses = new LoadMessageReader(this::renewed);
+            if (awaitsResponse) {
+                awaitsResponse = false;
+                count(status.isOk() ? NO_RESPONSE : status);
+            }
+        }
+    }
+}

@@ -1,0 +1,242 @@
+package dev.plinth.tools.load;
+
+import dev.plinth.tools.client.CallFailure;
+import dev.plinth.walio.io.Clock;
+import java.util.HashMap;
+import java.util.Map;
+import java.util.concurrent.CountDownLatch;
+import java.util.concurrent.ScheduledExecutorService;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicLong;
+import java.util.function.LongSupplier;
+
+/**
+ * One run of a load: logical clients make a number of calls at a {@link LoadPace}. Each client
+ * makes its next call when the previous one has ended. What a call is and how it travels is up to
+ * the clients.
+ *
+ * <p>One thread starts the clients and waits for the result.
+ */
+public final class LoadRun {
+    /** A total for runs that end by {@link #endAfter} or {@link #stop}. */
+    public static final long ENDLESS = Long.MAX_VALUE;
+
+    /** What a client does that waits for its responses. */
+    @FunctionalInterface
+    public interface BlockingCall {
+        /** Clients and calls are numbered from 0. */
+        void make(int client, long number) throws CallFailure, InterruptedException;
+    }
+
+    /** Starts a call of an open loop, and records its latency itself. It must not block. */
+    @FunctionalInterface
+    public interface OpenCall {
+        void start(long number, long dueNanos);
+    }
+
+    /** Waits until a latch is at zero, and may show meanwhile how much of the total is done. */
+    @FunctionalInterface
+    public interface Progress {
+        void await(CountDownLatch latch, LongSupplier done, long total) throws InterruptedException;
+    }
+
+    private final Clock clock;
+    private final LoadPace pace;
+    private final int clients;
+    private final long total;
+    private final long startNanos;
+    private final CountDownLatch busyClients;
+    private final AtomicLong nextNumber = new AtomicLong();
+
+    /** Each thread has latencies of its own for each kind of call, so it needs no lock. */
+    private final Map<Object, Map<Integer, Latencies>> byThread = new HashMap<>();
+
+    private volatile long limitNanos = Long.MAX_VALUE;
+    private long elapsedNanos;
+
+    /** The run begins now. The caller has to start exactly {@code clients} clients. */
+    public LoadRun(Clock clock, LoadPace pace, int clients, long total) {
+        this.clock = clock;
+        this.pace = pace;
+        this.clients = clients;
+        this.total = total;
+        this.busyClients = new CountDownLatch(clients);
+        this.startNanos = clock.monotonicNanos();
+    }
+
+    /**
+     * Starts an open loop: each call starts when it is due, even if earlier ones have not ended. So
+     * a server that stalls is charged for every call that was due meanwhile.
+     */
+    public static LoadRun open(
+            Clock clock,
+            ScheduledExecutorService thread,
+            double perSecond,
+            long total,
+            OpenCall call) {
+        LoadRun run =
+                new LoadRun(clock, LoadPace.steady(perSecond, clock.monotonicNanos()), 1, total);
+        new Client(run, thread) {
+            @Override
+            protected void send(long number) {
+                call.start(number, super.beginNanos);
+                start();
+            }
+        }.start();
+        return run;
+    }
+
+    /** Starts no calls later than this after the begin, beyond one for each client. */
+    public LoadRun endAfter(long nanos) {
+        limitNanos = nanos;
+        return this;
+    }
+
+    /** Starts no more calls, beyond one for each client. Any thread may call this. */
+    public void stop() {
+        limitNanos = -1;
+    }
+
+    private boolean isWanted(long number, long dueNanos) {
+        return number < total && (number < clients || dueNanos - startNanos <= limitNanos);
+    }
+
+    /** Starts all clients, each on a virtual thread. */
+    public LoadRun startBlocking(BlockingCall call) {
+        // A histogram for each of a thousand clients would take a hundred megabytes.
+        Latencies shared = new Latencies();
+        byThread.put(call, Map.of(0, shared));
+        for (int i = 0; i < clients; i++) {
+            int client = i;
+            Thread.startVirtualThread(() -> repeat(call, client, shared));
+        }
+        return this;
+    }
+
+    private void repeat(BlockingCall call, int client, Latencies shared) {
+        try {
+            while (true) {
+                long number = nextNumber.getAndIncrement();
+                long now = clock.monotonicNanos();
+                long due = pace.reserve(now);
+                if (!isWanted(number, due)) {
+                    return;
+                }
+                TimeUnit.NANOSECONDS.sleep(due - now);
+                long begin = pace.isSteady() ? due : clock.monotonicNanos();
+                try {
+                    call.make(client, number);
+                    long end = clock.monotonicNanos();
+                    synchronized (shared) {
+                        shared.record(begin, end);
+                    }
+                } catch (CallFailure e) {
+                    synchronized (shared) {
+                        shared.failed(e.text());
+                    }
+                }
+            }
+        } catch (InterruptedException _) {
+            Thread.currentThread().interrupt();
+        } finally {
+            busyClients.countDown();
+        }
+    }
+
+    /** Waits for the end of the last call, and returns the calls of kind 0. */
+    public LoadResult await() throws InterruptedException {
+        return await((latch, _, _) -> latch.await());
+    }
+
+    /** Likewise, and shows the progress. */
+    public LoadResult await(Progress progress) throws InterruptedException {
+        // A client takes one number at its start, and another after each call.
+        progress.await(busyClients, () -> Math.max(0, nextNumber.get() - clients), total);
+        elapsedNanos = clock.monotonicNanos() - startNanos;
+        return result(0);
+    }
+
+    /** The calls of one kind, after {@link #await}. */
+    public LoadResult result(int kind) {
+        Latencies all = new Latencies();
+        byThread.values().forEach(kinds -> all.add(kinds.getOrDefault(kind, new Latencies())));
+        return new LoadResult(all, elapsedNanos);
+    }
+
+    /**
+     * A client that never blocks. It sends, receives and counts on the thread of its connection, so
+     * no lock and no hand-off is measured with its calls.
+     */
+    public abstract static class Client {
+        private final LoadRun run;
+        private final ScheduledExecutorService thread;
+        private final Map<Integer, Latencies> byKind;
+        private long beginNanos;
+
+        protected Client(LoadRun run, ScheduledExecutorService thread) {
+            this.run = run;
+            this.thread = thread;
+            this.byKind = run.byThread.computeIfAbsent(thread, _ -> new HashMap<>());
+        }
+
+        /** Starts a call, which has to end in {@link #succeeded} or {@link #failed}. */
+        protected abstract void send(long number);
+
+        /** This client will make no more calls. */
+        protected void finished() {}
+
+        /** Lets the client's thread go on with the next call. */
+        public final void start() {
+            thread.execute(this::next);
+        }
+
+        private void next() {
+            long number = run.nextNumber.getAndIncrement();
+            long now = run.clock.monotonicNanos();
+            long due = run.pace.reserve(now);
+            beginNanos = due;
+            if (!run.isWanted(number, due)) {
+                finished();
+                run.busyClients.countDown();
+            } else if (due - now > 0) {
+                var _ =
+                        thread.schedule(
+                                () -> {
+                                    restartLatency();
+                                    send(number);
+                                },
+                                due - now,
+                                TimeUnit.NANOSECONDS);
+            } else {
+                send(number);
+            }
+        }
+
+        /** Counts the call's latency from now, unless the pace counts from when it was due. */
+        protected final void restartLatency() {
+            if (!run.pace.isSteady()) {
+                beginNanos = now();
+            }
+        }
+
+        protected final long now() {
+            return run.clock.monotonicNanos();
+        }
+
+        /** Kinds of calls are recorded separately. */
+        protected final void succeeded(int kind, long endNanos) {
+            latencies(kind).record(beginNanos, endNanos);
+            next();
+        }
+
+        protected final void failed(int kind, String error) {
+            latencies(kind).failed(error);
+            // Calls that fail at once would otherwise grow the stack.
+            start();
+        }
+
+        private Latencies latencies(int kind) {
+            return byKind.computeIfAbsent(kind, _ -> new Latencies());
+        }
+    }
+}
