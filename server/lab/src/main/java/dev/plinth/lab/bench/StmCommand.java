@@ -4,13 +4,20 @@ import com.google.protobuf.ByteString;
 import dev.plinth.api.v3lockpb.LockGrpc;
 import dev.plinth.api.v3lockpb.LockRequest;
 import dev.plinth.api.v3lockpb.UnlockRequest;
-import dev.plinth.lab.bench.SoftwareTransaction.Isolation;
 import dev.plinth.server.queue.ContenderQueue;
+import dev.plinth.client.Bytes;
+import dev.plinth.client.EtcdException;
+import dev.plinth.client.PlinthClient;
+import dev.plinth.client.TlsConfig;
+import dev.plinth.client.engine.TlsFiles;
+import dev.plinth.client.recipes.Isolation;
+import dev.plinth.client.recipes.Stm;
 import dev.plinth.tools.cli.Command;
 import dev.plinth.tools.cli.Flag;
 import dev.plinth.tools.cli.ParsedFlags;
 import dev.plinth.tools.cli.ToolFailure;
 import dev.plinth.tools.client.CallFailure;
+import dev.plinth.tools.client.ClientSettings;
 import dev.plinth.tools.client.EtcdClient;
 import dev.plinth.tools.client.LeaseSession;
 import dev.plinth.tools.client.QueueStore;
@@ -85,10 +92,10 @@ final class StmCommand {
                     BenchFlags.count(flags, "val-size", 0));
         }
 
-        Set<ByteString> draw(RandomGenerator random) {
-            Set<ByteString> drawn = new HashSet<>();
+        Set<Bytes> draw(RandomGenerator random) {
+            Set<Bytes> drawn = new HashSet<>();
             while (drawn.size() < keys) {
-                drawn.add(Keys.key(random.nextInt(keySpace), KEY_BYTES));
+                drawn.add(bytes(Keys.key(random.nextInt(keySpace), KEY_BYTES)));
             }
             return drawn;
         }
@@ -133,7 +140,14 @@ final class StmCommand {
         Isolation isolation = isolation(flags.text("isolation"));
         Locker locker = locker(flags.text("stm-locker"));
         List<LeaseSession> leases = new ArrayList<>();
+        List<PlinthClient> connections = new ArrayList<>();
         try {
+            List<String> endpoints = session.settings().endpoints();
+            for (int i = 0; i < BenchFlags.count(flags, "conns", 1); i++) {
+                connections.add(connect(session.settings(), endpoints.get(i % endpoints.size())));
+                // Opens the connection in advance, so that no measured call has to.
+                var _ = connections.getLast().maintenance().status();
+            }
             List<Guard> guards = new ArrayList<>();
             for (int i = 0; i < session.clients(); i++) {
                 guards.add(guard(locker, session.connections().connection(i).client(), leases));
@@ -145,16 +159,41 @@ final class StmCommand {
                         Release release = guards.get(index).lock();
                         try {
                             transact(
-                                    session.connections().connection(index).client(),
-                                    isolation,
+                                    new Stm(connections.get(index % connections.size()), isolation),
                                     load);
+                        } catch (EtcdException e) {
+                            throw failure(e);
                         } finally {
                             release.unlock();
                         }
                     });
+        } catch (EtcdException e) {
+            throw failure(e);
         } finally {
             leases.forEach(LeaseSession::close);
+            connections.forEach(PlinthClient::close);
         }
+    }
+
+    private static CallFailure failure(EtcdException e) {
+        return CallFailure.local(String.valueOf(e.getMessage()));
+    }
+
+    /** {@link Stm} needs the Java client, and not the one of the tools. */
+    private static PlinthClient connect(ClientSettings settings, String endpoint) {
+        PlinthClient.Builder client =
+                PlinthClient.builder(endpoint)
+                        .checksHealth(false)
+                        .sendBytesMax(Integer.MAX_VALUE)
+                        .executor(Runnable::run);
+        TlsFiles tls = settings.tls();
+        if (tls != null) {
+            client.tls(new TlsConfig(tls.authorities(), tls.certificate(), tls.key(), null, false));
+        }
+        if (!settings.password().isEmpty()) {
+            client.user(settings.user(), settings.password().toCharArray());
+        }
+        return client.build();
     }
 
     private static Isolation isolation(String name) throws ToolFailure {
@@ -201,21 +240,23 @@ final class StmCommand {
                 };
     }
 
-    private static void transact(EtcdClient client, Isolation isolation, Load load)
-            throws CallFailure {
+    private static void transact(Stm stm, Load load) {
         RandomGenerator random = ThreadLocalRandom.current();
-        Set<ByteString> keys = load.draw(random);
-        SoftwareTransaction.commit(
-                client,
-                isolation,
-                transaction -> {
+        Set<Bytes> keys = load.draw(random);
+        var _ =
+                stm.transact(transaction -> {
                     int left = load.writes();
-                    for (ByteString key : keys) {
+                    for (Bytes key : keys) {
                         var _ = transaction.get(key);
                         if (left-- > 0) {
-                            transaction.put(key, Keys.random(load.valueBytes(), random));
+                            transaction.put(key, bytes(Keys.random(load.valueBytes(), random)));
                         }
                     }
+                    return keys;
                 });
+    }
+
+    private static Bytes bytes(ByteString bytes) {
+        return Bytes.copyOf(bytes.toByteArray());
     }
 }
