@@ -1,6 +1,7 @@
 package dev.plinth.nativebench.report;
 
 import dev.plinth.nativebench.measure.Cell;
+import dev.plinth.report.Axis;
 import dev.plinth.report.Svg;
 import java.util.Optional;
 import org.HdrHistogram.HistogramIterationValue;
@@ -20,7 +21,7 @@ final class HistogramChart {
 
     private HistogramChart() {}
 
-    static String draw(Cell alone, Optional<Cell> beside, LogScale scale) {
+    static String draw(Cell alone, Optional<Cell> beside, Axis scale) {
         double[] shares = shares(alone, scale);
         double[] besideShares = beside.map(b -> shares(b, scale)).orElse(new double[COLUMNS]);
         double highest = 0;
@@ -29,21 +30,17 @@ final class HistogramChart {
         }
         String style = PathStyle.of(alone.path());
         Svg svg =
-                Svg.wide(
+                new Svg(
                         BOTTOM + AXIS,
                         "Latencies of " + alone.path().label() + ", " + alone.load().title());
-        Axis.vertical(svg, scale, TOP, BOTTOM);
+        scale.drawAcross(svg, TOP, BOTTOM, Units::roundTime);
         double width = WIDTH / COLUMNS;
         for (int i = 0; i < COLUMNS; i++) {
             if (shares[i] > 0) {
                 // At least one pixel, so that rare latencies can be seen.
                 double height = Math.max(1, (BOTTOM - TOP) * shares[i] / highest);
                 svg.rectangle(
-                        LogScale.percent(1 + i * width),
-                        BOTTOM - height,
-                        LogScale.percent(width * 0.94),
-                        height,
-                        "fill-" + style);
+                        1 + i * width, BOTTOM - height, width * 0.94, height, "fill " + style, "");
             }
         }
         if (beside.isPresent()) {
@@ -59,30 +56,30 @@ final class HistogramChart {
         double previous = BOTTOM;
         for (int i = 0; i < COLUMNS; i++) {
             double y = BOTTOM - (BOTTOM - TOP) * shares[i] / highest;
-            String left = LogScale.percent(1 + i * width);
+            double left = 1 + i * width;
             if (previous != y) {
-                svg.line(left, previous, left, y, "outline");
+                svg.line(left, previous, left, y, "stroke outline");
             }
             if (y < BOTTOM) {
-                svg.line(left, y, LogScale.percent(1 + (i + 1) * width), y, "outline");
+                svg.line(left, y, left + width, y, "stroke outline");
             }
             previous = y;
         }
     }
 
     private static void marker(
-            Svg svg, LogScale scale, Cell cell, double percent, String name, String anchor) {
-        String x = scale.percent(cell.percentile(percent), 1, 99);
+            Svg svg, Axis scale, Cell cell, double percent, String name, String anchor) {
+        double x = scale.at((double) cell.percentile(percent));
         svg.line(x, TOP - 4, x, BOTTOM, "marker");
-        double share = scale.share(cell.percentile(percent));
-        String fitting = share > 0.9 ? "end" : share < 0.1 ? "start" : anchor;
+
+        String fitting = x > 90 ? "end" : x < 10 ? "start" : anchor;
         svg.letters(x, TOP - 7, fitting, "tick", name);
     }
 
-    private static double[] shares(Cell cell, LogScale scale) {
+    private static double[] shares(Cell cell, Axis scale) {
         double[] shares = new double[COLUMNS];
         for (HistogramIterationValue value : cell.latency().recordedValues()) {
-            int column = (int) (scale.share(value.getValueIteratedTo()) * COLUMNS);
+            int column = (int) (scale.share((double) value.getValueIteratedTo()) * COLUMNS);
             shares[Math.min(COLUMNS - 1, column)] +=
                     (double) value.getCountAtValueIteratedTo() / cell.count();
         }

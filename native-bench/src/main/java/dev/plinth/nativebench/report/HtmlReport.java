@@ -5,6 +5,7 @@ import dev.plinth.nativebench.measure.Cell;
 import dev.plinth.nativebench.measure.Interference;
 import dev.plinth.nativebench.measure.Load;
 import dev.plinth.nativebench.measure.WritePath;
+import dev.plinth.report.Axis;
 import dev.plinth.report.HtmlPage;
 import dev.plinth.walio.check.Finding;
 import java.io.IOException;
@@ -109,7 +110,7 @@ public final class HtmlReport {
     }
 
     private void keyFigures(Cell cell) {
-        page.append("<div class=\"keys\">");
+        page.append("<div class=\"tiles\">");
         key(Units.time(cell.percentile(50)), "median of " + cell.load().title());
         key(Units.time(cell.percentile(99)), "99th percentile");
         beside(cell)
@@ -119,11 +120,7 @@ public final class HtmlReport {
     }
 
     private void key(String figure, String what) {
-        page.append("<div><b>")
-                .append(escape(figure))
-                .append("</b><span>")
-                .append(escape(what))
-                .append("</span></div>");
+        page.append(HtmlPage.tile(figure, what));
     }
 
     private void gradeRow(Grade grade) {
@@ -143,7 +140,7 @@ public final class HtmlReport {
     }
 
     private void bound(long micros) {
-        page.append("<td>&lt; ").append(LogScale.label(micros * 1000)).append("</td>");
+        page.append("<td>&lt; ").append(Units.roundTime(micros * 1e3)).append("</td>");
     }
 
     private static String word(Grade grade) {
@@ -177,7 +174,7 @@ public final class HtmlReport {
         if (both) {
             shown.addAll(measured(loaded));
         }
-        LogScale scale = RangeChart.scale(shown);
+        Axis scale = RangeChart.scale(shown);
         page.append("<h2>Write methods, ")
                 .append(escape(base.title()))
                 .append(
@@ -212,13 +209,14 @@ public final class HtmlReport {
             high = Math.max(high, cell.percentile(99.9));
             high = Math.max(high, beside(cell).map(b -> b.percentile(99)).orElse(0L));
         }
-        LogScale scale = LogScale.around(low, high);
+        Axis scale = Axis.logarithmic((double) Math.max(1, low), (double) high);
         page.append("<h2>How long single writes take</h2><p class=\"quiet\">")
                 .append(escape(base.title()))
                 .append(
                         ". The columns show the share of all writes. The last one includes all longer times.</p>")
-                .append("<div class=\"legend\"><span><i class=\"fill-other\"></i>alone</span>")
-                .append("<span><i class=\"fill-outline\"></i>with a second writer</span>")
+                .append("<div class=\"legend\">")
+                .append(HtmlPage.legend("other", "alone"))
+                .append(HtmlPage.legend("outline", "with a second writer"))
                 .append("</div><div class=\"pair\">");
         for (Cell cell : measured(base)) {
             Optional<Cell> beside =
@@ -237,9 +235,7 @@ public final class HtmlReport {
     private void overTime() {
         page.append(
                         "<h2>Over time</h2><p class=\"quiet\">The lines show the median of each slice, the dots its")
-                .append(" slowest write.</p><div class=\"legend\"><span><i")
-                .append(" class=\"fill-plinth\"></i>direct-dsync</span><span><i")
-                .append(" class=\"fill-etcd\"></i>fallocate (etcd)</span></div>")
+                .append(" slowest write.</p>")
                 .append("<div class=\"pair\">");
         for (Load load : result.loads()) {
             if (load.sizeBytes() != base.sizeBytes() || load.depth() != base.depth()) {
@@ -251,13 +247,7 @@ public final class HtmlReport {
                                     cell.path() == WritePath.DIRECT_DSYNC
                                             || cell.path() == WritePath.FALLOCATE)
                             .toList();
-            if (!cells.isEmpty()) {
-                page.append("<div class=\"sheet\"><h3>")
-                        .append(escape(load.title()))
-                        .append("</h3>")
-                        .append(TimeChart.draw(cells))
-                        .append("</div>");
-            }
+            page.append(TimeChart.draw(load.title(), cells));
         }
         page.append("</div>\n");
     }

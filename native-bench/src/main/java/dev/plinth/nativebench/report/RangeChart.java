@@ -1,6 +1,7 @@
 package dev.plinth.nativebench.report;
 
 import dev.plinth.nativebench.measure.Cell;
+import dev.plinth.report.Axis;
 import dev.plinth.report.Svg;
 import java.util.List;
 
@@ -18,20 +19,20 @@ final class RangeChart {
      * A common axis for all cells, so that two charts can be compared. It begins a little below the
      * lowest median.
      */
-    static LogScale scale(List<Cell> cells) {
+    static Axis scale(List<Cell> cells) {
         long low = Long.MAX_VALUE;
         long high = 0;
         for (Cell cell : cells) {
             low = Math.min(low, cell.percentile(50));
             high = Math.max(high, cell.percentile(99.9));
         }
-        return LogScale.around(low - low / 10, high);
+        return Axis.logarithmic(Math.max(1, low * 0.9), (double) high);
     }
 
-    static String draw(String title, List<Cell> cells, LogScale scale) {
+    static String draw(String title, List<Cell> cells, Axis scale) {
         int bottom = cells.size() * ROW + 4;
-        Svg svg = Svg.wide(bottom + AXIS, title);
-        Axis.vertical(svg, scale, 0, bottom);
+        Svg svg = new Svg(bottom + AXIS, title);
+        scale.drawAcross(svg, 0, bottom, Units::roundTime);
         int y = 0;
         for (Cell cell : cells) {
             row(svg, scale, cell, y);
@@ -40,23 +41,21 @@ final class RangeChart {
         return svg.toString();
     }
 
-    private static void row(Svg svg, LogScale scale, Cell cell, int y) {
+    private static void row(Svg svg, Axis scale, Cell cell, int y) {
         String style = PathStyle.of(cell.path());
-        String p50 = scale.percent(cell.percentile(50), 1, 99);
-        String p99 = scale.percent(cell.percentile(99), 1, 99);
-        double width = 98 * (scale.share(cell.percentile(99)) - scale.share(cell.percentile(50)));
+        double p50 = scale.at((double) cell.percentile(50));
+        double p99 = scale.at((double) cell.percentile(99));
         double bar = y + 30;
-        svg.letters("0", y + 18, "start", "name", cell.path().label());
+        svg.letters(0, y + 18, "start", "name", cell.path().label());
         svg.letters(
-                "100%",
+                100,
                 y + 18,
                 "end",
                 "figure",
                 Units.time(cell.percentile(50)) + " · " + Units.time(cell.percentile(99)));
-        svg.line(
-                p99, bar, scale.percent(cell.percentile(99.9), 1, 99), bar, "thin stroke-" + style);
-        svg.rectangle(p50, bar - 4, LogScale.percent(width), 8, "soft fill-" + style);
-        svg.line(p99, bar - 6, p99, bar + 6, "mark stroke-" + style);
-        svg.dot(p50, bar, 5, "fill-" + style);
+        svg.line(p99, bar, scale.at((double) cell.percentile(99.9)), bar, "stroke " + style);
+        svg.rectangle(p50, bar - 4, p99 - p50, 8, "soft fill " + style, "");
+        svg.line(p99, bar - 6, p99, bar + 6, "stroke " + style);
+        svg.dot(p50, bar, 5, "fill " + style);
     }
 }

@@ -19,6 +19,11 @@ final class Units {
         return significant(nanos / 1e9) + " s";
     }
 
+    /** A time of 1, 2 or 5 times a power of ten, without decimals. */
+    static String roundTime(double nanos) {
+        return time(Math.round(nanos)).replaceFirst("\\.0+ ", " ");
+    }
+
     private static String significant(double value) {
         String form = value >= 100 ? "%.0f" : value >= 10 ? "%.1f" : "%.2f";
         return String.format(Locale.ROOT, form, value);

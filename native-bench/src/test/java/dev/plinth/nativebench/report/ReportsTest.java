@@ -94,22 +94,9 @@ class ReportsTest {
     }
 
     @Test
-    void axisEndsAtRoundValues() {
-        LogScale scale = LogScale.around(93_000, 4_100_000);
-        assertThat(scale).isEqualTo(new LogScale(50_000, 5_000_000));
-        assertThat(scale.share(50_000)).isZero();
-        assertThat(scale.share(5_000_000)).isEqualTo(1);
-        assertThat(scale.share(1)).isZero();
-        assertThat(scale.share(Long.MAX_VALUE)).isEqualTo(1);
-        assertThat(scale.ticks())
-                .containsExactly(
-                        50_000L, 100_000L, 200_000L, 500_000L, 1_000_000L, 2_000_000L, 5_000_000L);
-        assertThat(LogScale.label(200_000)).isEqualTo("200 µs");
-        assertThat(LogScale.around(0, 0).share(1)).isZero();
-    }
-
-    @Test
     void formatsTimesWithThreeDigits() {
+        assertThat(Units.roundTime(200_000)).isEqualTo("200 µs");
+        assertThat(Units.roundTime(5e6)).isEqualTo("5 ms");
         assertThat(Units.time(999)).isEqualTo("999 ns");
         assertThat(Units.time(93_940)).isEqualTo("93.9 µs");
         assertThat(Units.time(3_994_000)).isEqualTo("3.99 ms");

@@ -1,36 +1,43 @@
 package dev.plinth.report;
 
-/** A self-contained HTML page that follows the reader's light or dark theme. */
+/**
+ * A self-contained HTML page that follows the reader's light or dark theme. A shape in an {@link
+ * Svg} gets the class {@code fill} or {@code stroke}, and one that sets {@code --colour}, such as
+ * {@code colour0} to {@code colour3}.
+ */
 public final class HtmlPage {
     private static final String STYLE =
             """
-            :root { color-scheme: light dark; --ground: #fcfcfb; --card: #fff; --text: #1d2125;
-              --faint: #646b73; --rule: #dcdfe3; --line0: #1f6feb; --line1: #c2410c; --line2: #15803d;
-              --line3: #9333ea; }
-            @media (prefers-color-scheme: dark) { :root { --ground: #14171a; --card: #1c2024;
-              --text: #e3e6e9; --faint: #99a1aa; --rule: #343a41; --line0: #6cb0ff; --line1: #fb923c;
-              --line2: #4ade80; --line3: #c99bff; } }
-            body { margin: 2rem auto; max-width: 64rem; padding: 0 1rem; background: var(--ground);
-              color: var(--text); font: 15px/1.5 system-ui, sans-serif; }
-            h1 { font-size: 1.5rem; } h2 { font-size: 1.2rem; margin-top: 2.5rem; }
-            h3 { font-size: 1rem; margin: 1.5rem 0 .4rem; }
-            .tiles { display: flex; flex-wrap: wrap; gap: .8rem; }
-            .tile { background: var(--card); border: 1px solid var(--rule); border-radius: 8px;
-              padding: .6rem 1rem; color: var(--faint); font-size: .85rem; }
-            .tile b { display: block; color: var(--text); font-size: 1.3rem;
-              font-variant-numeric: tabular-nums; }
-            .scroll { overflow-x: auto; }
+            :root { color-scheme: light dark;
+              --ground: #fcfcfb; --sheet: #fff; --ink: #1d2125; --quiet: #5b646e; --edge: #dcdfe3;
+              --colour0: #1f6feb; --colour1: #c2410c; --colour2: #15803d; --colour3: #9333ea; }
+            @media (prefers-color-scheme: dark) { :root {
+              --ground: #14171a; --sheet: #1c2024; --ink: #e3e6e9; --quiet: #99a1aa; --edge: #343a41;
+              --colour0: #6cb0ff; --colour1: #fb923c; --colour2: #4ade80; --colour3: #c99bff; } }
+            body { margin: 2rem auto; max-width: 64rem; padding: 0 1rem; overflow-wrap: anywhere;
+              background: var(--ground); color: var(--ink); font: 15px/1.5 system-ui, sans-serif; }
+            h1 { font-size: 1.5rem; } h2 { font-size: 1.2rem; margin: 2.5rem 0 .5rem; }
+            h3 { font-size: 1rem; } .quiet { color: var(--quiet); --colour: var(--quiet); }
+            .sheet { background: var(--sheet); border: 1px solid var(--edge); border-radius: 10px;
+              padding: 14px 16px; margin: 12px 0; } .sheet h3 { margin: 0; }
+            .tiles { display: grid; grid-template-columns: repeat(auto-fit, minmax(135px, 1fr));
+              gap: 10px; margin: 14px 0; color: var(--quiet); font-size: .85rem; }
+            .tiles div { border-top: 2px solid var(--edge); padding-top: 6px; }
+            .tiles b { display: block; color: var(--ink); font-size: 1.3rem; }
+            .scroll { overflow-x: auto; } .scroll table { white-space: nowrap; }
             table { border-collapse: collapse; font-variant-numeric: tabular-nums; }
-            th, td { padding: .3rem .9rem .3rem 0; border-bottom: 1px solid var(--rule);
-              text-align: left; } th { color: var(--faint); font-weight: 600; }
-            .n { text-align: right; } .faint { color: var(--faint); font-size: .85em; }
-            svg { width: 100%; height: auto; background: var(--card); border: 1px solid var(--rule);
-              border-radius: 8px; } svg text { fill: var(--faint); font: 12px system-ui, sans-serif; }
-            .rule { stroke: var(--rule); } .line { fill: none; stroke-width: 2; }
-            .line0 { stroke: var(--line0); } .line1 { stroke: var(--line1); }
-            .line2 { stroke: var(--line2); } .line3 { stroke: var(--line3); }
-            svg .key0 { fill: var(--line0); } svg .key1 { fill: var(--line1); }
-            svg .key2 { fill: var(--line2); } svg .key3 { fill: var(--line3); }
+            th, td { padding: 5px 8px; border-bottom: 1px solid var(--edge); text-align: left; }
+            th { color: var(--quiet); font-weight: 500; } .n { text-align: right; }
+            .legend { display: flex; flex-wrap: wrap; gap: 4px 16px; margin: 4px 0 8px;
+              font-size: .85rem; color: var(--quiet); }
+            .legend i { display: inline-block; width: 12px; height: 12px; border-radius: 3px;
+              margin-right: 6px; background: var(--colour); }
+            svg { display: block; overflow: visible; } svg text { font-size: 12px; fill: var(--quiet); }
+            .grid { stroke: var(--edge); } .soft { opacity: .55; } .fill { fill: var(--colour); }
+            .stroke { stroke: var(--colour); stroke-width: 2; stroke-linecap: round; }
+            .marked { stroke: var(--ink); stroke-width: 2; }
+            .colour0 { --colour: var(--colour0); } .colour1 { --colour: var(--colour1); }
+            .colour2 { --colour: var(--colour2); } .colour3 { --colour: var(--colour3); }
             """;
 
     private HtmlPage() {}
@@ -42,11 +49,11 @@ public final class HtmlPage {
      * @param body HTML below the title
      */
     public static String of(String title, String body) {
-        return of(title, STYLE, "<h1>" + escape(title) + "</h1>\n" + body);
+        return of(title, "", "<h1>" + escape(title) + "</h1>\n" + body);
     }
 
     /**
-     * Creates a page with a style of its own.
+     * Creates a page with further styles, and without a heading.
      *
      * @param title plain text
      * @param style CSS
@@ -67,7 +74,17 @@ public final class HtmlPage {
         %s</body>
         </html>
         """
-                .formatted(escape(title), style, body);
+                .formatted(escape(title), STYLE + style, body);
+    }
+
+    /** A figure with its label below, for a {@code div} of the class {@code tiles}. */
+    public static String tile(String figure, String label) {
+        return "<div><b>" + escape(figure) + "</b>" + escape(label) + "</div>\n";
+    }
+
+    /** An entry for a {@code div} of the class {@code legend}. */
+    public static String legend(String colour, String name) {
+        return "<span><i class=\"" + colour + "\"></i>" + escape(name) + "</span>";
     }
 
     /** Escapes plain text for HTML. */

@@ -1,141 +1,103 @@
 package dev.plinth.report;
 
+import java.util.DoubleSummaryStatistics;
 import java.util.List;
 import java.util.Locale;
+import java.util.function.DoubleFunction;
+import java.util.function.ToDoubleFunction;
+import java.util.stream.Stream;
 
-/** A line chart as SVG, for a page of {@link HtmlPage}. */
+/** A line chart with its title and legend, for a page of {@link HtmlPage}. */
 public final class LineChart {
-    private static final int WIDTH = 960;
-    private static final int HEIGHT = 260;
-    private static final int LEFT = 70;
-    private static final int RIGHT = 20;
-    private static final int TOP = 30;
-    private static final int BOTTOM = 30;
-    private static final int LINEAR_RULES = 4;
-    private static final int LEGEND_LETTER_WIDTH = 7;
+    private static final int TOP = 14;
+    private static final int BOTTOM = 200;
+    private static final int HEIGHT = 226;
 
-    /** The vertical scale. */
-    public enum Scale {
-        /** Starts at zero. Negative values are drawn at the bottom. */
-        LINEAR,
-        /** Powers of ten. Values of zero or less are drawn at the bottom. */
-        LOGARITHMIC
+    /** Start of the lines in percent, to the right of the labels even on a phone. */
+    private static final double LEFT = 13;
+
+    /**
+     * A line.
+     *
+     * @param colour a CSS class; see {@link HtmlPage}
+     * @param dots further points, which the line does not join
+     */
+    public record Line(String name, String colour, List<Point> points, List<Point> dots) {
+        /** A line in one of the page's four colours, numbered from 0. */
+        public Line(String name, int colour, List<Point> points) {
+            this(name, "colour" + colour, points, List.of());
+        }
     }
-
-    /** A line and its name. */
-    public record Line(String name, List<Point> points) {}
 
     /** A label below the chart. */
     public record Mark(double x, String label) {}
 
-    private final String title;
-    private final Scale scale;
-    private final List<Mark> marks;
+    private LineChart() {}
 
-    /**
-     * Creates a chart.
-     *
-     * @param title plain text above the chart
-     * @param marks labels along the horizontal axis
-     */
-    public LineChart(String title, Scale scale, List<Mark> marks) {
-        this.title = title;
-        this.scale = scale;
-        this.marks = List.copyOf(marks);
+    /** Draws lines on a scale that starts at zero. At least one of them must have a point. */
+    public static String linear(String title, List<Mark> marks, List<Line> lines) {
+        return draw(
+                title,
+                marks,
+                lines,
+                Axis.fromZero(bounds(lines, Point::y).getMax()),
+                LineChart::number);
     }
 
-    /** The bounds of the data. The vertical ones are on the chart's scale. */
-    private record Frame(double left, double right, double bottom, double top) {
-        double across(double x) {
-            double share = right == left ? 0 : (x - left) / (right - left);
-            return LEFT + share * (WIDTH - LEFT - RIGHT);
-        }
-
-        double up(double height) {
-            double share = top == bottom ? 0 : (height - bottom) / (top - bottom);
-            return HEIGHT - BOTTOM - Math.clamp(share, 0, 1) * (HEIGHT - TOP - BOTTOM);
-        }
+    /** Likewise, on a logarithmic scale with these labels. */
+    public static String logarithmic(
+            String title, List<Mark> marks, List<Line> lines, DoubleFunction<String> label) {
+        DoubleSummaryStatistics y = bounds(lines, point -> Math.max(point.y(), 1e-4));
+        return draw(title, marks, lines, Axis.logarithmic(y.getMin() * 0.9, y.getMax()), label);
     }
 
-    /** Draws up to four lines. At least one of them must have a point. */
-    public String svg(List<Line> lines) {
-        Frame frame = frame(lines);
-        Svg svg = Svg.scaled(WIDTH, HEIGHT, title);
-        rules(svg, frame);
-        for (Mark mark : marks) {
-            text(svg, frame.across(mark.x()), HEIGHT - 10, "middle", "", mark.label());
-        }
-        int legendX = LEFT;
-        for (int i = 0; i < lines.size(); i++) {
-            Line line = lines.get(i);
-            svg.polyline(
-                    line.points().stream()
-                            .map(p -> new Point(frame.across(p.x()), frame.up(height(p.y()))))
-                            .toList(),
-                    "line line" + i);
-            text(svg, legendX, TOP - 12, "start", "key" + i, "— " + line.name());
-            legendX += (line.name().length() + 4) * LEGEND_LETTER_WIDTH;
-        }
-        return "<h3>" + HtmlPage.escape(title) + "</h3>\n" + svg + "\n";
+    /** A label with as many decimals as it needs, up to four. */
+    public static String number(double value) {
+        return String.format(Locale.ROOT, "%,.4f", value).replaceAll("\\.?0{1,4}$", "");
     }
 
-    private double height(double value) {
-        return scale == Scale.LINEAR ? value : Math.log10(Math.max(value, 1e-6));
+    private static DoubleSummaryStatistics bounds(List<Line> lines, ToDoubleFunction<Point> value) {
+        return lines.stream()
+                .flatMap(line -> Stream.concat(line.points().stream(), line.dots().stream()))
+                .mapToDouble(value)
+                .filter(Double::isFinite)
+                .summaryStatistics();
     }
 
-    private Frame frame(List<Line> lines) {
-        double left = Double.MAX_VALUE;
-        double right = -Double.MAX_VALUE;
-        double bottom = Double.MAX_VALUE;
-        double top = -Double.MAX_VALUE;
+    private static String draw(
+            String title,
+            List<Mark> marks,
+            List<Line> lines,
+            Axis values,
+            DoubleFunction<String> label) {
+        DoubleSummaryStatistics bounds = bounds(lines, Point::x);
+        Axis x = Axis.linear(bounds.getMin(), bounds.getMax()).onto(LEFT, 99.5);
+        Axis y = values.onto(BOTTOM, TOP);
+        Svg svg = new Svg(HEIGHT, title);
+        y.drawUp(svg, label);
+        marks.forEach(mark -> svg.label(x.at(mark.x()), BOTTOM + 18, mark.label()));
+        StringBuilder legend = new StringBuilder();
         for (Line line : lines) {
-            for (Point point : line.points()) {
-                left = Math.min(left, point.x());
-                right = Math.max(right, point.x());
-                bottom = Math.min(bottom, height(point.y()));
-                top = Math.max(top, height(point.y()));
+            legend.append(HtmlPage.legend(line.colour(), line.name()));
+            line.dots()
+                    .forEach(dot ->
+                            svg.dot(
+                                    x.at(dot.x()),
+                                    y.at(dot.y()),
+                                    1.8,
+                                    "soft fill " + line.colour()));
+            for (int i = 1; i < line.points().size(); i++) {
+                Point a = line.points().get(i - 1);
+                Point b = line.points().get(i);
+                svg.line(
+                        x.at(a.x()),
+                        y.at(a.y()),
+                        x.at(b.x()),
+                        y.at(b.y()),
+                        "stroke " + line.colour());
             }
         }
-        return scale == Scale.LINEAR
-                ? new Frame(left, right, 0, step(top) * LINEAR_RULES)
-                : new Frame(
-                        left,
-                        right,
-                        Math.floor(bottom),
-                        Math.max(Math.ceil(top), Math.floor(bottom) + 1));
-    }
-
-    /** A round distance between the horizontal rules, large enough for the highest value. */
-    private static double step(double top) {
-        double least = Math.max(top, 1e-9) / LINEAR_RULES;
-        double decade = Math.pow(10, Math.floor(Math.log10(least)));
-        for (double factor : new double[] {1, 1.5, 2, 2.5, 3, 4, 5, 7.5}) {
-            if (decade * factor >= least) {
-                return decade * factor;
-            }
-        }
-        return decade * 10;
-    }
-
-    private void rules(Svg svg, Frame frame) {
-        double distance = scale == Scale.LINEAR ? (frame.top() - frame.bottom()) / LINEAR_RULES : 1;
-        for (double at = frame.bottom(); at <= frame.top() + distance / 2; at += distance) {
-            double y = frame.up(at);
-            svg.line(Svg.pixels(LEFT), y, Svg.pixels(WIDTH - RIGHT), y, "rule");
-            double value = scale == Scale.LINEAR ? at : Math.pow(10, at);
-            text(svg, LEFT - 8, y + 4, "end", "", label(value));
-        }
-    }
-
-    private static String label(double value) {
-        if (value >= 1000 || value == 0) {
-            return String.format(Locale.ROOT, "%,.0f", value);
-        }
-        return String.format(Locale.ROOT, "%.4f", value).replaceAll("\\.?0+$", "");
-    }
-
-    private static void text(
-            Svg svg, double x, double y, String anchor, String style, String content) {
-        svg.letters(Svg.pixels(x), y, anchor, style, content);
+        return "<div class=\"sheet\"><h3>%s</h3><div class=\"legend\">%s</div>%s</div>\n"
+                .formatted(HtmlPage.escape(title), legend, svg);
     }
 }

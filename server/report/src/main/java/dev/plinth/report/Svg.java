@@ -1,76 +1,60 @@
 package dev.plinth.report;
 
-import java.util.List;
 import java.util.Locale;
 
 /**
- * Builds an SVG image. Horizontal positions and widths are texts, because they may be percentages.
+ * Builds an SVG image as wide as its container. Horizontal positions are percentages and vertical
+ * ones pixels, so it fits phones and desktops without scaling its text. A style is a list of CSS
+ * classes; see {@link HtmlPage}.
  */
 public final class Svg {
     private final StringBuilder text = new StringBuilder();
 
-    private Svg(String size, String title) {
-        text.append("<svg role=\"img\" ")
-                .append(size)
-                .append("><title>")
-                .append(HtmlPage.escape(title))
-                .append("</title>");
+    /** The height is in pixels. The title is for readers who cannot see the image. */
+    public Svg(int height, String title) {
+        add(
+                "<svg role=\"img\" width=\"100%%\" height=\"%d\"><title>%s</title>",
+                height, HtmlPage.escape(title));
     }
 
-    /** Creates an image as wide as its container, with a fixed height in pixels. */
-    public static Svg wide(int height, String title) {
-        return new Svg("width=\"100%\" height=\"" + height + "\"", title);
-    }
-
-    /** Creates an image that is scaled to the width of its container. */
-    public static Svg scaled(int width, int height, String title) {
-        return new Svg("viewBox=\"0 0 " + width + " " + height + "\"", title);
+    @SuppressWarnings("AnnotateFormatMethod") // This module depends on the JDK alone.
+    private Svg add(String format, Object... values) {
+        text.append(String.format(Locale.ROOT, format, values));
+        return this;
     }
 
     /** Adds a straight line. */
-    public Svg line(String x1, double y1, String x2, double y2, String style) {
-        text.append(
-                "<line class=\"%s\" x1=\"%s\" y1=\"%s\" x2=\"%s\" y2=\"%s\"/>"
-                        .formatted(style, x1, pixels(y1), x2, pixels(y2)));
-        return this;
+    public Svg line(double x1, double y1, double x2, double y2, String style) {
+        return add(
+                "<line class=\"%s\" x1=\"%.2f%%\" y1=\"%.1f\" x2=\"%.2f%%\" y2=\"%.1f\"/>",
+                style, x1, y1, x2, y2);
     }
 
-    /** Adds a rectangle. A negative height counts as zero. */
-    public Svg rectangle(String x, double y, String width, double height, String style) {
-        text.append(
-                "<rect class=\"%s\" x=\"%s\" y=\"%s\" width=\"%s\" height=\"%s\"/>"
-                        .formatted(style, x, pixels(y), width, pixels(Math.max(0, height))));
-        return this;
+    /** Adds a rectangle, which shows the details when the reader points at it. */
+    public Svg rectangle(
+            double x, double y, double width, double height, String style, String details) {
+        String title = details.isEmpty() ? "" : "<title>" + HtmlPage.escape(details) + "</title>";
+        return add(
+                "<rect class=\"%s\" x=\"%.2f%%\" y=\"%.1f\" width=\"%.2f%%\" height=\"%.1f\">%s</rect>",
+                style, x, y, width, height, title);
     }
 
-    /** Adds a filled circle. */
-    public Svg dot(String x, double y, double radius, String style) {
-        text.append(
-                "<circle class=\"%s\" cx=\"%s\" cy=\"%s\" r=\"%s\"/>"
-                        .formatted(style, x, pixels(y), pixels(radius)));
-        return this;
+    /** Adds a circle. */
+    public Svg dot(double x, double y, double radius, String style) {
+        return add(
+                "<circle class=\"%s\" cx=\"%.2f%%\" cy=\"%.1f\" r=\"%.1f\"/>", style, x, y, radius);
     }
 
     /** Adds text. The anchor is start, middle or end. */
-    public Svg letters(String x, double y, String anchor, String style, String plain) {
-        text.append(
-                "<text class=\"%s\" x=\"%s\" y=\"%s\" text-anchor=\"%s\">%s</text>"
-                        .formatted(style, x, pixels(y), anchor, HtmlPage.escape(plain)));
-        return this;
+    public Svg letters(double x, double y, String anchor, String style, String plain) {
+        return add(
+                "<text class=\"%s\" x=\"%.2f%%\" y=\"%.1f\" text-anchor=\"%s\">%s</text>",
+                style, x, y, anchor, HtmlPage.escape(plain));
     }
 
-    /** Adds a line through all points, which are in pixels. */
-    public Svg polyline(List<Point> points, String style) {
-        text.append("<polyline class=\"").append(style).append("\" points=\"");
-        for (Point point : points) {
-            text.append(pixels(point.x())).append(',').append(pixels(point.y())).append(' ');
-        }
-        text.append("\"/>");
-        return this;
-    }
-
-    static String pixels(double value) {
-        return String.format(Locale.ROOT, "%.1f", value);
+    /** Adds small text, centred unless it is close to an edge. */
+    public Svg label(double x, double y, String plain) {
+        return letters(x, y, x < 6 ? "start" : x > 94 ? "end" : "middle", "tick", plain);
     }
 
     @Override

@@ -8,20 +8,16 @@ import org.junit.jupiter.api.Test;
 class LineChartTest {
     @Test
     void linesFillTheFrameAndNamesStayText() {
-        LineChart chart =
-                new LineChart(
-                        "puts < 1 s",
-                        LineChart.Scale.LINEAR,
-                        List.of(new LineChart.Mark(0, "begin"), new LineChart.Mark(10, "end")));
-
         String svg =
-                chart.svg(
+                LineChart.linear(
+                        "puts < 1 s",
+                        List.of(new LineChart.Mark(0, "begin"), new LineChart.Mark(10, "end")),
                         List.of(
                                 new LineChart.Line(
-                                        "<b>", List.of(new Point(0, 0), new Point(10, 4)))));
+                                        "<b>", 0, List.of(new Point(0, 0), new Point(10, 4)))));
 
         assertThat(svg)
-                .contains("<h3>puts &lt; 1 s</h3>", "<title>puts &lt; 1 s</title>", "— &lt;b&gt;")
-                .contains("<polyline class=\"line line0\" points=\"70.0,230.0 940.0,30.0 \"/>");
+                .contains("<h3>puts &lt; 1 s</h3>", "<title>puts &lt; 1 s</title>", "</i>&lt;b&gt;")
+                .contains("colour0\" x1=\"13.00%\" y1=\"200.0\" x2=\"99.50%\" y2=\"14.0\"/>");
     }
 }

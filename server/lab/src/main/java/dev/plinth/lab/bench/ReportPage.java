@@ -61,11 +61,7 @@ final class ReportPage {
     }
 
     private static void tile(StringBuilder body, String label, String format, double value) {
-        body.append("<div class=\"tile\"><b>")
-                .append(String.format(Locale.ROOT, format, value))
-                .append("</b>")
-                .append(label)
-                .append("</div>\n");
+        body.append(HtmlPage.tile(String.format(Locale.ROOT, format, value), label));
     }
 
     /** Draws latency against the share of calls that were slower, both on logarithmic scales. */
@@ -85,8 +81,9 @@ final class ReportPage {
         for (int i = 0; i < nines - 1e-9 && i < names.length; i++) {
             marks.add(new LineChart.Mark(i + 1, names[i]));
         }
-        return new LineChart("Latency by percentile, ms", LineChart.Scale.LOGARITHMIC, marks)
-                .svg(List.of(new LineChart.Line("this share of calls was faster", points)));
+        LineChart.Line line = new LineChart.Line("this share of calls was faster", 0, points);
+        return LineChart.logarithmic(
+                "Latency by percentile, ms", marks, List.of(line), LineChart::number);
     }
 
     private static String seconds(SecondSeries.Second[] seconds) {
@@ -107,16 +104,16 @@ final class ReportPage {
         for (int i = 0; i < seconds.length; i += step) {
             marks.add(new LineChart.Mark(i, i + " s"));
         }
-        return new LineChart("Calls begun in each second", LineChart.Scale.LINEAR, marks)
-                        .svg(List.of(new LineChart.Line("calls", rate)))
-                + new LineChart(
-                                "Latency of the calls begun in each second, ms",
-                                LineChart.Scale.LINEAR,
-                                marks)
-                        .svg(
-                                List.of(
-                                        new LineChart.Line("mean", mean),
-                                        new LineChart.Line("slowest", longest)));
+        return LineChart.linear(
+                        "Calls begun in each second",
+                        marks,
+                        List.of(new LineChart.Line("calls", 0, rate)))
+                + LineChart.linear(
+                        "Latency of the calls begun in each second, ms",
+                        marks,
+                        List.of(
+                                new LineChart.Line("mean", 0, mean),
+                                new LineChart.Line("slowest", 1, longest)));
     }
 
     private static void errors(StringBuilder body, Map<String, Integer> errors) {

@@ -9,7 +9,7 @@ import java.util.function.ToDoubleFunction;
 
 /** Comparisons as an HTML page, each with a table and charts of its rounds. */
 final class ComparisonPage {
-    /** A {@link LineChart} has no more lines. The table shows the other servers, too. */
+    /** A page has no more colours. The table shows the other servers, too. */
     private static final int LINES_MAX = 4;
 
     private ComparisonPage() {}
@@ -20,7 +20,7 @@ final class ComparisonPage {
             List<ComparisonTable<Round>> tables) {
         StringBuilder body =
                 new StringBuilder(
-                        "<p class=\"faint\">Median (lowest-highest) of the rounds, and its ratio to the"
+                        "<p class=\"quiet\">Median (lowest-highest) of the rounds, and its ratio to the"
                                 + " first server's.</p>\n");
         for (ComparisonTable<FirstRequests> table : firstRequests) {
             body.append("<section>\n<h2>").append(HtmlPage.escape(table.title())).append("</h2>\n");
@@ -72,12 +72,11 @@ final class ComparisonPage {
                     for (int i = 0; i < rounds.size(); i++) {
                         points.add(new Point(i + 1.0, figure.applyAsDouble(rounds.get(i))));
                     }
-                    lines.add(new LineChart.Line(name, points));
+                    lines.add(new LineChart.Line(name, lines.size(), points));
                 });
         for (int i = 1; i <= lines.getFirst().points().size(); i++) {
             marks.add(new LineChart.Mark(i, String.valueOf(i)));
         }
-        return new LineChart(title, LineChart.Scale.LINEAR, marks)
-                .svg(lines.subList(0, Math.min(LINES_MAX, lines.size())));
+        return LineChart.linear(title, marks, lines.subList(0, Math.min(LINES_MAX, lines.size())));
     }
 }

@@ -67,9 +67,7 @@ final class FailurePage {
     }
 
     private static void tile(StringBuilder body, String label, long value) {
-        body.append(
-                String.format(
-                        Locale.ROOT, "<div class=\"tile\"><b>%,d</b>%s</div>%n", value, label));
+        body.append(HtmlPage.tile(String.format(Locale.ROOT, "%,d", value), label));
     }
 
     private void faults(StringBuilder body) {

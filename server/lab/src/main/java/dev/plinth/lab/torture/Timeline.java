@@ -2,10 +2,11 @@ package dev.plinth.lab.torture;
 
 import dev.plinth.lab.torture.faults.FaultLog.Disturbance;
 import dev.plinth.lab.torture.history.Operation;
-import dev.plinth.report.HtmlPage;
+import dev.plinth.report.Axis;
+import dev.plinth.report.LineChart;
+import dev.plinth.report.Svg;
 import java.util.ArrayList;
 import java.util.List;
-import java.util.Locale;
 import java.util.Set;
 
 /**
@@ -13,34 +14,38 @@ import java.util.Set;
  * calls. Pointing at a bar shows the details.
  */
 final class Timeline {
-    private static final int WIDTH = 1000;
-    private static final int LEFT = 70;
+    /** Start of the bars in percent, to the right of the labels. */
+    private static final double LEFT = 8;
+
+    /** In percent. Even the shortest call gets a visible bar. */
+    private static final double WIDTH_MIN = 0.15;
+
     private static final int ROW = 18;
-    private static final int TOP = 22;
-    private static final int TICKS = 8;
+    private static final int AXIS = 26;
     private static final double NANOS = 1e9;
 
-    private final long begin;
-    private final long end;
-    private final StringBuilder bars = new StringBuilder();
-    private int rows;
+    private record Bar(int row, long from, long to, String style, String details) {}
+
+    private final Axis seconds;
+    private final List<String> rows = new ArrayList<>();
+    private final List<Bar> bars = new ArrayList<>();
 
     /** Creates an empty timeline. Both times are in nanoseconds since the start of the round. */
     Timeline(long begin, long end) {
-        this.begin = begin;
-        this.end = Math.max(end, begin + 1);
+        seconds = Axis.linear(begin / NANOS, end / NANOS).onto(LEFT, 99);
     }
 
     /** Adds a row for each member. */
     Timeline members(List<String> names, List<Disturbance> disturbances) {
         for (String name : names) {
-            label(name);
+
             for (Disturbance each : disturbances) {
                 if (each.member().equals(name)) {
-                    bar(each.begin(), each.end(), "var(--line1)", each.what(), false);
+                    bars.add(
+                            new Bar(rows.size(), each.begin(), each.end(), "colour1", each.what()));
                 }
             }
-            rows++;
+            rows.add(name);
         }
         return this;
     }
@@ -55,81 +60,47 @@ final class Timeline {
                 new ArrayList<>(
                         operations.stream().map(Operation::client).distinct().sorted().toList());
         for (int client : clients) {
-            label("client " + client);
+
             for (Operation each : operations) {
                 if (each.client() == client) {
-                    bar(
-                            each.begin(),
-                            each.end(),
-                            color(each),
-                            each.toString(),
-                            marked.contains(each));
+                    String style = color(each) + (marked.contains(each) ? " marked" : "");
+                    bars.add(
+                            new Bar(rows.size(), each.begin(), each.end(), style, each.toString()));
                 }
             }
-            rows++;
+            rows.add("client " + client);
         }
         return this;
     }
 
     private static String color(Operation operation) {
         return switch (operation.outcome()) {
-            case DONE -> operation.isWrite() ? "var(--line0)" : "var(--line2)";
-            case REFUSED -> "var(--faint)";
-            case UNKNOWN -> "var(--line3)";
+            case DONE -> operation.isWrite() ? "colour0" : "colour2";
+            case REFUSED -> "quiet";
+            case UNKNOWN -> "colour3";
         };
     }
 
-    private void label(String text) {
-        bars.append(
-                String.format(
-                        Locale.ROOT,
-                        "<text x=\"4\" y=\"%d\">%s</text>%n",
-                        TOP + rows * ROW + ROW - 5,
-                        HtmlPage.escape(text)));
-    }
-
-    private void bar(long from, long to, String color, String title, boolean isMarked) {
-        if (to < begin || from > end) {
-            return;
+    String svg() {
+        int bottom = rows.size() * ROW;
+        Svg svg = new Svg(bottom + AXIS, "Timeline");
+        seconds.drawAcross(svg, 0, bottom, tick -> LineChart.number(tick) + " s");
+        for (int row = 0; row < rows.size(); row++) {
+            svg.label(0, row * ROW + ROW - 5, rows.get(row));
         }
-        double left = x(Math.max(from, begin));
-        // Even the shortest call gets a visible bar.
-        double width = Math.max(1.5, x(Math.min(to, end)) - left);
-        bars.append(
-                String.format(
-                        Locale.ROOT,
-                        "<rect x=\"%.1f\" y=\"%d\" width=\"%.1f\" height=\"%d\" rx=\"2\" style=\"fill:%s%s\"><title>%s</title></rect>%n",
+        for (Bar bar : bars) {
+            if (bar.to() / NANOS >= seconds.low() && bar.from() / NANOS <= seconds.high()) {
+                double left = seconds.at(bar.from() / NANOS);
+                double width = Math.max(WIDTH_MIN, seconds.at(bar.to() / NANOS) - left);
+                svg.rectangle(
                         left,
-                        TOP + rows * ROW + 2,
+                        bar.row() * ROW + 2,
                         width,
                         ROW - 4,
-                        color,
-                        isMarked ? ";stroke:var(--text);stroke-width:2" : "",
-                        HtmlPage.escape(title)));
-    }
-
-    private double x(long time) {
-        return LEFT + (WIDTH - LEFT - 10) * ((double) (time - begin) / (end - begin));
-    }
-
-    String svg() {
-        int height = TOP + rows * ROW + 4;
-        StringBuilder svg =
-                new StringBuilder(
-                        String.format(Locale.ROOT, "<svg viewBox=\"0 0 %d %d\">%n", WIDTH, height));
-        for (int i = 0; i <= TICKS; i++) {
-            long time = begin + (end - begin) / TICKS * i;
-            svg.append(
-                    String.format(
-                            Locale.ROOT,
-                            "<line class=\"rule\" x1=\"%.1f\" x2=\"%.1f\" y1=\"%d\" y2=\"%d\"/><text x=\"%.1f\" y=\"14\">%.2f s</text>%n",
-                            x(time),
-                            x(time),
-                            TOP,
-                            height,
-                            x(time) - 12,
-                            time / NANOS));
+                        "fill " + bar.style(),
+                        bar.details());
+            }
         }
-        return svg.append(bars).append("</svg>\n").toString();
+        return "<div class=\"sheet\">" + svg + "</div>\n";
     }
 }

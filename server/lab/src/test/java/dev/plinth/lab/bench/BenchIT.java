@@ -185,7 +185,7 @@ class BenchIT {
                 .contains("\nput,calls,500,\n", "\nput,p99.9,");
         assertThat(Files.readString(folder.resolve("put.html")))
                 .startsWith("<!DOCTYPE html>")
-                .contains("<b>500</b>calls", "<polyline")
+                .contains("<b>500</b>calls", "<line class=\"stroke")
                 .doesNotContain("http://", "https://");
         try (var files = Files.list(folder.resolve("_artifacts"))) {
             assertThat(files.toList())

@@ -61,7 +61,7 @@ class CompareIT {
                 .containsPattern("failed calls +0.000 \\(0.000-0.000\\)\n");
         assertThat(Files.readString(folder.resolve("report.html")))
                 .startsWith("<!DOCTYPE html>")
-                .contains("latency p99.9, ms", "<polyline")
+                .contains("latency p99.9, ms", "<line class=\"stroke")
                 .doesNotContain("http://", "https://");
         assertCleanedUp();
     }
