@@ -26,12 +26,12 @@ final class CallsCommand {
     private static final int ROUNDS_PER_SECOND = 40;
 
     private final Console console;
-    private final OutputFormat format;
+    private final DiskReportFormat format;
     private final int seconds;
 
     private CallsCommand(Console console, ParsedFlags flags) throws CommandFailure {
         this.console = console;
-        this.format = OutputFormat.of(flags);
+        this.format = DiskReportFormat.of(flags);
         this.seconds = flags.count("seconds", 0, Integer.MAX_VALUE / ROUNDS_PER_SECOND);
     }
 
@@ -46,7 +46,7 @@ final class CallsCommand {
                         memory and the page cache, without waiting for a device. All of them are short compared with
                         a commit of 100 µs; they matter for reads and for batches of small transfers.\
                         """)
-                .flags(OutputFormat.FLAG, Flag.count("seconds", 5, "Approximate duration"))
+                .flags(DiskReportFormat.FLAG, Flag.count("seconds", 5, "Approximate duration"))
                 .arguments(ArgumentCount.exactly(0))
                 .does(
                         IoAction.reporting(
@@ -61,7 +61,7 @@ final class CallsCommand {
 
     private List<CallCost> measure() throws IOException {
         ProgressBar.Style style =
-                format == OutputFormat.TEXT && console.isErrorTerminal()
+                format == DiskReportFormat.TEXT && console.isErrorTerminal()
                         ? ProgressBar.Style.BAR
                         : ProgressBar.Style.SILENT;
         Path directory = Files.createTempDirectory("plinth-disk-calls");

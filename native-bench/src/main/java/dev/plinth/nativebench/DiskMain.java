@@ -36,8 +36,8 @@ public final class DiskMain {
                                 """);
         new Command("plinth", "").exactNames().strict().add(root);
         root.add(
-                CheckCommand.command(console),
-                BenchCommand.command(console),
+                DiskCheckCommand.command(console),
+                DiskBenchCommand.command(console),
                 CallsCommand.command(console),
                 new ManualCommand(root, console).command(),
                 new HelpCommand(root, console).command());

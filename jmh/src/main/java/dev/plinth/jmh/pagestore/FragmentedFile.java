@@ -19,11 +19,11 @@ final class FragmentedFile {
         store.database()
                 .update(transaction -> {
                     Bucket bucket = Objects.requireNonNull(transaction.bucket(PlinthStore.BUCKET));
-                    byte[] key = new byte[Workload.KEY_BYTES];
+                    byte[] key = new byte[SampleData.KEY_BYTES];
                     for (int i = 0; i < KEYS; i++) {
                         // Two of these values share a leaf, so this frees every second leaf.
                         if (i / 2 % 2 == 0) {
-                            Workload.key(i, key);
+                            SampleData.key(i, key);
                             bucket.delete(key);
                         }
                     }

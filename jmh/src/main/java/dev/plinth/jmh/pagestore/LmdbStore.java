@@ -16,7 +16,7 @@ final class LmdbStore implements Store {
     private static final long MAP_BYTES = 4L << 30;
 
     private final File file;
-    private final ByteBuffer keyBuffer = ByteBuffer.allocateDirect(Workload.KEY_BYTES);
+    private final ByteBuffer keyBuffer = ByteBuffer.allocateDirect(SampleData.KEY_BYTES);
     private Env<ByteBuffer> env;
     private Dbi<ByteBuffer> table;
 
@@ -34,11 +34,11 @@ final class LmdbStore implements Store {
 
     @Override
     public void put(int count, double unusedFill, LongSupplier keys, byte[] value) {
-        byte[] key = new byte[Workload.KEY_BYTES];
+        byte[] key = new byte[SampleData.KEY_BYTES];
         ByteBuffer valueBuffer = ByteBuffer.allocateDirect(value.length).put(value).flip();
         try (Txn<ByteBuffer> transaction = env.txnWrite()) {
             for (int i = 0; i < count; i++) {
-                Workload.key(keys.getAsLong(), key);
+                SampleData.key(keys.getAsLong(), key);
                 table.put(transaction, keyBuffer.clear().put(key).flip(), valueBuffer);
             }
             transaction.commit();
@@ -54,11 +54,11 @@ final class LmdbStore implements Store {
 
     @Override
     public long gets(int count) {
-        byte[] key = new byte[Workload.KEY_BYTES];
+        byte[] key = new byte[SampleData.KEY_BYTES];
         long sum = 0;
         try (Txn<ByteBuffer> transaction = env.txnRead()) {
             for (int i = 0; i < count; i++) {
-                Workload.key(Workload.randomKey(i), key);
+                SampleData.key(SampleData.randomKey(i), key);
                 ByteBuffer value = table.get(transaction, keyBuffer.clear().put(key).flip());
                 sum += value == null ? 0 : value.remaining();
             }

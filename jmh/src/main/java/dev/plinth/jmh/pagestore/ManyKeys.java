@@ -39,7 +39,7 @@ public final class ManyKeys {
     }
 
     private static void make(Path path, long keys) {
-        byte[] key = new byte[Workload.KEY_BYTES];
+        byte[] key = new byte[SampleData.KEY_BYTES];
         byte[] value = new byte[32];
         long[] next = {0};
         try (Database database =
@@ -51,7 +51,7 @@ public final class ManyKeys {
                     // Tells the second run the number of keys.
                     bucket.setSequence(keys);
                     for (int i = 0; i < 100_000 && next[0] < keys; i++) {
-                        Workload.key(next[0]++, key);
+                        SampleData.key(next[0]++, key);
                         bucket.put(key, value);
                     }
                 });
@@ -80,11 +80,11 @@ public final class ManyKeys {
     }
 
     private static void readSome(Bucket bucket) {
-        byte[] key = new byte[Workload.KEY_BYTES];
+        byte[] key = new byte[SampleData.KEY_BYTES];
         ByteView view = new ByteView();
         int gets = 100_000;
         for (int i = 0; i < gets; i++) {
-            Workload.key(Long.remainderUnsigned(Workload.mix(i), bucket.sequence()), key);
+            SampleData.key(Long.remainderUnsigned(SampleData.mix(i), bucket.sequence()), key);
             if (!bucket.get(key, view)) {
                 throw new IllegalStateException("a key is missing");
             }

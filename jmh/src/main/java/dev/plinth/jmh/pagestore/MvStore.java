@@ -25,8 +25,8 @@ final class MvStore implements Store {
     @Override
     public void put(int count, double unusedFill, LongSupplier keys, byte[] value) {
         for (int i = 0; i < count; i++) {
-            byte[] key = new byte[Workload.KEY_BYTES];
-            Workload.key(keys.getAsLong(), key);
+            byte[] key = new byte[SampleData.KEY_BYTES];
+            SampleData.key(keys.getAsLong(), key);
             map.put(key, value.clone());
         }
         store.commit();
@@ -43,10 +43,10 @@ final class MvStore implements Store {
 
     @Override
     public long gets(int count) {
-        byte[] key = new byte[Workload.KEY_BYTES];
+        byte[] key = new byte[SampleData.KEY_BYTES];
         long sum = 0;
         for (int i = 0; i < count; i++) {
-            Workload.key(Workload.randomKey(i), key);
+            SampleData.key(SampleData.randomKey(i), key);
             byte[] value = map.get(key);
             sum += value == null ? 0 : value.length;
         }

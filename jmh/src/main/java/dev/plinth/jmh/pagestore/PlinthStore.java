@@ -45,12 +45,12 @@ final class PlinthStore implements Store {
 
     @Override
     public void put(int count, double fill, LongSupplier keys, byte[] value) {
-        byte[] key = new byte[Workload.KEY_BYTES];
+        byte[] key = new byte[SampleData.KEY_BYTES];
         database.update(transaction -> {
             Bucket bucket = transaction.createBucketIfMissing(BUCKET);
             bucket.setFillPercent(fill);
             for (int i = 0; i < count; i++) {
-                Workload.key(keys.getAsLong(), key);
+                SampleData.key(keys.getAsLong(), key);
                 bucket.put(key, value);
             }
         });
@@ -67,13 +67,13 @@ final class PlinthStore implements Store {
 
     @Override
     public long gets(int count) {
-        byte[] key = new byte[Workload.KEY_BYTES];
+        byte[] key = new byte[SampleData.KEY_BYTES];
         ByteView view = new ByteView();
         long sum = 0;
         try (ReadTransaction transaction = database.beginRead()) {
             Bucket bucket = Objects.requireNonNull(transaction.bucket(BUCKET));
             for (int i = 0; i < count; i++) {
-                Workload.key(Workload.randomKey(i), key);
+                SampleData.key(SampleData.randomKey(i), key);
                 if (bucket.get(key, view)) {
                     sum += view.length();
                 }

@@ -41,7 +41,7 @@ public class ReadBenchmark {
     private Bucket bucket;
     private Cursor cursor;
     private final ByteView view = new ByteView();
-    private final byte[] key = new byte[Workload.KEY_BYTES];
+    private final byte[] key = new byte[SampleData.KEY_BYTES];
     private long number;
 
     @Setup
@@ -49,7 +49,7 @@ public class ReadBenchmark {
         home = BenchFolder.create("read");
         store = new PlinthStore(home, PlinthStore.etcdLike());
         store.durable(false);
-        StoreComparison.fill(store, new byte[Workload.VALUE_BYTES]);
+        StoreComparison.fill(store, new byte[SampleData.VALUE_BYTES]);
         transaction = store.database().beginRead();
         bucket = Objects.requireNonNull(transaction.root().bucket(PlinthStore.BUCKET));
         cursor = bucket.cursor();
@@ -64,13 +64,13 @@ public class ReadBenchmark {
 
     @Benchmark
     public int get() {
-        Workload.key(Workload.randomKey(number++), key);
+        SampleData.key(SampleData.randomKey(number++), key);
         return bucket.get(key, view) ? view.length() : -1;
     }
 
     @Benchmark
     public int seek() {
-        Workload.key(Workload.randomKey(number++), key);
+        SampleData.key(SampleData.randomKey(number++), key);
         return cursor.seek(key) ? 1 : 0;
     }
 
@@ -78,7 +78,7 @@ public class ReadBenchmark {
     @OperationsPerInvocation(SCANNED)
     public long scan() {
         // From the first half of the keys, so that there are enough to scan.
-        Workload.key(Workload.randomKey(number++) / 2, key);
+        SampleData.key(SampleData.randomKey(number++) / 2, key);
         long sum = 0;
         boolean more = cursor.seek(key);
         for (int i = 0; i < SCANNED && more; i++) {
@@ -92,7 +92,7 @@ public class ReadBenchmark {
     /** Uses one transaction per get, with a slice of the value that checks its bounds. */
     @Benchmark
     public long transactionWithSlice() {
-        Workload.key(Workload.randomKey(number++), key);
+        SampleData.key(SampleData.randomKey(number++), key);
         return store.database()
                 .view(reader ->
                         Objects.requireNonNull(

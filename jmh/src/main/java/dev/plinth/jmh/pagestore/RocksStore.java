@@ -26,10 +26,10 @@ final class RocksStore implements Store {
 
     @Override
     public void put(int count, double unusedFill, LongSupplier keys, byte[] value) {
-        byte[] key = new byte[Workload.KEY_BYTES];
+        byte[] key = new byte[SampleData.KEY_BYTES];
         try (WriteBatch batch = new WriteBatch()) {
             for (int i = 0; i < count; i++) {
-                Workload.key(keys.getAsLong(), key);
+                SampleData.key(keys.getAsLong(), key);
                 batch.put(key, value);
             }
             database.write(writeOptions, batch);
@@ -45,12 +45,12 @@ final class RocksStore implements Store {
 
     @Override
     public long gets(int count) {
-        byte[] key = new byte[Workload.KEY_BYTES];
-        byte[] value = new byte[Workload.VALUE_BYTES];
+        byte[] key = new byte[SampleData.KEY_BYTES];
+        byte[] value = new byte[SampleData.VALUE_BYTES];
         long sum = 0;
         try {
             for (int i = 0; i < count; i++) {
-                Workload.key(Workload.randomKey(i), key);
+                SampleData.key(SampleData.randomKey(i), key);
                 sum += Math.max(0, database.get(key, value));
             }
         } catch (RocksDBException e) {

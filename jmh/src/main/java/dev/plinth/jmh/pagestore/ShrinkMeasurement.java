@@ -116,8 +116,8 @@ public final class ShrinkMeasurement {
     }
 
     private static byte[] key(long number) {
-        byte[] key = new byte[Workload.KEY_BYTES];
-        Workload.key(number, key);
+        byte[] key = new byte[SampleData.KEY_BYTES];
+        SampleData.key(number, key);
         return key;
     }
 
@@ -185,7 +185,7 @@ public final class ShrinkMeasurement {
     private void write() {
         long number = 0;
         while (!finished) {
-            byte[] key = key(Long.remainderUnsigned(Workload.mix(number++), keys));
+            byte[] key = key(Long.remainderUnsigned(SampleData.mix(number++), keys));
             long start = System.nanoTime();
             // The commit's own syncs, and those of the shrinking steps between its start and end.
             long syncNanos = -shrink.syncNanos();
@@ -213,7 +213,7 @@ public final class ShrinkMeasurement {
             LockSupport.parkNanos(between == 0 ? 0 : next - System.nanoTime());
             try (ReadTransaction transaction = database.beginRead()) {
                 Cursor cursor = Objects.requireNonNull(transaction.root().bucket(BUCKET)).cursor();
-                boolean more = cursor.seek(key(Long.remainderUnsigned(Workload.mix(count), keys)));
+                boolean more = cursor.seek(key(Long.remainderUnsigned(SampleData.mix(count), keys)));
                 for (int i = 0; more && i < 100; i++) {
                     cursor.value(view);
                     count++;

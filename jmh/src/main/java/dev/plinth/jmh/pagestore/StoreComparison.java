@@ -96,15 +96,15 @@ public final class StoreComparison {
         long prepare(Store store) {
             long next = 0;
             if (random) {
-                StoreComparison.fill(store, new byte[Workload.VALUE_BYTES]);
-                next = Workload.KEYS;
+                StoreComparison.fill(store, new byte[SampleData.VALUE_BYTES]);
+                next = SampleData.KEYS;
             }
             store.durable(true);
             return next;
         }
 
         void run(Store store, long firstKey) {
-            byte[] value = new byte[Workload.VALUE_BYTES];
+            byte[] value = new byte[SampleData.VALUE_BYTES];
             value[0] = 1;
             long[] next = {firstKey};
             long[] i = {0};
@@ -112,7 +112,7 @@ public final class StoreComparison {
                 store.put(
                         batch,
                         fill,
-                        random ? () -> Workload.randomKey(++i[0]) : () -> next[0]++,
+                        random ? () -> SampleData.randomKey(++i[0]) : () -> next[0]++,
                         value);
             }
         }
@@ -158,7 +158,7 @@ public final class StoreComparison {
 
     static void fill(Store store, byte[] value) {
         long[] next = {0};
-        while (next[0] < Workload.KEYS) {
+        while (next[0] < SampleData.KEYS) {
             store.put(10_000, 0.9, () -> next[0]++, value);
         }
     }
@@ -166,13 +166,13 @@ public final class StoreComparison {
     private void reads(String store, Store.Opener opener) throws IOException {
         Path home = emptyFolder();
         try (Store opened = opener.open(home)) {
-            fill(opened, new byte[Workload.VALUE_BYTES]);
+            fill(opened, new byte[SampleData.VALUE_BYTES]);
             int gets = 1_000_000;
             long sum = opened.gets(gets);
             long start = System.nanoTime();
             sum += opened.gets(gets);
             report(store, "get-random", gets, start);
-            if (sum != 2L * gets * Workload.VALUE_BYTES) {
+            if (sum != 2L * gets * SampleData.VALUE_BYTES) {
                 throw new IllegalStateException(store + " does not hold what was put");
             }
             start = System.nanoTime();
@@ -197,7 +197,7 @@ public final class StoreComparison {
             byte[] value = new byte[3000];
             long start = System.nanoTime();
             for (int i = 0; i < 300; i++) {
-                long number = 2 + Long.remainderUnsigned(Workload.mix(i), 100_000);
+                long number = 2 + Long.remainderUnsigned(SampleData.mix(i), 100_000);
                 store.put(1, 0.5, () -> number, value);
             }
             report(name, "fragmented-1", 300, start);

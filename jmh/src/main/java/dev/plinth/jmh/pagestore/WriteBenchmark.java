@@ -38,7 +38,7 @@ public class WriteBenchmark {
 
     private Path home;
     private PlinthStore store;
-    private final byte[] value = new byte[Workload.VALUE_BYTES];
+    private final byte[] value = new byte[SampleData.VALUE_BYTES];
     private long random;
     private long next;
 
@@ -49,7 +49,7 @@ public class WriteBenchmark {
         store.durable(false);
         StoreComparison.fill(store, value);
         store.durable(durability == Durability.EVERY_COMMIT);
-        next = Workload.KEYS;
+        next = SampleData.KEYS;
     }
 
     @TearDown(Level.Iteration)
@@ -60,7 +60,7 @@ public class WriteBenchmark {
 
     @Benchmark
     public void randomPuts() {
-        store.put(batch, 0.5, () -> Workload.randomKey(random++), value);
+        store.put(batch, 0.5, () -> SampleData.randomKey(random++), value);
     }
 
     @Benchmark

@@ -1,6 +1,6 @@
 package dev.plinth.jmh.walio;
 
-import dev.plinth.jmh.walio.Contender.Kind;
+import dev.plinth.jmh.walio.WriteMethod.Kind;
 import dev.plinth.walio.WalOptions;
 import dev.plinth.walio.WriteAheadLog;
 import dev.plinth.walio.io.Disk;
@@ -53,8 +53,8 @@ public final class AppendComparison {
     private void run(Path directory) throws Exception {
         LinuxDisk disk = new LinuxDisk();
         try (WriteAheadLog log = log(disk, directory.resolve("wal"));
-                Contenders contenders = new Contenders(disk, directory, log)) {
-            List<Contender> all = contenders.all();
+                WriteMethods methods = new WriteMethods(disk, directory, log)) {
+            List<WriteMethod> all = methods.all();
             System.out.println(
                     "# 4 KiB entries, alone; "
                             + log.writePath().path().label()
@@ -64,7 +64,7 @@ public final class AppendComparison {
             aim("p50, of the best floor", ratio(all, Kind.FLOOR, 50), 1.05);
             aim("p50, of etcd's way", ratio(all, Kind.ETCD, 50), 0.75);
             System.out.println("# 4 KiB entries, a second writer syncs another file");
-            try (SecondWriter _ = new SecondWriter(disk, directory.resolve("second"))) {
+            try (DatabaseImitator _ = new DatabaseImitator(disk, directory.resolve("second"))) {
                 measure(all);
             }
             aim("p99 beside a second writer, of etcd's way", ratio(all, Kind.ETCD, 99), 1.0);
@@ -78,29 +78,29 @@ public final class AppendComparison {
                 disk, new SystemClock(), path, new byte[] {8, 1, 16, 1}, WalOptions.defaults());
     }
 
-    private void measure(List<Contender> all) throws IOException {
+    private void measure(List<WriteMethod> all) throws IOException {
         int roundsMax = seconds * ROUNDS_PER_SECOND_MAX;
         for (int round = 0; round < WARM_UP_ROUNDS; round++) {
-            for (Contender contender : all) {
-                contender.warmUp();
+            for (WriteMethod method : all) {
+                method.warmUp();
             }
         }
-        all.forEach(contender -> contender.forgetSamples(roundsMax));
-        List<Contender> order = new ArrayList<>(all);
+        all.forEach(method -> method.forgetSamples(roundsMax));
+        List<WriteMethod> order = new ArrayList<>(all);
         Random random = new Random(1);
         long end = System.nanoTime() + seconds * 1_000_000_000L;
         for (int round = 0; round < roundsMax && System.nanoTime() < end; round++) {
             // Each write affects the device's state for the next one, so the order must change.
             Collections.shuffle(order, random);
-            for (Contender contender : order) {
-                contender.sample();
+            for (WriteMethod method : order) {
+                method.sample();
             }
         }
         all.forEach(System.out::println);
     }
 
-    private static double ratio(List<Contender> all, Kind kind, double percent) {
-        return Contender.best(all, Kind.LOG, percent) / Contender.best(all, kind, percent);
+    private static double ratio(List<WriteMethod> all, Kind kind, double percent) {
+        return WriteMethod.best(all, Kind.LOG, percent) / WriteMethod.best(all, kind, percent);
     }
 
     private void aim(String what, double ratio, double atMost) {

@@ -99,7 +99,7 @@ public final class Bench {
             if (!neighbourWork.equals(work)) {
                 disk.createDirectory(neighbourWork, Disk.OWNER_DIRECTORY);
             }
-            MemorySegment bytes = arena.allocate(Load.SIZE_MAX, ALIGNMENT);
+            MemorySegment bytes = arena.allocate(DiskLoad.SIZE_MAX, ALIGNMENT);
             Noise.fill(bytes, options.seed());
             Optional<ProcessorTime> before = ProcessorTime.now(system);
             List<Cell> cells = measureAll(files, neighbourWork, bytes, team);
@@ -153,14 +153,14 @@ public final class Bench {
             BenchFiles files, Path neighbourWork, MemorySegment bytes, WriterTeam team)
             throws IOException {
         findUnavailable(files, bytes);
-        List<Load> loads = options.loads();
+        List<DiskLoad> loads = options.loads();
         int shares = loads.stream().mapToInt(Bench::weight).sum();
         long nanosPerShare = options.seconds() * 1_000_000_000L / shares;
         startNanos = clock.monotonicNanos();
         List<Cell> cells = new ArrayList<>();
         try (NativeWriter nativeWriter = nativeWriter(files, bytes)) {
             int sharesDone = 0;
-            for (Load load : loads) {
+            for (DiskLoad load : loads) {
                 try (SecondWriter _ =
                         new SecondWriter(
                                 disk,
@@ -179,7 +179,7 @@ public final class Bench {
         return cells;
     }
 
-    private static int weight(Load load) {
+    private static int weight(DiskLoad load) {
         return load.depth() == 1 && load.sizeBytes() == 4096 ? BASE_WEIGHT : 1;
     }
 
@@ -224,7 +224,7 @@ public final class Bench {
 
     /** Measures all methods under one load. */
     private final class Turn {
-        private final Load load;
+        private final DiskLoad load;
         private final BenchFiles files;
         private final MemorySegment bytes;
         private final WriterTeam team;
@@ -232,7 +232,7 @@ public final class Bench {
         private final Map<WritePath, Cell> cells = new EnumMap<>(WritePath.class);
 
         Turn(
-                Load load,
+                DiskLoad load,
                 BenchFiles files,
                 MemorySegment bytes,
                 WriterTeam team,

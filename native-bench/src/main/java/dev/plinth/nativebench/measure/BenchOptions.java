@@ -52,12 +52,12 @@ public record BenchOptions(
      * All combinations of size, depth and second writer, in the order of the options. The defaults
      * start with those that the verdict needs.
      */
-    public List<Load> loads() {
-        List<Load> loads = new ArrayList<>();
+    public List<DiskLoad> loads() {
+        List<DiskLoad> loads = new ArrayList<>();
         for (int depth : depths) {
             for (int size : sizes) {
                 for (Interference interference : interferences) {
-                    loads.add(new Load(size, depth, interference));
+                    loads.add(new DiskLoad(size, depth, interference));
                 }
             }
         }

@@ -38,17 +38,17 @@ public record BenchResult(
     }
 
     /** The loads measured, in order. */
-    public List<Load> loads() {
+    public List<DiskLoad> loads() {
         return cells.stream().map(Cell::load).distinct().toList();
     }
 
     /** The cells of a load, in the order of the methods. */
-    public List<Cell> cells(Load load) {
+    public List<Cell> cells(DiskLoad load) {
         return cells.stream().filter(cell -> cell.load().equals(load)).toList();
     }
 
     /** A cell, if it was measured. */
-    public Optional<Cell> cell(WritePath path, Load load) {
+    public Optional<Cell> cell(WritePath path, DiskLoad load) {
         return cells.stream()
                 .filter(cell -> cell.path() == path && cell.load().equals(load))
                 .filter(cell -> cell.count() > 0)
@@ -59,8 +59,8 @@ public record BenchResult(
      * The load that determines the verdict: 4 KiB commits by one writer without a second writer. If
      * that was not measured, the first load.
      */
-    public Load baseLoad() {
-        List<Load> loads = cells.isEmpty() ? options.loads() : loads();
-        return loads.stream().filter(Load::isBase).findFirst().orElse(loads.getFirst());
+    public DiskLoad baseLoad() {
+        List<DiskLoad> loads = cells.isEmpty() ? options.loads() : loads();
+        return loads.stream().filter(DiskLoad::isBase).findFirst().orElse(loads.getFirst());
     }
 }

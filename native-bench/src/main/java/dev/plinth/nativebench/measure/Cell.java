@@ -22,12 +22,12 @@ public final class Cell {
     public record Point(long atNanos, long medianNanos, long maxNanos) {}
 
     private final WritePath path;
-    private final Load load;
+    private final DiskLoad load;
     private final Histogram latency = newHistogram();
     private final List<Point> points = new ArrayList<>();
     private long busyNanos;
 
-    Cell(WritePath path, Load load) {
+    Cell(WritePath path, DiskLoad load) {
         this.path = path;
         this.load = load;
     }
@@ -49,7 +49,7 @@ public final class Cell {
         return path;
     }
 
-    public Load load() {
+    public DiskLoad load() {
         return load;
     }
 

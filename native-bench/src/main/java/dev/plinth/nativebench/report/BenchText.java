@@ -2,7 +2,7 @@ package dev.plinth.nativebench.report;
 
 import dev.plinth.nativebench.measure.BenchResult;
 import dev.plinth.nativebench.measure.Cell;
-import dev.plinth.nativebench.measure.Load;
+import dev.plinth.nativebench.measure.DiskLoad;
 import java.util.Locale;
 
 /** Formats a measurement for the terminal. */
@@ -14,7 +14,7 @@ public final class BenchText {
     /** Returns a table for each load, followed by the verdict. */
     public static String of(BenchResult result, Verdict verdict) {
         StringBuilder text = new StringBuilder();
-        for (Load load : result.loads()) {
+        for (DiskLoad load : result.loads()) {
             table(result, load, text);
         }
         text.append(
@@ -34,7 +34,7 @@ public final class BenchText {
         return text.toString();
     }
 
-    private static void table(BenchResult result, Load load, StringBuilder text) {
+    private static void table(BenchResult result, DiskLoad load, StringBuilder text) {
         text.append(load.title()).append(System.lineSeparator());
         text.append(
                 "  %-19s %9s %9s %9s %9s %9s %10s%n"

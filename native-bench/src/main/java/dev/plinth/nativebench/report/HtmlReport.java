@@ -3,7 +3,7 @@ package dev.plinth.nativebench.report;
 import dev.plinth.nativebench.measure.BenchResult;
 import dev.plinth.nativebench.measure.Cell;
 import dev.plinth.nativebench.measure.Interference;
-import dev.plinth.nativebench.measure.Load;
+import dev.plinth.nativebench.measure.DiskLoad;
 import dev.plinth.nativebench.measure.WritePath;
 import dev.plinth.report.Axis;
 import dev.plinth.report.HtmlPage;
@@ -31,7 +31,7 @@ public final class HtmlReport {
     private final Verdict verdict;
 
     /** The load that determines the verdict. */
-    private final Load base;
+    private final DiskLoad base;
 
     private final StringBuilder page = new StringBuilder(1 << 16);
 
@@ -158,17 +158,17 @@ public final class HtmlReport {
 
     /** The same write method with a second writer, if that was measured. */
     private Optional<Cell> beside(Cell cell) {
-        Load load = cell.load();
+        DiskLoad load = cell.load();
         return result.cell(
-                cell.path(), new Load(load.sizeBytes(), load.depth(), Interference.DATABASE));
+                cell.path(), new DiskLoad(load.sizeBytes(), load.depth(), Interference.DATABASE));
     }
 
-    private List<Cell> measured(Load load) {
+    private List<Cell> measured(DiskLoad load) {
         return result.cells(load).stream().filter(cell -> cell.count() > 0).toList();
     }
 
     private void paths() {
-        Load loaded = new Load(base.sizeBytes(), base.depth(), Interference.DATABASE);
+        DiskLoad loaded = new DiskLoad(base.sizeBytes(), base.depth(), Interference.DATABASE);
         boolean both = base.interference() == Interference.NONE && !measured(loaded).isEmpty();
         List<Cell> shown = new ArrayList<>(measured(base));
         if (both) {
@@ -237,7 +237,7 @@ public final class HtmlReport {
                         "<h2>Over time</h2><p class=\"quiet\">The lines show the median of each slice, the dots its")
                 .append(" slowest write.</p>")
                 .append("<div class=\"pair\">");
-        for (Load load : result.loads()) {
+        for (DiskLoad load : result.loads()) {
             if (load.sizeBytes() != base.sizeBytes() || load.depth() != base.depth()) {
                 continue;
             }
@@ -255,7 +255,7 @@ public final class HtmlReport {
     private void matrix() {
         page.append("<h2>All figures</h2><p class=\"quiet\">A dash means too few writes for that")
                 .append(" percentile.</p><div class=\"sheet\">");
-        for (Load load : result.loads()) {
+        for (DiskLoad load : result.loads()) {
             page.append("<details")
                     .append(load.equals(base) ? " open=\"open\"" : "")
                     .append("><summary>")

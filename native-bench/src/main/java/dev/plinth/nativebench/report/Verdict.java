@@ -3,7 +3,7 @@ package dev.plinth.nativebench.report;
 import dev.plinth.nativebench.measure.BenchResult;
 import dev.plinth.nativebench.measure.Cell;
 import dev.plinth.nativebench.measure.Interference;
-import dev.plinth.nativebench.measure.Load;
+import dev.plinth.nativebench.measure.DiskLoad;
 import dev.plinth.nativebench.measure.WritePath;
 import dev.plinth.walio.check.BlockDevice;
 import java.util.ArrayList;
@@ -38,7 +38,7 @@ public record Verdict(Grade grade, Optional<Cell> judged, String reason, List<St
 
     /** Judges a measurement. */
     public static Verdict of(BenchResult result) {
-        Load base = result.baseLoad();
+        DiskLoad base = result.baseLoad();
         Optional<Cell> judged =
                 PREFERRED.stream().flatMap(path -> result.cell(path, base).stream()).findFirst();
         if (judged.isEmpty()) {
@@ -54,8 +54,8 @@ public record Verdict(Grade grade, Optional<Cell> judged, String reason, List<St
 
     /** The same write method with a second writer, if that was measured. */
     private static Optional<Cell> beside(BenchResult result, Cell cell, Interference kind) {
-        Load load = cell.load();
-        return result.cell(cell.path(), new Load(load.sizeBytes(), load.depth(), kind));
+        DiskLoad load = cell.load();
+        return result.cell(cell.path(), new DiskLoad(load.sizeBytes(), load.depth(), kind));
     }
 
     private static Grade grade(BenchResult result, Cell cell, Optional<Cell> beside) {
@@ -100,11 +100,11 @@ public record Verdict(Grade grade, Optional<Cell> judged, String reason, List<St
         private static final long WRITES_MIN = 1_000;
 
         private final BenchResult result;
-        private final Load base;
+        private final DiskLoad base;
         private final Cell judged;
         private final List<String> hints = new ArrayList<>();
 
-        Hints(BenchResult result, Load base, Cell judged) {
+        Hints(BenchResult result, DiskLoad base, Cell judged) {
             this.result = result;
             this.base = base;
             this.judged = judged;

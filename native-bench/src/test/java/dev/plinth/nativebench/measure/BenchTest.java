@@ -57,7 +57,7 @@ class BenchTest {
         BenchResult result =
                 run(options(2, List.of(1, 3), Interference.NONE, Interference.DATABASE));
         assertThat(result.loads()).hasSize(4);
-        for (Load load : result.loads()) {
+        for (DiskLoad load : result.loads()) {
             for (Cell cell : result.cells(load)) {
                 assertThat(cell.count()).as("%s %s", cell.path(), load).isPositive();
                 assertThat(cell.points()).isNotEmpty();
@@ -86,14 +86,14 @@ class BenchTest {
                         1);
         BenchResult result = run(options);
         assertThat(result.cells()).isEmpty();
-        assertThat(result.baseLoad()).isEqualTo(new Load(4096, 8, Interference.NONE));
+        assertThat(result.baseLoad()).isEqualTo(new DiskLoad(4096, 8, Interference.NONE));
     }
 
     @Test
     void measuresWithEachKindOfSecondWriter() throws IOException {
         BenchResult result = run(options(1, List.of(1), Interference.APPEND, Interference.FILL));
         assertThat(result.loads())
-                .extracting(Load::interference)
+                .extracting(DiskLoad::interference)
                 .containsExactly(Interference.APPEND, Interference.FILL);
         assertThat(directory).isEmptyDirectory();
     }
@@ -109,10 +109,10 @@ class BenchTest {
 
     @Test
     void checksOptions() {
-        assertThatThrownBy(() -> new Load(1000, 1, Interference.NONE))
+        assertThatThrownBy(() -> new DiskLoad(1000, 1, Interference.NONE))
                 .isInstanceOf(IllegalArgumentException.class)
                 .hasMessageContaining("512");
-        assertThatThrownBy(() -> new Load(4096, 0, Interference.NONE))
+        assertThatThrownBy(() -> new DiskLoad(4096, 0, Interference.NONE))
                 .isInstanceOf(IllegalArgumentException.class);
     }
 }

@@ -25,13 +25,13 @@ public final class SyntheticResults {
      * Creates a cell with 10,000 writes: most of them at the median, two in a hundred at the 99th
      * percentile.
      */
-    public SyntheticResults cell(WritePath path, Load load, long medianMicros, long p99Micros) {
+    public SyntheticResults cell(WritePath path, DiskLoad load, long medianMicros, long p99Micros) {
         return cell(path, load, medianMicros, p99Micros, 10_000);
     }
 
     /** The same with a number of writes. */
     public SyntheticResults cell(
-            WritePath path, Load load, long medianMicros, long p99Micros, int writes) {
+            WritePath path, DiskLoad load, long medianMicros, long p99Micros, int writes) {
         Cell cell = new Cell(path, load);
         int slices = 10;
         for (int slice = 0; slice < slices; slice++) {

@@ -3,7 +3,7 @@ package dev.plinth.nativebench.report;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.plinth.nativebench.measure.Interference;
-import dev.plinth.nativebench.measure.Load;
+import dev.plinth.nativebench.measure.DiskLoad;
 import dev.plinth.nativebench.measure.SyntheticResults;
 import dev.plinth.nativebench.measure.WritePath;
 import dev.plinth.walio.check.BlockDevice;
@@ -14,8 +14,8 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 
 class VerdictTest {
-    static final Load ALONE = new Load(4096, 1, Interference.NONE);
-    static final Load BESIDE = new Load(4096, 1, Interference.DATABASE);
+    static final DiskLoad ALONE = new DiskLoad(4096, 1, Interference.NONE);
+    static final DiskLoad BESIDE = new DiskLoad(4096, 1, Interference.DATABASE);
 
     @ParameterizedTest
     @CsvSource({

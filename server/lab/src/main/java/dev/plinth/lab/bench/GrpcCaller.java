@@ -16,7 +16,7 @@ final class GrpcCaller extends LoadRun.Client {
     @FunctionalInterface
     interface Requests {
         /** Clients and calls are numbered from 0. */
-        Call<?> next(int client, long number, RandomGenerator random);
+        BenchCall<?> next(int client, long number, RandomGenerator random);
     }
 
     private final int index;
@@ -42,7 +42,7 @@ final class GrpcCaller extends LoadRun.Client {
         send(requests.next(index, number, random));
     }
 
-    private <Q> void send(Call<Q> call) {
+    private <Q> void send(BenchCall<Q> call) {
         restartLatency();
         ClientCall<Q, Boolean> started = channel.newCall(call.method(), CallOptions.DEFAULT);
         started.start(

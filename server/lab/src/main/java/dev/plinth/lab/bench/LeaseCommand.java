@@ -3,7 +3,7 @@ package dev.plinth.lab.bench;
 import dev.plinth.api.etcdserverpb.LeaseGrantRequest;
 import dev.plinth.api.etcdserverpb.LeaseGrpc;
 import dev.plinth.api.etcdserverpb.LeaseKeepAliveRequest;
-import dev.plinth.lab.load.UnreadResponses;
+import dev.plinth.lab.load.SkippedResponses;
 import dev.plinth.tools.cli.Command;
 import dev.plinth.tools.cli.Flag;
 import dev.plinth.tools.cli.ToolFailure;
@@ -19,7 +19,7 @@ import java.util.List;
 final class LeaseCommand {
     private static final long TTL_SECONDS = 100;
     private static final MethodDescriptor<LeaseKeepAliveRequest, Boolean> KEEP_ALIVE =
-            UnreadResponses.of(LeaseGrpc.getLeaseKeepAliveMethod());
+            SkippedResponses.of(LeaseGrpc.getLeaseKeepAliveMethod());
 
     private final BenchContext context;
 
@@ -38,12 +38,12 @@ final class LeaseCommand {
     private static void run(BenchSession session)
             throws ToolFailure, CallFailure, InterruptedException {
         LeaseGrantRequest grant = LeaseGrantRequest.newBuilder().setTTL(TTL_SECONDS).build();
-        List<Call<LeaseKeepAliveRequest>> renewals = new ArrayList<>();
+        List<BenchCall<LeaseKeepAliveRequest>> renewals = new ArrayList<>();
         for (int i = 0; i < session.clients(); i++) {
             long lease =
                     session.client().call(LeaseGrpc.getLeaseGrantMethod(), grant, null).getID();
             renewals.add(
-                    new Call<>(
+                    new BenchCall<>(
                             KEEP_ALIVE,
                             LeaseKeepAliveRequest.newBuilder().setID(lease).build(),
                             0));

@@ -9,7 +9,7 @@ import dev.plinth.api.etcdserverpb.MaintenanceGrpc;
 import dev.plinth.api.etcdserverpb.PutRequest;
 import dev.plinth.api.etcdserverpb.RangeRequest;
 import dev.plinth.api.etcdserverpb.StatusRequest;
-import dev.plinth.lab.load.UnreadResponses;
+import dev.plinth.lab.load.SkippedResponses;
 import dev.plinth.server.config.GoDuration;
 import dev.plinth.tools.cli.Command;
 import dev.plinth.tools.cli.Flag;
@@ -27,7 +27,7 @@ import java.util.concurrent.TimeUnit;
 /** {@code plinth bench put}: measures puts. */
 final class PutCommand {
     private static final MethodDescriptor<PutRequest, Boolean> PUT =
-            UnreadResponses.of(KVGrpc.getPutMethod());
+            SkippedResponses.of(KVGrpc.getPutMethod());
 
     private final BenchContext context;
 
@@ -57,8 +57,8 @@ final class PutCommand {
     }
 
     /** Creates a put request. */
-    static Call<PutRequest> put(ByteString key, ByteString value) {
-        return new Call<>(PUT, PutRequest.newBuilder().setKey(key).setValue(value).build(), 0);
+    static BenchCall<PutRequest> put(ByteString key, ByteString value) {
+        return new BenchCall<>(PUT, PutRequest.newBuilder().setKey(key).setValue(value).build(), 0);
     }
 
     private void run(BenchSession session) throws ToolFailure, CallFailure, InterruptedException {

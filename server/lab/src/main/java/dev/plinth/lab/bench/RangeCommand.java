@@ -4,7 +4,7 @@ import com.google.protobuf.ByteString;
 import dev.plinth.api.etcdserverpb.KVGrpc;
 import dev.plinth.api.etcdserverpb.RangeRequest;
 import dev.plinth.api.etcdserverpb.RangeResponse;
-import dev.plinth.lab.load.UnreadResponses;
+import dev.plinth.lab.load.SkippedResponses;
 import dev.plinth.server.key.KeyBytes;
 import dev.plinth.tools.cli.Command;
 import dev.plinth.tools.cli.Flag;
@@ -20,9 +20,9 @@ import java.util.List;
 final class RangeCommand {
     private static final int PAGE_KEYS = 10_000;
     private static final MethodDescriptor<RangeRequest, Boolean> RANGE =
-            UnreadResponses.of(KVGrpc.getRangeMethod());
+            SkippedResponses.of(KVGrpc.getRangeMethod());
     private static final MethodDescriptor<RangeRequest, Boolean> STREAM =
-            UnreadResponses.of(KVGrpc.getRangeStreamMethod());
+            SkippedResponses.of(KVGrpc.getRangeStreamMethod());
 
     private final BenchContext context;
 
@@ -91,7 +91,7 @@ final class RangeCommand {
                             readPages(session.connections().connection(client).client(), request));
             return;
         }
-        Call<RangeRequest> call = new Call<>(flags.isOn("stream") ? STREAM : RANGE, request, 0);
+        BenchCall<RangeRequest> call = new BenchCall<>(flags.isOn("stream") ? STREAM : RANGE, request, 0);
         session.measure("range", total, session.pace(), (_, _, _) -> call);
     }
 

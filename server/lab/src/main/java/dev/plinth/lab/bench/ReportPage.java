@@ -78,7 +78,7 @@ final class ReportPage {
         List<LineChart.Mark> marks = new ArrayList<>();
         marks.add(new LineChart.Mark(0, "0%"));
         String[] names = {"90%", "99%", "99.9%", "99.99%", "99.999%"};
-        for (int i = 0; i < nines - 1e-9 && i < names.length; i++) {
+        for (int i = 0; i + 1 <= nines + 1e-9 && i < names.length; i++) {
             marks.add(new LineChart.Mark(i + 1, names[i]));
         }
         LineChart.Line line = new LineChart.Line("this share of calls was faster", 0, points);

@@ -6,7 +6,7 @@ import dev.plinth.api.etcdserverpb.PutRequest;
 import dev.plinth.api.etcdserverpb.RangeRequest;
 import dev.plinth.api.etcdserverpb.RequestOp;
 import dev.plinth.api.etcdserverpb.TxnRequest;
-import dev.plinth.lab.load.UnreadResponses;
+import dev.plinth.lab.load.SkippedResponses;
 import dev.plinth.server.key.KeyBytes;
 import dev.plinth.tools.cli.Command;
 import dev.plinth.tools.cli.CommandFailure;
@@ -31,7 +31,7 @@ final class TxnCommands {
     private static final int WRITE = 1;
 
     private static final MethodDescriptor<TxnRequest, Boolean> TXN =
-            UnreadResponses.of(KVGrpc.getTxnMethod());
+            SkippedResponses.of(KVGrpc.getTxnMethod());
 
     private final BenchContext context;
 
@@ -60,7 +60,7 @@ final class TxnCommands {
         }
 
         /** A transaction that puts adjacent keys, beginning with the given one. */
-        Call<TxnRequest> call(long firstKey, int kind) {
+        BenchCall<TxnRequest> call(long firstKey, int kind) {
             TxnRequest.Builder txn = TxnRequest.newBuilder();
             for (int i = 0; i < operations; i++) {
                 txn.addSuccess(
@@ -73,7 +73,7 @@ final class TxnCommands {
                                                                 keyBytes))
                                                 .setValue(value)));
             }
-            return new Call<>(TXN, txn.build(), kind);
+            return new BenchCall<>(TXN, txn.build(), kind);
         }
     }
 
@@ -124,7 +124,7 @@ final class TxnCommands {
     private static void runMixed(BenchSession session) throws ToolFailure, InterruptedException {
         ParsedFlags flags = session.flags();
         Writes writes = Writes.of(flags);
-        Call<TxnRequest> read = read(session);
+        BenchCall<TxnRequest> read = read(session);
         double ratio = ratio(flags.text("rw-ratio"));
         double readShare = ratio / (1 + ratio);
         LoadRun run =
@@ -155,7 +155,7 @@ final class TxnCommands {
     }
 
     /** A range read in a transaction. Reads all keys if the user named none. */
-    private static Call<TxnRequest> read(BenchSession session) throws ToolFailure {
+    private static BenchCall<TxnRequest> read(BenchSession session) throws ToolFailure {
         ParsedFlags flags = session.flags();
         if (flags.arguments().size() > 1) {
             throw ToolFailure.error("txn-mixed accepts one key at most; use --end-key for a range");
@@ -181,6 +181,6 @@ final class TxnCommands {
                 TxnRequest.newBuilder()
                         .addSuccess(RequestOp.newBuilder().setRequestRange(range))
                         .build();
-        return new Call<>(TXN, txn, READ);
+        return new BenchCall<>(TXN, txn, READ);
     }
 }

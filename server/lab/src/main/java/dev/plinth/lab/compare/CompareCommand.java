@@ -131,7 +131,7 @@ final class CompareCommand extends PeerMeasurement {
     @Override
     void run() throws IOException, InterruptedException, ToolFailure {
         List<ComparisonTable<FirstRequests>> firstRequests = new ArrayList<>();
-        List<ComparisonTable<Round>> tables = new ArrayList<>();
+        List<ComparisonTable<ThroughputRound>> tables = new ArrayList<>();
         if (isCold) {
             firstRequests.add(measureFirstRequests());
             measureAll(tables, this::measureCold);
@@ -163,19 +163,19 @@ final class CompareCommand extends PeerMeasurement {
     /** Measures all rounds of one load. Returns them by the names of the peers. */
     @FunctionalInterface
     private interface Measurement {
-        Map<String, List<Round>> of(RoundRunner runner) throws IOException, InterruptedException;
+        Map<String, List<ThroughputRound>> of(ThroughputRunner runner) throws IOException, InterruptedException;
     }
 
-    private void measureAll(List<ComparisonTable<Round>> tables, Measurement measurement)
+    private void measureAll(List<ComparisonTable<ThroughputRound>> tables, Measurement measurement)
             throws IOException, InterruptedException {
         for (Workload workload : workloads) {
             for (int count : clients) {
                 Workload.Requests requests = Workload.Requests.of(keySpace, valueSize);
-                RoundRunner runner =
-                        new RoundRunner(workload, requests, count, connections, seconds, warmUp);
-                ComparisonTable<Round> table =
+                ThroughputRunner runner =
+                        new ThroughputRunner(workload, requests, count, connections, seconds, warmUp);
+                ComparisonTable<ThroughputRound> table =
                         new ComparisonTable<>(
-                                title(workload, count), Round.FIGURES, measurement.of(runner));
+                                title(workload, count), ThroughputRound.FIGURES, measurement.of(runner));
                 tables.add(table);
                 print(table);
             }
@@ -194,10 +194,10 @@ final class CompareCommand extends PeerMeasurement {
                 rounds);
     }
 
-    private Map<String, List<Round>> measureSideBySide(
-            List<PeerCluster> running, RoundRunner runner)
+    private Map<String, List<ThroughputRound>> measureSideBySide(
+            List<PeerCluster> running, ThroughputRunner runner)
             throws IOException, InterruptedException {
-        Map<String, List<Round>> results = noRounds();
+        Map<String, List<ThroughputRound>> results = noRounds();
         Map<PeerCluster, Long> calls = new LinkedHashMap<>();
         for (PeerCluster peer : running) {
             progress(runner, peer.name() + " warms up");
@@ -211,9 +211,9 @@ final class CompareCommand extends PeerMeasurement {
         return results;
     }
 
-    private Map<String, List<Round>> measureFresh(RoundRunner runner)
+    private Map<String, List<ThroughputRound>> measureFresh(ThroughputRunner runner)
             throws IOException, InterruptedException {
-        Map<String, List<Round>> results = noRounds();
+        Map<String, List<ThroughputRound>> results = noRounds();
         for (int round = 1; round <= rounds; round++) {
             for (String name : contest.names()) {
                 progress(runner, name + " starts and warms up");
@@ -229,7 +229,7 @@ final class CompareCommand extends PeerMeasurement {
     private ComparisonTable<FirstRequests> measureFirstRequests()
             throws IOException, InterruptedException {
         Map<String, List<FirstRequests>> results = noRounds();
-        // Round 0 is not counted: this process makes its own first requests then.
+        // ThroughputRound 0 is not counted: this process makes its own first requests then.
         for (int round = 0; round <= rounds; round++) {
             for (String name : contest.names()) {
                 progress("first requests, round " + round + " of " + rounds + ", " + name);
@@ -253,9 +253,9 @@ final class CompareCommand extends PeerMeasurement {
         return table;
     }
 
-    private Map<String, List<Round>> measureCold(RoundRunner runner)
+    private Map<String, List<ThroughputRound>> measureCold(ThroughputRunner runner)
             throws IOException, InterruptedException {
-        Map<String, List<Round>> results = noRounds();
+        Map<String, List<ThroughputRound>> results = noRounds();
         for (int round = 1; round <= rounds; round++) {
             for (String name : contest.names()) {
                 try (Contest.Running alone = contest.start(List.of(name), members)) {
@@ -281,20 +281,20 @@ final class CompareCommand extends PeerMeasurement {
     }
 
     private void measure(
-            RoundRunner runner,
+            ThroughputRunner runner,
             int round,
             PeerCluster peer,
             long calls,
-            Map<String, List<Round>> results)
+            Map<String, List<ThroughputRound>> results)
             throws IOException, InterruptedException {
         progress(
                 runner,
                 String.format(Locale.ROOT, "round %d of %d, %s", round, rounds, peer.name()));
-        Round measured = runner.round(peer, calls, this::progress);
+        ThroughputRound measured = runner.round(peer, calls, this::progress);
         results.computeIfAbsent(peer.name(), _ -> new ArrayList<>()).add(measured);
     }
 
-    private void progress(RoundRunner runner, String text) {
+    private void progress(ThroughputRunner runner, String text) {
         progress(
                 String.format(
                         Locale.ROOT,

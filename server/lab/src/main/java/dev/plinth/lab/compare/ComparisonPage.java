@@ -17,7 +17,7 @@ final class ComparisonPage {
     /** The page; {@code firstRequests} is empty if nobody measured them. */
     static String of(
             List<ComparisonTable<FirstRequests>> firstRequests,
-            List<ComparisonTable<Round>> tables) {
+            List<ComparisonTable<ThroughputRound>> tables) {
         StringBuilder body =
                 new StringBuilder(
                         "<p class=\"quiet\">Median (lowest-highest) of the rounds, and its ratio to the"
@@ -27,12 +27,12 @@ final class ComparisonPage {
             append(body, table);
             body.append("</section>\n");
         }
-        for (ComparisonTable<Round> table : tables) {
+        for (ComparisonTable<ThroughputRound> table : tables) {
             body.append("<section>\n<h2>").append(HtmlPage.escape(table.title())).append("</h2>\n");
             append(body, table);
             if (table.rounds().values().iterator().next().size() > 1) {
-                body.append(chart("Calls per second, by round", table, Round::perSecond));
-                body.append(chart("Latency p99 by round, ms", table, Round::p99Millis));
+                body.append(chart("Calls per second, by round", table, ThroughputRound::perSecond));
+                body.append(chart("Latency p99 by round, ms", table, ThroughputRound::p99Millis));
             }
             body.append("</section>\n");
         }
@@ -63,7 +63,7 @@ final class ComparisonPage {
     }
 
     private static String chart(
-            String title, ComparisonTable<Round> table, ToDoubleFunction<Round> figure) {
+            String title, ComparisonTable<ThroughputRound> table, ToDoubleFunction<ThroughputRound> figure) {
         List<LineChart.Line> lines = new ArrayList<>();
         List<LineChart.Mark> marks = new ArrayList<>();
         table.rounds()

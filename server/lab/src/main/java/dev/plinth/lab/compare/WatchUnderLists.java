@@ -10,7 +10,7 @@ import dev.plinth.api.etcdserverpb.WatchGrpc;
 import dev.plinth.api.etcdserverpb.WatchRequest;
 import dev.plinth.api.etcdserverpb.WatchResponse;
 import dev.plinth.api.mvccpb.Event;
-import dev.plinth.lab.load.UnreadResponses;
+import dev.plinth.lab.load.SkippedResponses;
 import dev.plinth.lab.load.Workload;
 import dev.plinth.tools.load.Latencies;
 import dev.plinth.tools.load.LoadRun;
@@ -58,7 +58,7 @@ final class WatchUnderLists implements AutoCloseable {
     private static final String TO = "bench0";
 
     private static final MethodDescriptor<RangeRequest, Boolean> LIST =
-            UnreadResponses.of(KVGrpc.getRangeMethod());
+            SkippedResponses.of(KVGrpc.getRangeMethod());
 
     private final ManagedChannel watching;
     private final ManagedChannel writing;

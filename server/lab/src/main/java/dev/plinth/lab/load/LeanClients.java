@@ -30,7 +30,7 @@ final class LeanClients {
             if (status.isOk()) {
                 succeeded(0, now());
             } else {
-                failed(0, HeaderCodec.text(status));
+                failed(0, LoadHeaderCodec.text(status));
             }
         }
     }

@@ -34,7 +34,7 @@ final class LoadConnection {
 
     private final Channel channel = new EpollSocketChannel();
     private final LoadFrameWriter frames = new LoadFrameWriter(channel);
-    private final HeaderCodec headers;
+    private final LoadHeaderCodec headers;
     private final IntObjectMap<LoadStream> streams = new IntObjectHashMap<>();
 
     /** Streams with something to send. They may wait for a window or for other streams to end. */
@@ -57,7 +57,7 @@ final class LoadConnection {
     private @Nullable Status refusal;
 
     private LoadConnection(String endpoint) {
-        headers = new HeaderCodec(endpoint);
+        headers = new LoadHeaderCodec(endpoint);
     }
 
     /** Starts to connect to a host and port. Calls need not wait for the result. */
@@ -191,7 +191,7 @@ final class LoadConnection {
         Http2Headers decoded = headers.response(id, block);
         LoadStream stream = streams.get(id);
         if (isLast && stream != null) {
-            endByServer(stream, HeaderCodec.status(decoded));
+            endByServer(stream, LoadHeaderCodec.status(decoded));
         }
     }
 

@@ -89,7 +89,7 @@ public final class PacedPuts implements AutoCloseable {
             if (status.isOk()) {
                 phase.latencies.record(due, System.nanoTime());
             } else {
-                phase.latencies.failed(HeaderCodec.text(status));
+                phase.latencies.failed(LoadHeaderCodec.text(status));
             }
             phase.pending--;
             phase.completeIfDone();

@@ -62,7 +62,7 @@ final class WatchEventCounter implements LoadStream.Listener {
 
     @Override
     public void ended(Status status) {
-        tally.failed("a stream ended with " + HeaderCodec.text(status));
+        tally.failed("a stream ended with " + LoadHeaderCodec.text(status));
     }
 
     private void prefixByte(byte next) {

@@ -6,6 +6,7 @@ import dev.plinth.pagestore.inspect.InspectedFile;
 import dev.plinth.pagestore.surgery.MetaPage;
 import dev.plinth.tools.cli.Command;
 import dev.plinth.tools.cli.CommandFailure;
+import dev.plinth.tools.cli.GoNumbers;
 import dev.plinth.tools.cli.GoText;
 import dev.plinth.tools.cli.ToolCommand;
 import dev.plinth.walio.io.Disk;
@@ -74,6 +75,17 @@ abstract class BoltCommand extends ToolCommand {
                             + ": "
                             + e.getMessage());
         }
+    }
+
+    /** The page ids that follow the first argument. Ignores empty words. */
+    final List<Long> pageIds() throws CommandFailure {
+        List<Long> ids = new ArrayList<>();
+        for (String word : arguments().subList(1, arguments().size())) {
+            if (!word.isEmpty()) {
+                ids.add(GoNumbers.parseDecimalUint(word));
+            }
+        }
+        return ids;
     }
 
     /** Fails if the output is the file in the first argument, perhaps under another name. */

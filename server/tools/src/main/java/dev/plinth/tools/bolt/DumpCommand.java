@@ -25,7 +25,7 @@ final class DumpCommand extends BoltCommand {
 
     @Override
     void execute() throws CommandFailure {
-        List<Long> ids = PageIds.parse(arguments().subList(1, arguments().size()));
+        List<Long> ids = pageIds();
         if (ids.isEmpty()) {
             throw new CommandFailure("page id required");
         }

@@ -39,7 +39,7 @@ final class PageCommand extends BoltCommand {
 
     @Override
     void execute() throws CommandFailure {
-        List<Long> ids = PageIds.parse(arguments().subList(1, arguments().size()));
+        List<Long> ids = pageIds();
         if (ids.isEmpty() && !flags().isOn("all")) {
             throw new CommandFailure("page id required");
         }

@@ -87,7 +87,7 @@ public final class CtlTool {
                 new RoleCommand(context).command().inGroup(AUTHENTICATION),
                 version(context.console()).inGroup(UTILITY),
                 new MirrorCommand(context).command().inGroup(UTILITY),
-                new CheckCommand(context).command().inGroup(UTILITY),
+                new LoadCheckCommands(context).command().inGroup(UTILITY),
                 new CompletionCommand(root, context.console()).command().inGroup(UTILITY),
                 new ManualCommand(root, context.console()).command().inGroup(UTILITY),
                 options(context.console()).inGroup(UTILITY),

@@ -1,7 +1,7 @@
 package dev.plinth.jmh.walio;
 
-import dev.plinth.jmh.walio.Contender.Kind;
-import dev.plinth.jmh.walio.Contender.Operation;
+import dev.plinth.jmh.walio.WriteMethod.Kind;
+import dev.plinth.jmh.walio.WriteMethod.Operation;
 import dev.plinth.walio.WriteAheadLog;
 import dev.plinth.walio.io.AllocateMode;
 import dev.plinth.walio.io.Disk;
@@ -17,12 +17,12 @@ import java.util.List;
 
 /**
  * The log, the overwrites of {@code disk bench}, and etcd's way of writing. Each has its own files,
- * because a block that another contender has just written is faster to write again.
+ * because a block that another method has just written is faster to write again.
  *
  * <p>A file's position on the device changes its median by a few percent. So overwrites switch to
  * the next file every few hundred writes, like the log switches segments.
  */
-final class Contenders implements AutoCloseable {
+final class WriteMethods implements AutoCloseable {
     static final int BLOCK = 4096;
     static final long FILE_BYTES = 8000 * BLOCK;
 
@@ -36,9 +36,9 @@ final class Contenders implements AutoCloseable {
     private final Path directory;
     private final Arena arena = Arena.ofShared();
     private final List<DiskFile> opened = new ArrayList<>();
-    private final List<Contender> all = new ArrayList<>();
+    private final List<WriteMethod> all = new ArrayList<>();
 
-    Contenders(Disk disk, Path directory, WriteAheadLog log) throws IOException {
+    WriteMethods(Disk disk, Path directory, WriteAheadLog log) throws IOException {
         this.disk = disk;
         this.directory = directory;
         add(Kind.LOG, "log: append + commit", appendOne(log));
@@ -55,10 +55,10 @@ final class Contenders implements AutoCloseable {
     }
 
     private void add(Kind kind, String name, Operation operation) {
-        all.add(new Contender(kind, name, operation));
+        all.add(new WriteMethod(kind, name, operation));
     }
 
-    List<Contender> all() {
+    List<WriteMethod> all() {
         return all;
     }
 

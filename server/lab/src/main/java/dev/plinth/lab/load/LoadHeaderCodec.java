@@ -18,7 +18,7 @@ import org.jspecify.annotations.Nullable;
  * gRPC client and use the dynamic table as it does, so they cost a server the same. Not
  * thread-safe.
  */
-final class HeaderCodec {
+final class LoadHeaderCodec {
     private static final AsciiString STATUS = AsciiString.cached("grpc-status");
     private static final AsciiString MESSAGE = AsciiString.cached("grpc-message");
 
@@ -31,7 +31,7 @@ final class HeaderCodec {
 
     private byte[] lastBlock = {};
 
-    HeaderCodec(String authority) {
+    LoadHeaderCodec(String authority) {
         this.authority = authority;
     }
 

@@ -16,7 +16,7 @@ import java.util.function.Consumer;
  * @param seconds approximate length of a round
  * @param warmUp calls before the first round
  */
-record RoundRunner(
+record ThroughputRunner(
         Workload workload,
         Workload.Requests requests,
         int clients,
@@ -63,7 +63,7 @@ record RoundRunner(
     }
 
     /** Measures one round. If calls fail, {@code warnings} gets the first error. */
-    Round round(PeerCluster peer, long calls, Consumer<String> warnings)
+    ThroughputRound round(PeerCluster peer, long calls, Consumer<String> warnings)
             throws IOException, InterruptedException {
         try (ClosedLoop loop = loop(peer)) {
             loop.run(workload, requests, clients, clients); // opens the connections
@@ -75,7 +75,7 @@ record RoundRunner(
             if (outcome.latencies().failures() > 0) {
                 warnings.accept(peer.name() + ": " + outcome.failuresText());
             }
-            return new Round(
+            return new ThroughputRound(
                     outcome.perSecond(),
                     outcome.latencies().millisAt(50),
                     outcome.latencies().millisAt(99),

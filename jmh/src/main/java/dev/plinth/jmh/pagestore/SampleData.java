@@ -5,7 +5,7 @@ import java.lang.invoke.VarHandle;
 import java.nio.ByteOrder;
 
 /** Keys and sizes for all stores, the same as in the Go program that measures bbolt. */
-final class Workload {
+final class SampleData {
     static final int KEYS = 200_000;
     static final int VALUE_BYTES = 256;
     static final int KEY_BYTES = 17;
@@ -13,7 +13,7 @@ final class Workload {
     private static final VarHandle LONG =
             MethodHandles.byteArrayViewVarHandle(long[].class, ByteOrder.BIG_ENDIAN);
 
-    private Workload() {}
+    private SampleData() {}
 
     /** SplitMix64. */
     static long mix(long seed) {

@@ -7,13 +7,13 @@ package dev.plinth.nativebench.measure;
  * @param depth number of concurrent writers to the same file, each waiting for its own write
  * @param interference what a second writer does
  */
-public record Load(int sizeBytes, int depth, Interference interference) {
+public record DiskLoad(int sizeBytes, int depth, Interference interference) {
     /** The largest size. Log writes are usually smaller. */
     public static final int SIZE_MAX = 1 << 20;
 
     public static final int DEPTH_MAX = 256;
 
-    public Load {
+    public DiskLoad {
         if (sizeBytes < 512 || sizeBytes > SIZE_MAX || sizeBytes % 512 != 0) {
             throw new IllegalArgumentException(
                     "size " + sizeBytes + " is not a multiple of 512 up to " + SIZE_MAX);

@@ -5,8 +5,8 @@ import java.util.Arrays;
 import java.util.List;
 
 /** One way to make 4 KiB durable, and the duration of each of its writes. Not thread-safe. */
-final class Contender {
-    /** The role of a contender in the comparison. */
+final class WriteMethod {
+    /** The role of a method in the comparison. */
     enum Kind {
         /** Plinth's log. */
         LOG,
@@ -29,7 +29,7 @@ final class Contender {
     private long[] samples = {};
     private int count;
 
-    Contender(Kind kind, String name, Operation operation) {
+    WriteMethod(Kind kind, String name, Operation operation) {
         this.kind = kind;
         this.name = name;
         this.operation = operation;
@@ -58,10 +58,10 @@ final class Contender {
     }
 
     /** The best latency of a kind at a percentile. */
-    static double best(List<Contender> all, Kind kind, double percent) {
+    static double best(List<WriteMethod> all, Kind kind, double percent) {
         return all.stream()
-                .filter(contender -> contender.kind == kind)
-                .mapToDouble(contender -> contender.micros(percent))
+                .filter(method -> method.kind == kind)
+                .mapToDouble(method -> method.micros(percent))
                 .min()
                 .orElseThrow();
     }

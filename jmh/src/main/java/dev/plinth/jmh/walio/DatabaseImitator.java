@@ -11,26 +11,26 @@ import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.TimeUnit;
 
 /** A thread that writes 16 scattered blocks of a file and syncs it every 5 ms, like a database. */
-final class SecondWriter implements AutoCloseable {
+final class DatabaseImitator implements AutoCloseable {
     private static final int BLOCKS = 16;
     private static final long PAUSE_MILLIS = 5;
 
     private final CountDownLatch stop = new CountDownLatch(1);
     private final Thread thread;
 
-    SecondWriter(Disk disk, Path path) {
+    DatabaseImitator(Disk disk, Path path) {
         thread = Thread.ofPlatform().start(() -> run(disk, path));
     }
 
     private void run(Disk disk, Path path) {
         try (Arena arena = Arena.ofConfined();
-                DiskFile file = Contenders.reserved(disk, path)) {
-            MemorySegment block = arena.allocate(Contenders.BLOCK).fill((byte) 2);
+                DiskFile file = WriteMethods.reserved(disk, path)) {
+            MemorySegment block = arena.allocate(WriteMethods.BLOCK).fill((byte) 2);
             SplittableRandom random = new SplittableRandom(1);
-            long blocks = Contenders.FILE_BYTES / Contenders.BLOCK;
+            long blocks = WriteMethods.FILE_BYTES / WriteMethods.BLOCK;
             do {
                 for (int i = 0; i < BLOCKS; i++) {
-                    file.pwrite(block, random.nextLong(blocks) * Contenders.BLOCK);
+                    file.pwrite(block, random.nextLong(blocks) * WriteMethods.BLOCK);
                 }
                 file.fdatasync();
             } while (!stop.await(PAUSE_MILLIS, TimeUnit.MILLISECONDS));

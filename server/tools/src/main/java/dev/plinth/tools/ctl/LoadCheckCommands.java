@@ -37,7 +37,7 @@ import java.util.concurrent.locks.ReentrantReadWriteLock;
  * The commands {@code check perf} and {@code check datascale}. They write to the cluster and judge
  * how it copes with a load that the user chooses by name.
  */
-final class CheckCommand {
+final class LoadCheckCommands {
     private static final long PERF_NANOS = TimeUnit.SECONDS.toNanos(60);
     private static final double SLOWEST_SECONDS_MAX = 0.5;
     private static final double STDDEV_SECONDS_MAX = 0.1;
@@ -61,7 +61,7 @@ final class CheckCommand {
 
     private final CtlContext context;
 
-    CheckCommand(CtlContext context) {
+    LoadCheckCommands(CtlContext context) {
         this.context = context;
     }
 

@@ -4,7 +4,7 @@ import dev.plinth.nativebench.measure.Bench;
 import dev.plinth.nativebench.measure.BenchOptions;
 import dev.plinth.nativebench.measure.BenchResult;
 import dev.plinth.nativebench.measure.Interference;
-import dev.plinth.nativebench.measure.Load;
+import dev.plinth.nativebench.measure.DiskLoad;
 import dev.plinth.nativebench.measure.WritePath;
 import dev.plinth.nativebench.report.BenchJson;
 import dev.plinth.nativebench.report.BenchText;
@@ -36,20 +36,20 @@ import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 
 /** {@code plinth disk bench}: measures durable writes. */
-final class BenchCommand {
+final class DiskBenchCommand {
     private static final int IO_ERROR = 6;
     private static final int MEBI = 1 << 20;
 
     private final Console console;
-    private final OutputFormat format;
+    private final DiskReportFormat format;
     private final @Nullable Path html;
     private final BenchOptions options;
     private final Disk disk = new LinuxDisk();
     private final Clock clock = new SystemClock();
 
-    private BenchCommand(Console console, ParsedFlags flags) throws CommandFailure {
+    private DiskBenchCommand(Console console, ParsedFlags flags) throws CommandFailure {
         this.console = console;
-        this.format = OutputFormat.of(flags);
+        this.format = DiskReportFormat.of(flags);
         this.html = flags.path("html");
         this.options = options(flags);
     }
@@ -90,7 +90,7 @@ final class BenchCommand {
                           plinth disk bench . --size 4096 --depth 1 --interfere none -w json\
                         """)
                 .flags(
-                        OutputFormat.FLAG,
+                        DiskReportFormat.FLAG,
                         Flag.text(
                                 "neighbour",
                                 "",
@@ -110,7 +110,7 @@ final class BenchCommand {
                                 "plinth disk bench",
                                 IO_ERROR,
                                 console,
-                                flags -> new BenchCommand(console, flags).run()));
+                                flags -> new DiskBenchCommand(console, flags).run()));
     }
 
     private static String methods() {
@@ -128,8 +128,8 @@ final class BenchCommand {
                         directory,
                         Objects.requireNonNullElse(flags.path("neighbour"), directory),
                         flags.count("seconds", 1),
-                        flags.counts("size", 1, Load.SIZE_MAX),
-                        flags.counts("depth", 1, Load.DEPTH_MAX),
+                        flags.counts("size", 1, DiskLoad.SIZE_MAX),
+                        flags.counts("depth", 1, DiskLoad.DEPTH_MAX),
                         flags.choices("interfere", Interference.values(), Interference::label),
                         flags.choices("path", WritePath.values(), WritePath::label),
                         (long) flags.count("file-size", fileMin, fileMax) * MEBI,
@@ -154,7 +154,7 @@ final class BenchCommand {
 
     private BenchResult measure() throws IOException {
         ProgressBar.Style style =
-                format == OutputFormat.JSON
+                format == DiskReportFormat.JSON
                         ? ProgressBar.Style.SILENT
                         : console.isErrorTerminal()
                                 ? ProgressBar.Style.BAR

@@ -17,11 +17,11 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 
 /** {@code plinth disk check}: reports problems of the storage. */
-final class CheckCommand {
+final class DiskCheckCommand {
     private static final int ERROR_FOUND = 1;
     private static final int IO_ERROR = 6;
 
-    private CheckCommand() {}
+    private DiskCheckCommand() {}
 
     static Command command(Console console) {
         return new Command(
@@ -46,7 +46,7 @@ final class CheckCommand {
                           2  wrong usage
                           6  the directory could not be checked\
                         """)
-                .flags(OutputFormat.FLAG)
+                .flags(DiskReportFormat.FLAG)
                 .arguments(new ArgumentCount(0, 1))
                 .does(
                         IoAction.reporting(
@@ -58,7 +58,7 @@ final class CheckCommand {
 
     private static void check(Console console, ParsedFlags flags)
             throws IOException, ToolFailure, CommandFailure {
-        OutputFormat format = OutputFormat.of(flags);
+        DiskReportFormat format = DiskReportFormat.of(flags);
         Path path = Path.of(flags.arguments().isEmpty() ? "." : flags.arguments().getFirst());
         if (!Files.exists(path)) {
             throw new IOException(

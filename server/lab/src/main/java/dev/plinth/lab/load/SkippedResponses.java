@@ -6,7 +6,7 @@ import java.io.InputStream;
 import java.io.UncheckedIOException;
 
 /** Spares a client the decoding of responses that a measurement does not look at. */
-public final class UnreadResponses {
+public final class SkippedResponses {
     private static final MethodDescriptor.Marshaller<Boolean> SKIP =
             new MethodDescriptor.Marshaller<>() {
                 @Override
@@ -25,7 +25,7 @@ public final class UnreadResponses {
                 }
             };
 
-    private UnreadResponses() {}
+    private SkippedResponses() {}
 
     /** A method whose responses are read, but not decoded. */
     public static <Q> MethodDescriptor<Q, Boolean> of(MethodDescriptor<Q, ?> method) {

@@ -5,7 +5,7 @@ import dev.plinth.tools.cli.Flag;
 import dev.plinth.tools.cli.ParsedFlags;
 
 /** The format of results on the standard output. */
-enum OutputFormat {
+enum DiskReportFormat {
     TEXT("text"),
     JSON("json");
 
@@ -13,11 +13,11 @@ enum OutputFormat {
 
     private final String word;
 
-    OutputFormat(String word) {
+    DiskReportFormat(String word) {
         this.word = word;
     }
 
-    static OutputFormat of(ParsedFlags flags) throws CommandFailure {
+    static DiskReportFormat of(ParsedFlags flags) throws CommandFailure {
         return flags.choice(FLAG.name(), values(), format -> format.word);
     }
 }
