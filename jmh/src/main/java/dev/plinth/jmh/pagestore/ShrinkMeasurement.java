@@ -213,7 +213,8 @@ public final class ShrinkMeasurement {
             LockSupport.parkNanos(between == 0 ? 0 : next - System.nanoTime());
             try (ReadTransaction transaction = database.beginRead()) {
                 Cursor cursor = Objects.requireNonNull(transaction.root().bucket(BUCKET)).cursor();
-                boolean more = cursor.seek(key(Long.remainderUnsigned(SampleData.mix(count), keys)));
+                boolean more =
+                        cursor.seek(key(Long.remainderUnsigned(SampleData.mix(count), keys)));
                 for (int i = 0; more && i < 100; i++) {
                     cursor.value(view);
                     count++;

@@ -9,6 +9,7 @@ import java.util.Arrays;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Runs the same workloads on all stores and prints the medians in operations per second, so higher
@@ -255,13 +256,13 @@ public final class StoreComparison {
         });
     }
 
-    private static String ratio(List<Double> ours, List<Double> theirs) {
+    private static String ratio(@Nullable List<Double> ours, @Nullable List<Double> theirs) {
         return ours == null || theirs == null
                 ? ""
                 : String.format("%.2f", median(ours) / median(theirs));
     }
 
-    private static String text(List<Double> rates) {
+    private static String text(@Nullable List<Double> rates) {
         return rates == null ? "-" : String.format("%.0f", median(rates));
     }
 

@@ -9,6 +9,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.Arrays;
 import java.util.concurrent.TimeUnit;
+import java.util.stream.Stream;
 import org.openjdk.jmh.annotations.Benchmark;
 import org.openjdk.jmh.annotations.BenchmarkMode;
 import org.openjdk.jmh.annotations.Fork;
@@ -66,8 +67,10 @@ public class AppendBenchmark {
     @TearDown
     public void removeLog() throws IOException {
         log.close();
-        for (Path file : Files.list(directory.resolve("wal")).toList()) {
-            Files.delete(file);
+        try (Stream<Path> files = Files.list(directory.resolve("wal"))) {
+            for (Path file : files.toList()) {
+                Files.delete(file);
+            }
         }
         Files.delete(directory.resolve("wal"));
         Files.delete(directory);

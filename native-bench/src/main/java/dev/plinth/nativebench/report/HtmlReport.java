@@ -2,8 +2,8 @@ package dev.plinth.nativebench.report;
 
 import dev.plinth.nativebench.measure.BenchResult;
 import dev.plinth.nativebench.measure.Cell;
-import dev.plinth.nativebench.measure.Interference;
 import dev.plinth.nativebench.measure.DiskLoad;
+import dev.plinth.nativebench.measure.Interference;
 import dev.plinth.nativebench.measure.WritePath;
 import dev.plinth.report.Axis;
 import dev.plinth.report.HtmlPage;

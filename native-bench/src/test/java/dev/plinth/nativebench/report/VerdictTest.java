@@ -2,8 +2,8 @@ package dev.plinth.nativebench.report;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import dev.plinth.nativebench.measure.Interference;
 import dev.plinth.nativebench.measure.DiskLoad;
+import dev.plinth.nativebench.measure.Interference;
 import dev.plinth.nativebench.measure.SyntheticResults;
 import dev.plinth.nativebench.measure.WritePath;
 import dev.plinth.walio.check.BlockDevice;

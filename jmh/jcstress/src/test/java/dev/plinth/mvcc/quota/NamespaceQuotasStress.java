@@ -70,7 +70,7 @@ public class NamespaceQuotasStress {
         }
 
         @Override
-        public void visit(byte[] from, byte[] end, Visitor visitor) {
+        public void visit(byte[] from, byte @Nullable [] end, Visitor visitor) {
             if (from.length > 1) {
                 visitor.visit(KEY, KEY.length);
             }

@@ -32,6 +32,8 @@ public class ChargedCallStress {
     private final MemoryBudget memory = new MemoryBudget(1 << 20);
     private final ServerStreamTracer received =
             new ReceivedBytes(memory).newServerStreamTracer("etcdserverpb.KV/Put", new Metadata());
+
+    @SuppressWarnings("NullAway") // These actors never reach the member or the log.
     private final UnaryCall call =
             new UnaryCall(
                     new RecordedCall(),

@@ -31,6 +31,8 @@ public class WatchOutboxStress {
                             (member, method, arguments) -> 1L);
 
     private final RecordedCall call = new RecordedCall();
+
+    @SuppressWarnings("NullAway") // Only watchers of previous values need the store.
     private final WatchOutbox outbox =
             new WatchOutbox(
                     call,

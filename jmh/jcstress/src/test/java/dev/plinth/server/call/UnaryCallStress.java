@@ -1,6 +1,7 @@
 package dev.plinth.server.call;
 
 import dev.plinth.server.api.RecordedCall;
+import dev.plinth.server.member.ResponseBody;
 import io.grpc.Metadata;
 import io.grpc.Status;
 import org.openjdk.jcstress.annotations.Actor;
@@ -23,6 +24,8 @@ import org.openjdk.jcstress.infra.results.II_Result;
 @State
 public class UnaryCallStress {
     private final RecordedCall recorded = new RecordedCall();
+
+    @SuppressWarnings("NullAway") // These actors never reach the member or the log.
     private final UnaryCall call =
             new UnaryCall(
                     recorded,
@@ -33,8 +36,8 @@ public class UnaryCallStress {
 
     /** The response. */
     @Actor
-    public void answer() {
-        call.respond(null);
+    public void respond() {
+        call.respond(EncodedResponse.withoutHeader(ResponseBody.EMPTY));
     }
 
     /** The deadline. */

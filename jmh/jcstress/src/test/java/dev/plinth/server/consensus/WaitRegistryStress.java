@@ -26,7 +26,6 @@ import org.openjdk.jcstress.infra.results.III_Result;
 public class WaitRegistryStress {
     private static final long FIRST = 16;
     private static final long SECOND = 32;
-    private static final RefusedException STOPPED = RefusedException.of(EtcdError.STOPPED);
 
     private final WaitRegistry registry = new WaitRegistry();
     private final Told first = new Told(FIRST);
@@ -74,14 +73,14 @@ public class WaitRegistryStress {
     /** The timer, then a client. */
     @Actor
     public void expire() {
-        registry.expire(20, started -> STOPPED);
+        registry.expire(20, _ -> RefusedException.of(EtcdError.STOPPED));
         registry.register(second, 0, Long.MAX_VALUE);
     }
 
     /** The stop. */
     @Actor
     public void stop() {
-        registry.failAll(STOPPED);
+        registry.failAll(RefusedException.of(EtcdError.STOPPED));
     }
 
     /** How often each proposal was notified. */

@@ -91,7 +91,8 @@ final class RangeCommand {
                             readPages(session.connections().connection(client).client(), request));
             return;
         }
-        BenchCall<RangeRequest> call = new BenchCall<>(flags.isOn("stream") ? STREAM : RANGE, request, 0);
+        BenchCall<RangeRequest> call =
+                new BenchCall<>(flags.isOn("stream") ? STREAM : RANGE, request, 0);
         session.measure("range", total, session.pace(), (_, _, _) -> call);
     }
 

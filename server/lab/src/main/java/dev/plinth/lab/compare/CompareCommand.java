@@ -163,7 +163,8 @@ final class CompareCommand extends PeerMeasurement {
     /** Measures all rounds of one load. Returns them by the names of the peers. */
     @FunctionalInterface
     private interface Measurement {
-        Map<String, List<ThroughputRound>> of(ThroughputRunner runner) throws IOException, InterruptedException;
+        Map<String, List<ThroughputRound>> of(ThroughputRunner runner)
+                throws IOException, InterruptedException;
     }
 
     private void measureAll(List<ComparisonTable<ThroughputRound>> tables, Measurement measurement)
@@ -172,10 +173,13 @@ final class CompareCommand extends PeerMeasurement {
             for (int count : clients) {
                 Workload.Requests requests = Workload.Requests.of(keySpace, valueSize);
                 ThroughputRunner runner =
-                        new ThroughputRunner(workload, requests, count, connections, seconds, warmUp);
+                        new ThroughputRunner(
+                                workload, requests, count, connections, seconds, warmUp);
                 ComparisonTable<ThroughputRound> table =
                         new ComparisonTable<>(
-                                title(workload, count), ThroughputRound.FIGURES, measurement.of(runner));
+                                title(workload, count),
+                                ThroughputRound.FIGURES,
+                                measurement.of(runner));
                 tables.add(table);
                 print(table);
             }

@@ -63,7 +63,9 @@ final class ComparisonPage {
     }
 
     private static String chart(
-            String title, ComparisonTable<ThroughputRound> table, ToDoubleFunction<ThroughputRound> figure) {
+            String title,
+            ComparisonTable<ThroughputRound> table,
+            ToDoubleFunction<ThroughputRound> figure) {
         List<LineChart.Line> lines = new ArrayList<>();
         List<LineChart.Mark> marks = new ArrayList<>();
         table.rounds()
