@@ -11,6 +11,7 @@ module dev.plinth.pagestore {
     exports dev.plinth.pagestore.error;
     exports dev.plinth.pagestore.format;
     exports dev.plinth.pagestore.inspect;
+    exports dev.plinth.pagestore.map;
     exports dev.plinth.pagestore.options;
     exports dev.plinth.pagestore.surgery;
 }

@@ -71,6 +71,20 @@ public final class Compaction {
         }
     }
 
+    /**
+     * @deprecated use {@link #copy(Disk, Path, Path, Options, long)}
+     */
+    @Deprecated(since = "0.2.0")
+    @SuppressWarnings("InlineMeSuggester")
+    public static void copy(
+            Disk disk,
+            Path source,
+            Path target,
+            dev.plinth.pagestore.Options targetOptions,
+            long transactionBytesMax) {
+        copy(disk, source, target, targetOptions.current(), transactionBytesMax);
+    }
+
     private void bucket(List<byte[]> path, Bucket source) {
         Cursor cursor = source.cursor();
         ByteView value = new ByteView();

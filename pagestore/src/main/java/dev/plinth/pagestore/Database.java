@@ -213,6 +213,15 @@ public final class Database implements AutoCloseable {
     }
 
     /**
+     * @deprecated use {@link #open(Disk, Path, Options)}
+     */
+    @Deprecated(since = "0.2.0")
+    @SuppressWarnings("InlineMeSuggester")
+    public static Database open(Disk disk, Path path, dev.plinth.pagestore.Options options) {
+        return open(disk, path, options.current());
+    }
+
+    /**
      * Repairs a file that is shorter than its state. Earlier versions could truncate the file while
      * a checkpoint was writing the meta page of a state with a longer file. Only free pages were
      * cut off, so the state is intact if all pages of its trees exist. The search for free pages
@@ -591,6 +600,12 @@ public final class Database implements AutoCloseable {
 
     public Options options() {
         return options;
+    }
+
+    /** The build renames this to {@code options}; see {@code OldMethods}. */
+    @SuppressWarnings("deprecation")
+    dev.plinth.pagestore.Options old$options() {
+        return dev.plinth.pagestore.Options.of(options);
     }
 
     public Path path() {

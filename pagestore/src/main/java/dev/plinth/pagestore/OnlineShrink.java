@@ -113,7 +113,22 @@ public final class OnlineShrink {
             boolean cut,
             long fileBytes,
             boolean endsPass,
-            boolean finished) {}
+            boolean finished) {
+        /**
+         * @deprecated use the canonical constructor
+         */
+        @Deprecated(since = "0.2.0")
+        @SuppressWarnings("InlineMeSuggester")
+        public Step(
+                long movedPages, long trimmedPages, boolean cut, long fileBytes, boolean finished) {
+            this(movedPages, trimmedPages, cut, fileBytes, finished, finished);
+        }
+
+        /** Whether the step moved pages or made the database or its file smaller. */
+        public boolean hasProgressed() {
+            return movedPages > 0 || trimmedPages > 0 || cut;
+        }
+    }
 
     /**
      * Finds work for the next steps, unless there is some left. This reads all trees. {@link #step}

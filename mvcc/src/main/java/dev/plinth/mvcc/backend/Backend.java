@@ -122,6 +122,12 @@ public final class Backend implements AutoCloseable {
         return Options.etcd().withDurability(Durability.AT_CHECKPOINT);
     }
 
+    /** The build renames this to {@code databaseOptions}; see {@code OldMethods}. */
+    @SuppressWarnings("deprecation")
+    static dev.plinth.pagestore.Options old$databaseOptions() {
+        return dev.plinth.pagestore.Options.of(databaseOptions());
+    }
+
     /**
      * Takes over a database that was opened with {@link #databaseOptions}, and creates missing
      * buckets. {@link #close} closes it.

@@ -67,4 +67,15 @@ public final class OfflineDefragmentation {
         Path directory = file.toAbsolutePath().getParent();
         disk.syncDirectory(directory == null ? file.toAbsolutePath() : directory);
     }
+
+    /**
+     * @deprecated use {@link #rewrite(Disk, Path, Options, Progress)}
+     */
+    @Deprecated(since = "0.2.0")
+    @SuppressWarnings("InlineMeSuggester")
+    public static void rewrite(
+            Disk disk, Path file, dev.plinth.pagestore.Options options, Progress progress)
+            throws IOException {
+        rewrite(disk, file, options.current(), progress);
+    }
 }

@@ -12,7 +12,8 @@ import java.util.stream.Collectors;
  * without a stack trace. The texts are etcd's internal ones; the server translates them for
  * clients.
  */
-public final class MvccException extends RuntimeException {
+@SuppressWarnings("deprecation") // extends its old name, so that catch clauses for that still work
+public final class MvccException extends dev.plinth.mvcc.MvccException {
 
     /** Why the request was rejected. */
     public enum Reason {
@@ -44,7 +45,7 @@ public final class MvccException extends RuntimeException {
     private final Reason reason;
 
     private MvccException(Reason reason) {
-        super(reason.message, null, false, false);
+        super(reason.message);
         this.reason = reason;
     }
 

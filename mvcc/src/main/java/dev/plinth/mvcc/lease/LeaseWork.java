@@ -12,4 +12,13 @@ import java.util.List;
  */
 public record LeaseWork(long term, List<Long> expired, List<LeaseCheckpoint> checkpoints) {
     public static final LeaseWork NONE = new LeaseWork(0, List.of(), List.of());
+
+    /**
+     * @deprecated use the canonical constructor
+     */
+    @Deprecated(since = "0.2.0")
+    @SuppressWarnings("InlineMeSuggester")
+    public LeaseWork(List<Long> expired, List<LeaseCheckpoint> checkpoints) {
+        this(0, expired, checkpoints);
+    }
 }

@@ -1,5 +1,7 @@
 package dev.plinth.mvcc.lease;
 
+import dev.plinth.mvcc.KeyValueStore;
+import dev.plinth.mvcc.WriteView;
 import dev.plinth.mvcc.backend.Backend;
 import dev.plinth.mvcc.backend.SchemaBucket;
 import dev.plinth.mvcc.codec.ByteKey;
@@ -13,6 +15,7 @@ import java.util.List;
 import java.util.Locale;
 import java.util.Map;
 import java.util.concurrent.locks.ReentrantLock;
+import java.util.function.BooleanSupplier;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
@@ -53,6 +56,7 @@ public final class Lessor {
     private final LeaseHeap checkpoints = new LeaseHeap();
 
     private Backend backend;
+    private volatile BooleanSupplier persistsCheckpoints;
 
     /** The term in which leases expire on this member; {@link #NOT_PRIMARY} if there is none. */
     private long primaryTerm = NOT_PRIMARY;
@@ -66,6 +70,7 @@ public final class Lessor {
     private Lessor(Backend backend, LessorOptions options) {
         this.backend = backend;
         this.options = options;
+        this.persistsCheckpoints = options.persistsCheckpoints();
     }
 
     /** Reads the leases of a database. The store attaches their keys when it opens. */
@@ -182,9 +187,24 @@ public final class Lessor {
         told.forEach(Runnable::run);
     }
 
+    /**
+     * @deprecated use {@link #revoke(long, Consumer)}
+     */
+    @Deprecated(since = "0.2.0")
+    public void revoke(long id, KeyValueStore store) {
+        revoke(
+                id,
+                keys -> {
+                    try (WriteView txn = store.write()) {
+                        keys.forEach(key -> txn.deleteRange(key, null));
+                        txn.end();
+                    }
+                });
+    }
+
     /** Records remaining lifetimes. Ignores unknown leases. */
     public void checkpoint(List<LeaseCheckpoint> remaining, long nowNanos) {
-        boolean persists = options.persistsCheckpoints().getAsBoolean();
+        boolean persists = persistsCheckpoints.getAsBoolean();
         lock.lock();
         try {
             for (LeaseCheckpoint checkpoint : remaining) {
@@ -203,6 +223,14 @@ public final class Lessor {
         } finally {
             lock.unlock();
         }
+    }
+
+    /**
+     * @deprecated use {@link LessorOptions#persistsCheckpoints}
+     */
+    @Deprecated(since = "0.2.0")
+    public void persistCheckpoints(boolean persist) {
+        persistsCheckpoints = () -> persist;
     }
 
     private void persist(Lease lease) {
@@ -450,6 +478,14 @@ public final class Lessor {
     }
 
     /**
+     * @deprecated use {@link #promote(long, long, long)}, which cannot overtake a demotion
+     */
+    @Deprecated(since = "0.2.0")
+    public void promote(long extendNanos, long nowNanos) {
+        promote(lastTerm() + 1, extendNanos, nowNanos);
+    }
+
+    /**
      * After a change of leader, many leases may expire at the same time. At most 750 per second
      * keep their time; the others get more.
      */
@@ -500,6 +536,23 @@ public final class Lessor {
             lock.unlock();
         }
         told.forEach(Runnable::run);
+    }
+
+    /**
+     * @deprecated use {@link #demote(long)}
+     */
+    @Deprecated(since = "0.2.0")
+    public void demote() {
+        demote(lastTerm());
+    }
+
+    private long lastTerm() {
+        lock.lock();
+        try {
+            return Math.max(primaryTerm, endedTerm);
+        } finally {
+            lock.unlock();
+        }
     }
 
     private List<Runnable> stopBeingPrimary() {

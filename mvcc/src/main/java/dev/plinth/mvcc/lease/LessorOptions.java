@@ -39,4 +39,31 @@ public record LessorOptions(
      */
     public static final LessorOptions DEFAULT =
             new LessorOptions(2, 7_000_000_000L, 500, 0, () -> false);
+
+    /**
+     * @deprecated use the canonical constructor
+     */
+    @Deprecated(since = "0.2.0")
+    @SuppressWarnings("InlineMeSuggester")
+    public LessorOptions(
+            long minTtlSeconds,
+            long expiredRetryNanos,
+            int revokesPerRound,
+            long checkpointIntervalNanos,
+            boolean persistCheckpoints) {
+        this(
+                minTtlSeconds,
+                expiredRetryNanos,
+                revokesPerRound,
+                checkpointIntervalNanos,
+                () -> persistCheckpoints);
+    }
+
+    /**
+     * @deprecated use {@link #persistsCheckpoints}
+     */
+    @Deprecated(since = "0.2.0")
+    public boolean persistCheckpoints() {
+        return persistsCheckpoints.getAsBoolean();
+    }
 }

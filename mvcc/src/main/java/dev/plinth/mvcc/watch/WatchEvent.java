@@ -1,5 +1,6 @@
 package dev.plinth.mvcc.watch;
 
+import dev.plinth.mvcc.KeyValueStore;
 import dev.plinth.mvcc.codec.EventEncoder;
 import java.lang.foreign.MemorySegment;
 import org.jspecify.annotations.Nullable;
@@ -80,5 +81,10 @@ public final class WatchEvent {
             encodedWithPrevious = known;
         }
         return known;
+    }
+
+    /** The build renames this to {@code encodedWithPrevious}; see {@code OldMethods}. */
+    byte[] old$encodedWithPrevious(KeyValueStore store) {
+        return encodedWithPrevious(store);
     }
 }

@@ -1,5 +1,6 @@
 package dev.plinth.mvcc.watch;
 
+import dev.plinth.mvcc.KeyValueStore;
 import dev.plinth.mvcc.codec.EventEncoder;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
@@ -56,6 +57,11 @@ public final class WatchEvents {
     /** {@link WatchEvent#encodedWithPrevious} for each event. */
     public List<byte[]> encodedWithPrevious(PreviousPairs pairs) {
         return events.stream().map(event -> event.encodedWithPrevious(pairs)).toList();
+    }
+
+    /** The build renames this to {@code encodedWithPrevious}; see {@code OldMethods}. */
+    List<byte[]> old$encodedWithPrevious(KeyValueStore store) {
+        return encodedWithPrevious(store);
     }
 
     /** Total size of {@link WatchEvent#encoded}. */

@@ -12,79 +12,73 @@ import org.jspecify.annotations.Nullable;
  * Failed} means that a write or sync failed; the database then accepts no more writes, because
  * nobody knows what is on the disk. Open it again to find out. All other exceptions mean that the
  * call is not possible in the current state, and that nothing has changed.
+ *
+ * <p>These types extend their deprecated names, so that catch clauses for those still work.
  */
-public abstract sealed class DatabaseException extends RuntimeException {
-    private static final long serialVersionUID = 1L;
-
-    private final String reason;
-
-    DatabaseException(String message, String reason, @Nullable Throwable cause) {
-        super(message, cause);
-        this.reason = reason;
+@SuppressWarnings({"deprecation", "missing-explicit-ctor"})
+public abstract sealed class DatabaseException extends dev.plinth.pagestore.DatabaseException
+        permits dev.plinth.pagestore.DatabaseException.Corrupted,
+                dev.plinth.pagestore.DatabaseException.Invalid,
+                dev.plinth.pagestore.DatabaseException.VersionMismatch,
+                dev.plinth.pagestore.DatabaseException.ChecksumMismatch,
+                dev.plinth.pagestore.DatabaseException.Inconsistent,
+                dev.plinth.pagestore.DatabaseException.LockTimeout,
+                dev.plinth.pagestore.DatabaseException.Failed,
+                dev.plinth.pagestore.DatabaseException.NotOpen,
+                dev.plinth.pagestore.DatabaseException.ReadOnly,
+                dev.plinth.pagestore.DatabaseException.Full,
+                dev.plinth.pagestore.DatabaseException.TransactionClosed,
+                dev.plinth.pagestore.DatabaseException.TransactionNotWritable,
+                dev.plinth.pagestore.DatabaseException.FreePagesNotLoaded,
+                dev.plinth.pagestore.DatabaseException.BucketNotFound,
+                dev.plinth.pagestore.DatabaseException.BucketExists,
+                dev.plinth.pagestore.DatabaseException.BucketNameRequired,
+                dev.plinth.pagestore.DatabaseException.KeyRequired,
+                dev.plinth.pagestore.DatabaseException.KeyTooLarge,
+                dev.plinth.pagestore.DatabaseException.ValueTooLarge,
+                dev.plinth.pagestore.DatabaseException.IncompatibleValue,
+                dev.plinth.pagestore.DatabaseException.SameBuckets,
+                dev.plinth.pagestore.DatabaseException.DifferentDatabases {
+    protected DatabaseException(String message, String reason, @Nullable Throwable cause) {
+        super(message, reason, cause);
     }
 
-    DatabaseException(String reason) {
-        this(reason, reason, null);
-    }
-
-    /** What is wrong, without the file and page. */
-    public final String reason() {
-        return reason;
+    protected DatabaseException(String reason) {
+        super(reason, reason, null);
     }
 
     /** A page does not contain what it should. */
-    public static final class Corrupted extends DatabaseException {
-        private static final long serialVersionUID = 1L;
-
-        private final String file;
-        private final long page;
-
+    public static final class Corrupted extends dev.plinth.pagestore.DatabaseException.Corrupted {
         /**
          * Creates an exception about a page.
          *
          * @param finding what was expected and what was found
          */
         public Corrupted(Path file, long page, String finding) {
-            super(file + ": page " + Long.toUnsignedString(page) + ": " + finding, finding, null);
-            this.file = file.toString();
-            this.page = page;
-        }
-
-        /** The damaged file. */
-        public String file() {
-            return file;
-        }
-
-        /** The page where the damage was found. */
-        public long page() {
-            return page;
+            super(file, page, finding);
         }
     }
 
     /** The file is not a page file, or it is too short. */
-    public static final class Invalid extends DatabaseException {
-        private static final long serialVersionUID = 1L;
-
+    public static final class Invalid extends dev.plinth.pagestore.DatabaseException.Invalid {
         public Invalid(Path file, String reason) {
-            super(file + ": " + reason, reason, null);
+            super(file, reason);
         }
     }
 
     /** The file has a version that is not 2. */
-    public static final class VersionMismatch extends DatabaseException {
-        private static final long serialVersionUID = 1L;
-
+    public static final class VersionMismatch
+            extends dev.plinth.pagestore.DatabaseException.VersionMismatch {
         public VersionMismatch(Path file) {
-            super(file + ": version mismatch", "version mismatch", null);
+            super(file);
         }
     }
 
     /** Neither meta page has a correct checksum. */
-    public static final class ChecksumMismatch extends DatabaseException {
-        private static final long serialVersionUID = 1L;
-
+    public static final class ChecksumMismatch
+            extends dev.plinth.pagestore.DatabaseException.ChecksumMismatch {
         public ChecksumMismatch(Path file) {
-            super(file + ": checksum error", "checksum error", null);
+            super(file);
         }
     }
 
@@ -92,172 +86,90 @@ public abstract sealed class DatabaseException extends RuntimeException {
      * The consistency check that {@code Options.strict} enables found damage in the state to be
      * committed.
      */
-    public static final class Inconsistent extends DatabaseException {
-        private static final long serialVersionUID = 1L;
-
+    public static final class Inconsistent
+            extends dev.plinth.pagestore.DatabaseException.Inconsistent {
         public Inconsistent(Path file, String findings) {
-            super(file + ": check fail: " + findings, "check fail: " + findings, null);
+            super(file, findings);
         }
     }
 
     /** Another process held the file lock until the timeout. */
-    public static final class LockTimeout extends DatabaseException {
-        private static final long serialVersionUID = 1L;
-
+    public static final class LockTimeout
+            extends dev.plinth.pagestore.DatabaseException.LockTimeout {
         public LockTimeout(Path file) {
-            super(file + ": timeout", "timeout", null);
+            super(file);
         }
     }
 
     /** A system call failed. After a failed write or sync, the database accepts no more writes. */
-    public static final class Failed extends DatabaseException {
-        private static final long serialVersionUID = 1L;
-
+    public static final class Failed extends dev.plinth.pagestore.DatabaseException.Failed {
         /** Creates an exception for a system call that has just failed. */
         public Failed(Path file, String action, IOException cause) {
-            super(file + ": " + action + ": " + cause.getMessage(), action, cause);
+            super(file, action, cause);
         }
 
         /** Creates an exception for a call that is rejected because of an earlier failure. */
         public Failed(Path file, String action, Throwable earlier) {
-            super(file + ": " + action, action, earlier);
+            super(file, action, earlier);
         }
     }
 
     /** The database is closed. */
-    public static final class NotOpen extends DatabaseException {
-        private static final long serialVersionUID = 1L;
-
-        public NotOpen() {
-            super("database not open");
-        }
-    }
+    public static final class NotOpen extends dev.plinth.pagestore.DatabaseException.NotOpen {}
 
     /** The database is open for reading only. */
-    public static final class ReadOnly extends DatabaseException {
-        private static final long serialVersionUID = 1L;
-
-        public ReadOnly() {
-            super("database is in read-only mode");
-        }
-    }
+    public static final class ReadOnly extends dev.plinth.pagestore.DatabaseException.ReadOnly {}
 
     /** Growth would exceed {@code Options.maxSizeBytes}. */
-    public static final class Full extends DatabaseException {
-        private static final long serialVersionUID = 1L;
-
-        public Full() {
-            super("database reached maximum size");
-        }
-    }
+    public static final class Full extends dev.plinth.pagestore.DatabaseException.Full {}
 
     /** The transaction has ended. */
-    public static final class TransactionClosed extends DatabaseException {
-        private static final long serialVersionUID = 1L;
-
-        public TransactionClosed() {
-            super("tx closed");
-        }
-    }
+    public static final class TransactionClosed
+            extends dev.plinth.pagestore.DatabaseException.TransactionClosed {}
 
     /** The transaction is a read transaction. */
-    public static final class TransactionNotWritable extends DatabaseException {
-        private static final long serialVersionUID = 1L;
-
-        public TransactionNotWritable() {
-            super("tx not writable");
-        }
-    }
+    public static final class TransactionNotWritable
+            extends dev.plinth.pagestore.DatabaseException.TransactionNotWritable {}
 
     /**
      * The caller asked for the list of free pages, but the database was opened without loading it.
      */
-    public static final class FreePagesNotLoaded extends DatabaseException {
-        private static final long serialVersionUID = 1L;
-
-        public FreePagesNotLoaded() {
-            super("free pages are not pre-loaded");
-        }
-    }
+    public static final class FreePagesNotLoaded
+            extends dev.plinth.pagestore.DatabaseException.FreePagesNotLoaded {}
 
     /** There is no bucket with this name. */
-    public static final class BucketNotFound extends DatabaseException {
-        private static final long serialVersionUID = 1L;
-
-        public BucketNotFound() {
-            super("bucket not found");
-        }
-    }
+    public static final class BucketNotFound
+            extends dev.plinth.pagestore.DatabaseException.BucketNotFound {}
 
     /** A bucket with this name exists already. */
-    public static final class BucketExists extends DatabaseException {
-        private static final long serialVersionUID = 1L;
-
-        public BucketExists() {
-            super("bucket already exists");
-        }
-    }
+    public static final class BucketExists
+            extends dev.plinth.pagestore.DatabaseException.BucketExists {}
 
     /** A bucket name needs at least one byte. */
-    public static final class BucketNameRequired extends DatabaseException {
-        private static final long serialVersionUID = 1L;
-
-        public BucketNameRequired() {
-            super("bucket name required");
-        }
-    }
+    public static final class BucketNameRequired
+            extends dev.plinth.pagestore.DatabaseException.BucketNameRequired {}
 
     /** A key needs at least one byte. */
-    public static final class KeyRequired extends DatabaseException {
-        private static final long serialVersionUID = 1L;
-
-        public KeyRequired() {
-            super("key required");
-        }
-    }
+    public static final class KeyRequired
+            extends dev.plinth.pagestore.DatabaseException.KeyRequired {}
 
     /** The key or bucket name is longer than {@code Bucket.KEY_BYTES_MAX} bytes. */
-    public static final class KeyTooLarge extends DatabaseException {
-        private static final long serialVersionUID = 1L;
-
-        public KeyTooLarge() {
-            super("key too large");
-        }
-    }
+    public static final class KeyTooLarge
+            extends dev.plinth.pagestore.DatabaseException.KeyTooLarge {}
 
     /** The value is longer than {@code Bucket.VALUE_BYTES_MAX} bytes. */
-    public static final class ValueTooLarge extends DatabaseException {
-        private static final long serialVersionUID = 1L;
-
-        public ValueTooLarge() {
-            super("value too large");
-        }
-    }
+    public static final class ValueTooLarge
+            extends dev.plinth.pagestore.DatabaseException.ValueTooLarge {}
 
     /** The key belongs to a bucket, but a value was expected, or the other way round. */
-    public static final class IncompatibleValue extends DatabaseException {
-        private static final long serialVersionUID = 1L;
-
-        public IncompatibleValue() {
-            super("incompatible value");
-        }
-    }
+    public static final class IncompatibleValue
+            extends dev.plinth.pagestore.DatabaseException.IncompatibleValue {}
 
     /** A bucket cannot be moved to where it already is. */
-    public static final class SameBuckets extends DatabaseException {
-        private static final long serialVersionUID = 1L;
-
-        public SameBuckets() {
-            super("the source and target are the same bucket");
-        }
-    }
+    public static final class SameBuckets
+            extends dev.plinth.pagestore.DatabaseException.SameBuckets {}
 
     /** A bucket cannot be moved to another database or transaction. */
-    public static final class DifferentDatabases extends DatabaseException {
-        private static final long serialVersionUID = 1L;
-
-        public DifferentDatabases() {
-            super("the source and target buckets are in different database files");
-        }
-    }
+    public static final class DifferentDatabases
+            extends dev.plinth.pagestore.DatabaseException.DifferentDatabases {}
 }

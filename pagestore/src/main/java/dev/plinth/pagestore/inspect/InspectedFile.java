@@ -61,6 +61,15 @@ public final class InspectedFile implements AutoCloseable {
         }
     }
 
+    /**
+     * @deprecated use {@link #open(Disk, Path, LockWait)}
+     */
+    @Deprecated(since = "0.2.0")
+    @SuppressWarnings("InlineMeSuggester")
+    public static InspectedFile open(Disk disk, Path path, dev.plinth.pagestore.LockWait wait) {
+        return open(disk, path, wait.current());
+    }
+
     /** The file's path, as given by the caller. */
     public Path path() {
         return pageFile.path();

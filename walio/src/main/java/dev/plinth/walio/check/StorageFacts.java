@@ -28,6 +28,23 @@ public record StorageFacts(
         Optional<BlockDevice> device,
         int directAlignmentBytes,
         long swapUsedBytes) {
+    /**
+     * @deprecated use the canonical constructor
+     */
+    @Deprecated(since = "0.2.0")
+    @SuppressWarnings("InlineMeSuggester")
+    public StorageFacts(
+            Path path,
+            KernelVersion kernel,
+            Optional<Mount> mount,
+            FileSystemKind kind,
+            FileSystemStatus space,
+            Optional<Ext4Facts> ext4,
+            Optional<BlockDevice> device,
+            long swapUsedBytes) {
+        this(path, kernel, mount, kind, space, ext4, device, -1, swapUsedBytes);
+    }
+
     /** Whether the device loses its write cache in a power loss. */
     public BlockDevice.WriteCache writeCache() {
         return device.map(BlockDevice::cache).orElse(BlockDevice.WriteCache.UNKNOWN);

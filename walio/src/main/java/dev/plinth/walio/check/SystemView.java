@@ -40,7 +40,9 @@ public interface SystemView {
      * Required alignment in bytes for direct writes to a new file in this directory. 0 if the file
      * system does not support them; -1 if the kernel does not say or we cannot create a file.
      */
-    int directAlignment(Path directory);
+    default int directAlignment(Path directory) {
+        return -1;
+    }
 
     /**
      * Creates a file in a directory, writes to it, syncs it and deletes it. Returns {@code true} if

@@ -29,8 +29,8 @@ public interface Mapping extends AutoCloseable {
     /** {@code mlock}: keeps a part of the mapping in memory. */
     void lockInMemory(long offset, long length) throws IOException;
 
-    /** {@code munlock}: undoes {@link #lockInMemory}. */
-    void unlock(long offset, long length) throws IOException;
+    /** {@code munlock}: undoes {@link #lockInMemory}. By default, only {@link #close} does. */
+    default void unlock(long offset, long length) throws IOException {}
 
     /** Unmaps. Closing twice does nothing. */
     @Override

@@ -218,6 +218,14 @@ public final class SnapshotDirectory {
         }
     }
 
+    /**
+     * @deprecated use {@link #removeDatabasesBelow(Disk, Path, long)}
+     */
+    @Deprecated(since = "0.2.0")
+    public void removeDatabasesBelow(long index) throws IOException {
+        removeDatabasesBelow(disk, directory, index);
+    }
+
     private static Optional<Long> indexOfDatabase(String name) {
         if (!name.endsWith(SNAP_DATABASE)) {
             return Optional.empty();

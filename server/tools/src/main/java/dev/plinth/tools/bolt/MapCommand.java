@@ -1,12 +1,12 @@
 package dev.plinth.tools.bolt;
 
 import dev.plinth.pagestore.inspect.InspectedFile;
+import dev.plinth.pagestore.map.PageMap;
+import dev.plinth.pagestore.map.PageMapHtml;
 import dev.plinth.tools.cli.ArgumentCount;
 import dev.plinth.tools.cli.Command;
 import dev.plinth.tools.cli.CommandFailure;
 import dev.plinth.tools.cli.Flag;
-import dev.plinth.tools.map.PageMap;
-import dev.plinth.tools.map.PageMapHtml;
 import dev.plinth.walio.io.DiskFile;
 import dev.plinth.walio.io.OpenFlag;
 import java.io.IOException;

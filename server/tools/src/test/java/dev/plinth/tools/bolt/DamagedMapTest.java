@@ -4,9 +4,9 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.plinth.pagestore.error.DatabaseException;
 import dev.plinth.pagestore.inspect.InspectedFile;
+import dev.plinth.pagestore.map.PageMap;
+import dev.plinth.pagestore.map.PageMapHtml;
 import dev.plinth.pagestore.options.Options;
-import dev.plinth.tools.map.PageMap;
-import dev.plinth.tools.map.PageMapHtml;
 import dev.plinth.walio.io.sim.SimulatedDisk;
 import java.io.IOException;
 import java.nio.file.Path;

@@ -1,4 +1,4 @@
-package dev.plinth.tools.map;
+package dev.plinth.pagestore.map;
 
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;

@@ -1,4 +1,4 @@
-package dev.plinth.tools.map;
+package dev.plinth.pagestore.map;
 
 /** What a page is used for. The codes are those in the picture's data, starting at 0. */
 enum PageKind {

@@ -1,4 +1,4 @@
-package dev.plinth.tools.map;
+package dev.plinth.pagestore.map;
 
 /**
  * How fragmented the free pages are. Adjacent free pages form a run, and this counts the runs by

@@ -1,4 +1,4 @@
-package dev.plinth.tools.map;
+package dev.plinth.pagestore.map;
 
 import dev.plinth.pagestore.check.CheckOptions;
 import dev.plinth.pagestore.check.Finding;

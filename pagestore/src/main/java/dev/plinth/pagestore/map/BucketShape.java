@@ -1,4 +1,4 @@
-package dev.plinth.tools.map;
+package dev.plinth.pagestore.map;
 
 import java.util.ArrayList;
 import java.util.List;

@@ -1,0 +1,35 @@
+package dev.plinth.mvcc;
+
+/**
+ * The name in release 0.1.0.
+ *
+ * @deprecated use {@link dev.plinth.mvcc.error.MvccException}
+ */
+@Deprecated(since = "0.2.0")
+public abstract sealed class MvccException extends RuntimeException
+        permits dev.plinth.mvcc.error.MvccException {
+    /** Why the request was rejected. */
+    public enum Reason {
+        COMPACTED,
+        FUTURE_REVISION,
+        LEASE_NOT_FOUND,
+        LEASE_EXISTS,
+        LEASE_TTL_TOO_LARGE,
+        NOT_PRIMARY_LESSOR,
+        DUPLICATE_WATCH_ID,
+        EMPTY_WATCH_RANGE;
+
+        public MvccException exception() {
+            return dev.plinth.mvcc.error.MvccException.Reason.valueOf(name()).exception();
+        }
+    }
+
+    protected MvccException(String message) {
+        super(message, null, false, false);
+    }
+
+    /** The build renames this to {@code reason}; see {@code OldMethods}. */
+    Reason old$reason() {
+        return Reason.valueOf(((dev.plinth.mvcc.error.MvccException) this).reason().name());
+    }
+}

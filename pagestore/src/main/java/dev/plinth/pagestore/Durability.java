@@ -1,0 +1,13 @@
+package dev.plinth.pagestore;
+
+/**
+ * The name in release 0.1.0.
+ *
+ * @deprecated use {@link dev.plinth.pagestore.options.Durability}
+ */
+@Deprecated(since = "0.2.0")
+public enum Durability {
+    EVERY_COMMIT,
+    AT_CHECKPOINT,
+    NEVER
+}

@@ -1,0 +1,12 @@
+package dev.plinth.pagestore;
+
+/**
+ * The name in release 0.1.0.
+ *
+ * @deprecated use {@link dev.plinth.pagestore.options.FreelistKind}
+ */
+@Deprecated(since = "0.2.0")
+public enum FreelistKind {
+    ARRAY,
+    BITMAP
+}

@@ -1,0 +1,9 @@
+/**
+ * Draws a picture of a page file. {@link dev.plinth.pagestore.map.PageMap} determines what each
+ * page is, and {@link dev.plinth.pagestore.map.PageMapHtml} turns that into a self-contained HTML
+ * file. It only reads, and also works on damaged files, where it marks the damage.
+ */
+@NullMarked
+package dev.plinth.pagestore.map;
+
+import org.jspecify.annotations.NullMarked;

@@ -1,9 +1,0 @@
-/**
- * Draws a picture of a page file. {@link dev.plinth.tools.map.PageMap} determines what each page
- * is, and {@link dev.plinth.tools.map.PageMapHtml} turns that into a self-contained HTML file. It
- * only reads, and also works on damaged files, where it marks the damage.
- */
-@NullMarked
-package dev.plinth.tools.map;
-
-import org.jspecify.annotations.NullMarked;
