@@ -1,8 +1,15 @@
 package dev.plinth.pagestore;
 
+import dev.plinth.pagestore.check.CheckOptions;
+import dev.plinth.pagestore.check.ConsistencyChecker;
+import dev.plinth.pagestore.check.Finding;
+import dev.plinth.pagestore.error.DatabaseException;
+import dev.plinth.pagestore.file.PageFile;
 import dev.plinth.pagestore.file.Pages;
 import dev.plinth.pagestore.format.Meta;
+import dev.plinth.pagestore.freelist.FreePages;
 import dev.plinth.walio.io.Mapping;
+import java.util.function.Consumer;
 
 /**
  * A committed state: its root, and a mapping that contains all its pages. Immutable and compared by
@@ -19,6 +26,10 @@ final class CommittedState {
         this.mapping = mapping;
     }
 
+    static CommittedState of(PageFile file, Meta meta) {
+        return new CommittedState(meta, file.pages(meta.highWaterMark()), file.mapping());
+    }
+
     Meta meta() {
         return meta;
     }
@@ -33,5 +44,21 @@ final class CommittedState {
 
     long txid() {
         return meta.txid();
+    }
+
+    void check(long[] freePages, CheckOptions options, Consumer<Finding> findings) {
+        new ConsistencyChecker(pages, meta, freePages, options, findings).run();
+    }
+
+    /** Checks the consistency of this state, with the free pages that it implies. */
+    void check(CheckOptions checkOptions, Consumer<Finding> findings) {
+        long[] freePages;
+        try {
+            freePages = FreePages.forCheck(meta, pages);
+        } catch (DatabaseException.Corrupted e) {
+            findings.accept(new Finding(Finding.Kind.UNREADABLE, e.page(), "panic: " + e.reason()));
+            freePages = new long[0];
+        }
+        check(freePages, checkOptions, findings);
     }
 }

@@ -1,34 +1,19 @@
 package dev.plinth.pagestore;
 
-import static java.util.stream.Collectors.joining;
-
-import dev.plinth.pagestore.check.CheckOptions;
-import dev.plinth.pagestore.check.ConsistencyChecker;
-import dev.plinth.pagestore.check.Finding;
 import dev.plinth.pagestore.error.DatabaseException;
-import dev.plinth.pagestore.file.CommitBuffer;
 import dev.plinth.pagestore.file.PageFile;
 import dev.plinth.pagestore.format.FreelistPage;
 import dev.plinth.pagestore.format.Meta;
-import dev.plinth.pagestore.freelist.ArrayFreelist;
-import dev.plinth.pagestore.freelist.BitmapFreelist;
-import dev.plinth.pagestore.freelist.FreePages;
-import dev.plinth.pagestore.freelist.Freelist;
 import dev.plinth.pagestore.options.Durability;
-import dev.plinth.pagestore.options.FreelistKind;
 import dev.plinth.pagestore.options.Options;
-import dev.plinth.pagestore.tree.ByteArena;
 import dev.plinth.pagestore.tree.TreeCounters;
 import dev.plinth.walio.io.Disk;
 import java.io.IOException;
 import java.lang.foreign.Arena;
 import java.lang.foreign.MemorySegment;
 import java.nio.file.Path;
-import java.util.ArrayList;
-import java.util.List;
 import java.util.concurrent.Semaphore;
 import java.util.concurrent.atomic.LongAdder;
-import java.util.concurrent.locks.ReentrantLock;
 import java.util.function.Consumer;
 import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
@@ -45,32 +30,9 @@ import org.jspecify.annotations.Nullable;
  *
  * <h2>Durability by checkpoints</h2>
  *
- * <p>With {@link Durability#AT_CHECKPOINT}, a commit writes its pages to the file without a sync
- * and publishes them. A reader of the new state sees these pages through the mapping: on Linux, a
- * positioned write and a shared mapping of the same file use the same memory pages, and the write
- * returned before the volatile write that published the state. The kernel may write the pages to
- * the disk at any time. That is harmless, because nothing on the disk points to them yet.
- *
- * <p>{@link #checkpoint} makes the newest published state durable. The first sync covers all pages
- * of this state, since they were written before it was published. Then the checkpoint writes the
- * state's meta page and syncs again. Meanwhile the writer continues. Two rules make this safe:
- *
- * <ul>
- *   <li><b>No one overwrites a page of the last durable state, or of the new one while its
- *       checkpoint runs.</b> Both are protected like open read transactions: the writer does not
- *       reuse pages that they can see. Pages that were allocated and freed since the last
- *       checkpoint are reusable immediately. So between checkpoints, the file grows at most by the
- *       size of the changes.
- *   <li><b>The new meta page must not overwrite the last one,</b> or a torn write would leave no
- *       valid one. The file has room for two. A meta page goes to the first place if its
- *       transaction id is even, and to the second if it is odd. In this mode, write transactions
- *       use every second id, so a checkpoint can add 1 to its state's id where it needs the other
- *       place. Other programs that open the file notice nothing unusual.
- * </ul>
- *
- * <p>After a crash at any moment, opening the file finds the last durable state or the new one by
- * the normal rule: the valid meta page with the larger id wins. This mode does not store the list
- * of free pages, because it would be outdated immediately.
+ * <p>With {@link Durability#AT_CHECKPOINT}, a commit is visible at once, and durable after the next
+ * {@link #checkpoint}. After a crash at any moment, opening the file finds the state of the last
+ * checkpoint, or of the one that was running.
  *
  * <h2>Failure</h2>
  *
@@ -79,8 +41,6 @@ import org.jspecify.annotations.Nullable;
  * DatabaseException.Failed}. Reading continues to work.
  */
 public final class Database implements AutoCloseable {
-    /** No real file reaches this many transactions. Larger ids could overflow. */
-    private static final long TXID_MAX = Long.MAX_VALUE / 2;
 
     private final Options options;
     private final PageFile pageFile;
@@ -89,84 +49,31 @@ public final class Database implements AutoCloseable {
     /** Fair, so that a loop that shrinks the file cannot lock out other writers. */
     private final Semaphore writer = new Semaphore(1, true);
 
-    private final ReentrantLock checkpointing = new ReentrantLock();
-
-    /**
-     * Held while a checkpoint selects its state, and while the file is truncated. Truncation must
-     * know every state whose meta page is on the disk or about to be written. Always the last lock
-     * to be taken.
-     */
-    private final Object fileEnd = new Object();
-
-    /**
-     * Size in pages of the state being checkpointed, or 0. The file must not become shorter. After
-     * a failed checkpoint this remains, since its meta page may be on the disk. Guarded by {@link
-     * #fileEnd}.
-     */
-    private long checkpointedPages;
-
     private final LongAdder startedReads = new LongAdder();
-    private final ByteArena arena = new ByteArena();
-    private final CommitBuffer commitBuffer;
     private final Arena metaArena = Arena.ofShared();
-    private final MemorySegment metaPage;
-    private final MemorySegment checkpointMetaPage;
-    private final TreeCounters totals = new TreeCounters();
+    private final CommitWriter commits;
+    private final Checkpoints checkpoints;
 
     private volatile CommittedState state;
     private volatile boolean open = true;
-    private volatile boolean shrinking;
     private volatile @Nullable Throwable failure;
-    private volatile @Nullable Freelist freelist;
-    private volatile FreeCounts freeCounts = new FreeCounts(0, 0);
 
-    /** The durable state and the reader slot that protects it. Only used with checkpoints. */
-    private volatile @Nullable DurableState durable;
-
-    private record FreeCounts(long free, long pending) {}
-
-    private static final class DurableState {
-        final CommittedState state;
-        final long metaTxid;
-        final int slot;
-
-        DurableState(CommittedState state, long metaTxid, int slot) {
-            this.state = state;
-            this.metaTxid = metaTxid;
-            this.slot = slot;
-        }
-    }
-
-    private Database(PageFile pageFile, Meta meta, Options options) {
+    Database(PageFile pageFile, Meta meta, Options options) {
         this.options = options;
         this.pageFile = pageFile;
-        this.commitBuffer = new CommitBuffer(pageFile.pageSize());
-        this.metaPage = metaArena.allocate(pageFile.pageSize(), 4096);
-        this.checkpointMetaPage = metaArena.allocate(pageFile.pageSize(), 4096);
+        this.commits = new CommitWriter(pageFile, options, metaPage());
+        this.checkpoints = new Checkpoints(this, readers, metaPage());
         if (!options.readOnly()) {
             pageFile.checked().ensureCapacity(meta.highWaterMark());
         } else {
             // Here, a damaged state may still claim more pages than the file has.
             pageFile.checked().ensureCapacity(pageFile.fileBytes() / pageFile.pageSize());
         }
-        this.state = committed(meta);
+        this.state = CommittedState.of(pageFile, meta);
     }
 
-    /**
-     * Checks what the checksum does not cover, because another program may have written the page.
-     *
-     * @return what is wrong, or null
-     */
-    private static @Nullable String findingOf(PageFile pageFile, Meta meta) {
-        if (meta.pageSize() != pageFile.pageSize()) {
-            return "page size "
-                    + Integer.toUnsignedString(meta.pageSize())
-                    + " in a file of pages of "
-                    + pageFile.pageSize();
-        }
-        return meta.txid() < 0 || meta.txid() > TXID_MAX
-                ? "transaction id " + Long.toUnsignedString(meta.txid())
-                : null;
+    private MemorySegment metaPage() {
+        return metaArena.allocate(pageFile.pageSize(), 4096);
     }
 
     /**
@@ -176,40 +83,7 @@ public final class Database implements AutoCloseable {
      * @throws DatabaseException.Invalid and its siblings if the file is not a page file
      */
     public static Database open(Disk disk, Path path, Options options) {
-        PageFile pageFile = PageFile.open(disk, path, options);
-        Meta meta;
-        try {
-            meta = pageFile.readMetas().active(path);
-            String finding = findingOf(pageFile, meta);
-            if (finding != null) {
-                throw new DatabaseException.Corrupted(path, meta.pageId(), finding);
-            }
-            if (!options.readOnly()) {
-                pageFile.makeFoundStateDurable();
-            }
-        } catch (IOException e) {
-            pageFile.close();
-            throw new DatabaseException.Failed(path, "open", e);
-        } catch (RuntimeException | Error e) {
-            pageFile.close();
-            throw e;
-        }
-        long pages = pageFile.fileBytes() / pageFile.pageSize();
-        boolean isCut =
-                !options.readOnly() && Long.compareUnsigned(meta.highWaterMark(), pages) > 0;
-        Meta start = isCut ? meta.withHighWaterMark(pages) : meta;
-        Database database = new Database(pageFile, start, options);
-        try {
-            if (isCut) {
-                database.recoverCut(meta);
-            } else {
-                database.prepare();
-            }
-            return database;
-        } catch (RuntimeException | Error e) {
-            database.abandon();
-            throw e;
-        }
+        return DatabaseOpening.open(disk, path, options);
     }
 
     /**
@@ -221,65 +95,22 @@ public final class Database implements AutoCloseable {
         return open(disk, path, options.current());
     }
 
-    /**
-     * Repairs a file that is shorter than its state. Earlier versions could truncate the file while
-     * a checkpoint was writing the meta page of a state with a longer file. Only free pages were
-     * cut off, so the state is intact if all pages of its trees exist. The search for free pages
-     * verifies that. A file with a stored free list skips this search, so we reject it.
-     */
-    private void recoverCut(Meta meta) {
-        DatabaseException.Corrupted refusal =
-                new DatabaseException.Corrupted(
-                        path(), meta.pageId(), "page beyond the end of the file");
-        if (meta.isFreelistPersisted()) {
-            throw refusal;
-        }
-        try {
-            prepare();
-        } catch (DatabaseException.Corrupted e) {
-            refusal.addSuppressed(e);
-            throw refusal;
-        }
-        // Write a meta page that matches the file, for the next program that opens it.
-        try (WriteTransaction transaction = beginWrite()) {
-            transaction.commit();
-        }
-        checkpoint();
-    }
-
-    private void prepare() {
+    /** Finishes the opening. */
+    void prepare() {
         if (!options.readOnly() || options.preloadFreelist()) {
-            loadFreelist();
+            commits.loadFreelist(state);
         }
         if (options.readOnly()) {
             return;
         }
         if (options.durability() == Durability.AT_CHECKPOINT) {
-            int slot = readers.claim(state.txid());
-            durable = new DurableState(state, state.txid(), slot);
-        } else if (persistsFreelist() && !state.meta().isFreelistPersisted()) {
+            checkpoints.start(state);
+        } else if (commits.persistsFreelist() && !state.meta().isFreelistPersisted()) {
             // An empty commit stores the list that the scan has found.
             try (WriteTransaction transaction = beginWrite()) {
                 transaction.commit();
             }
         }
-    }
-
-    private void loadFreelist() {
-        Freelist loaded =
-                options.freelist() == FreelistKind.ARRAY
-                        ? new ArrayFreelist()
-                        : new BitmapFreelist();
-        loaded.load(
-                options.readOnly()
-                        ? FreePages.plausible(state.meta(), state.pages())
-                        : FreePages.of(state.meta(), state.pages()));
-        freelist = loaded;
-        freeCounts = new FreeCounts(loaded.freeCount(), 0);
-    }
-
-    private CommittedState committed(Meta meta) {
-        return new CommittedState(meta, pageFile.pages(meta.highWaterMark()), pageFile.mapping());
     }
 
     // ---------------------------------------------------------------- transactions
@@ -300,7 +131,7 @@ public final class Database implements AutoCloseable {
         return started(current, slot, confined);
     }
 
-    private ReadTransaction started(CommittedState current, int slot, boolean confined) {
+    ReadTransaction started(CommittedState current, int slot, boolean confined) {
         if (!open) {
             readers.release(slot);
             throw new DatabaseException.NotOpen();
@@ -314,20 +145,7 @@ public final class Database implements AutoCloseable {
      * current state.
      */
     public ReadTransaction beginDurableRead() {
-        DurableState current = durable;
-        if (current == null) {
-            return beginRead();
-        }
-        int slot = readers.claim(current.state.txid());
-        while (current != durable) {
-            current = durable;
-            if (current == null) { // the database is being closed, which waits for this slot
-                readers.release(slot);
-                throw new DatabaseException.NotOpen();
-            }
-            readers.set(slot, current.state.txid());
-        }
-        return started(current.state, slot, false);
+        return checkpoints.beginDurableRead();
     }
 
     void endRead(int slot) {
@@ -345,7 +163,7 @@ public final class Database implements AutoCloseable {
                 throw new DatabaseException.NotOpen();
             }
             requireSound();
-            freelist().releasePending(readers.snapshots(() -> durable));
+            commits.freelist().releasePending(readers.snapshots(checkpoints::durable));
             CommittedState base = state;
             int step = options.durability() == Durability.AT_CHECKPOINT ? 2 : 1;
             return new WriteTransaction(this, base, base.txid() + step);
@@ -379,71 +197,11 @@ public final class Database implements AutoCloseable {
 
     /** Steps 3 to 6 of {@link WriteTransaction#commit}. */
     void persist(WriteTransaction transaction, Meta meta) throws IOException {
-        TreeCounters counters = transaction.counters();
-        if (meta.highWaterMark() > state.meta().highWaterMark()) {
-            pageFile.growTo(meta.highWaterMark());
-        }
-        counters.writes += pageFile.write(commitBuffer);
-        pageFile.writeAhead(state.meta().highWaterMark(), meta.highWaterMark());
-        boolean durableNow = options.durability() == Durability.EVERY_COMMIT;
-        if (durableNow) {
-            long start = nanos();
-            pageFile.sync();
-            counters.syncNanos += nanos() - start;
-        }
-        CommittedState next = committed(meta);
-        if (options.strict()) {
-            requireConsistent(next);
-        }
-        if (options.durability() != Durability.AT_CHECKPOINT) {
-            metaPage.fill((byte) 0);
-            long start = nanos();
-            pageFile.writeMeta(meta, metaPage, durableNow);
-            counters.syncNanos += durableNow ? nanos() - start : 0;
-            counters.writes++;
-        }
-        state = next;
-    }
-
-    private void requireConsistent(CommittedState next) {
-        List<Finding> findings = new ArrayList<>();
-        check(next, freelist().freeAndPendingPages(), CheckOptions.wholeFile(), findings::add);
-        if (!findings.isEmpty()) {
-            throw new DatabaseException.Inconsistent(
-                    path(), findings.stream().map(Finding::text).collect(joining("\n")));
-        }
-    }
-
-    private static void check(
-            CommittedState checked,
-            long[] freePages,
-            CheckOptions checkOptions,
-            Consumer<Finding> findings) {
-        new ConsistencyChecker(checked.pages(), checked.meta(), freePages, checkOptions, findings)
-                .run();
-    }
-
-    /** Checks the consistency of a read transaction's state. */
-    static void check(
-            CommittedState checked, CheckOptions checkOptions, Consumer<Finding> findings) {
-        long[] freePages;
-        try {
-            freePages = FreePages.forCheck(checked.meta(), checked.pages());
-        } catch (DatabaseException.Corrupted e) {
-            findings.accept(new Finding(Finding.Kind.UNREADABLE, e.page(), "panic: " + e.reason()));
-            freePages = new long[0];
-        }
-        check(checked, freePages, checkOptions, findings);
+        state = commits.write(state, meta, transaction.counters());
     }
 
     void endWrite(TreeCounters counters) {
-        Freelist list = freelist();
-        freeCounts = new FreeCounts(list.freeCount(), list.pendingCount());
-        arena.reset();
-        commitBuffer.reset();
-        synchronized (totals) {
-            totals.add(counters);
-        }
+        commits.end(counters);
         writer.release();
     }
 
@@ -454,23 +212,7 @@ public final class Database implements AutoCloseable {
      * @return the state that is now durable; with {@link Durability#NEVER}, just the current one
      */
     public Checkpoint checkpoint() {
-        checkpointing.lock();
-        try {
-            DurableState last = durable;
-            if (last == null) {
-                CommittedState current = state;
-                return new Checkpoint(current.txid(), current.txid(), false, 0);
-            }
-            requireSound();
-            return checkpointAfter(last);
-        } catch (IOException e) {
-            throw fail("checkpoint", e);
-        } catch (RuntimeException | Error e) {
-            fail(e);
-            throw e;
-        } finally {
-            checkpointing.unlock();
-        }
+        return checkpoints.checkpoint();
     }
 
     /**
@@ -480,63 +222,7 @@ public final class Database implements AutoCloseable {
      * @return false if too little is waiting, or a checkpoint is running
      */
     public boolean writeBehind() {
-        // The kernel reports a failed write only once, so a checkpoint must not overtake this.
-        if (!checkpointing.tryLock()) {
-            return false;
-        }
-        try {
-            requireSound();
-            return pageFile.writeBehind();
-        } catch (IOException e) {
-            throw fail("write", e);
-        } finally {
-            checkpointing.unlock();
-        }
-    }
-
-    private Checkpoint checkpointAfter(DurableState last) throws IOException {
-        ReadTransaction captured;
-        synchronized (fileEnd) {
-            captured = beginRead();
-            checkpointedPages = captured.state().meta().highWaterMark();
-        }
-        CommittedState target = captured.state();
-        if (target.txid() == last.state.txid()) {
-            captured.close();
-            forgetCheckpointedPages();
-            return new Checkpoint(target.txid(), last.metaTxid, false, 0);
-        }
-        boolean done = false;
-        try {
-            long start = nanos();
-            pageFile.syncGently();
-            long metaTxid =
-                    (target.txid() & 1) == (last.metaTxid & 1) ? target.txid() + 1 : target.txid();
-            checkpointMetaPage.fill((byte) 0);
-            pageFile.writeMeta(target.meta().withTxid(metaTxid), checkpointMetaPage, true);
-            long syncNanos = nanos() - start;
-            // The reader slot that protected this state during the checkpoint now protects it as
-            // the durable one.
-            durable = new DurableState(target, metaTxid, captured.slot());
-            readers.release(last.slot);
-            done = true;
-            forgetCheckpointedPages();
-            return new Checkpoint(target.txid(), metaTxid, true, syncNanos);
-        } finally {
-            if (!done) {
-                captured.close();
-            }
-        }
-    }
-
-    /**
-     * Call this once the checkpoint's meta page is in the file, where {@link PageFile#shrinkTo} can
-     * see it.
-     */
-    private void forgetCheckpointedPages() {
-        synchronized (fileEnd) {
-            checkpointedPages = 0;
-        }
+        return checkpoints.writeBehind();
     }
 
     /**
@@ -548,10 +234,7 @@ public final class Database implements AutoCloseable {
         writer.acquireUninterruptibly();
         try {
             requireSound();
-            synchronized (fileEnd) {
-                long end = Math.max(state.meta().highWaterMark(), checkpointedPages);
-                cut = pageFile.shrinkTo(end, cutBytesMax);
-            }
+            cut = checkpoints.truncate(cutBytesMax);
         } catch (IOException e) {
             throw fail("truncate", e);
         } finally {
@@ -588,7 +271,7 @@ public final class Database implements AutoCloseable {
         }
     }
 
-    private void requireSound() {
+    void requireSound() {
         Throwable cause = failure;
         if (cause != null) {
             throw new DatabaseException.Failed(
@@ -619,68 +302,30 @@ public final class Database implements AutoCloseable {
     /** Sizes, free pages, readers and total work so far. */
     public Stats stats() {
         CommittedState current = state;
-        FreeCounts counts = freeCounts;
+        CommitWriter.FreeCounts counts = commits.freeCounts();
         long[] snapshots = readers.snapshots();
-        TransactionStats writes;
-        synchronized (totals) {
-            writes = TransactionStats.of(totals);
-        }
         return new Stats(
                 pageSize(),
                 current.meta().highWaterMark() * pageSize(),
-                counts.free,
-                counts.pending,
-                FreelistPage.sizeOf(counts.free + counts.pending),
-                snapshots.length - (durable == null ? 0 : 1),
+                counts.free(),
+                counts.pending(),
+                FreelistPage.sizeOf(counts.free() + counts.pending()),
+                snapshots.length - (checkpoints.durable() == null ? 0 : 1),
                 snapshots.length == 0 ? current.txid() : snapshots[0],
                 startedReads.sum(),
-                writes);
+                commits.totals());
     }
 
-    boolean persistsFreelist() {
-        return options.persistFreelist() && options.durability() != Durability.AT_CHECKPOINT;
+    CommittedState state() {
+        return state;
     }
 
-    Freelist freelist() {
-        Freelist list = freelist;
-        if (list == null) {
-            throw new DatabaseException.FreePagesNotLoaded();
-        }
-        return list;
-    }
-
-    /**
-     * If a commit finds no contiguous free space, it extends the file as long as at most this many
-     * pages are free; -1 means never. The extra space is only worth it if commits wait for the
-     * device.
-     */
-    long sparePagesMax(long highWaterMark) {
-        if (options.durability() != Durability.EVERY_COMMIT || shrinking) {
-            return -1;
-        }
-        long used = highWaterMark - freelist().freeCount() - freelist().pendingCount();
-        return used * options.sparePercent() / 100;
-    }
-
-    /** While the file is being shrunk, avoid everything that makes it longer unnecessarily. */
-    void shrinking(boolean value) {
-        shrinking = value;
-    }
-
-    ByteArena arena() {
-        return arena;
-    }
-
-    CommitBuffer commitBuffer() {
-        return commitBuffer;
+    CommitWriter commits() {
+        return commits;
     }
 
     PageFile pageFile() {
         return pageFile;
-    }
-
-    long nanos() {
-        return options.lockWait().clock().monotonicNanos();
     }
 
     /**
@@ -692,8 +337,7 @@ public final class Database implements AutoCloseable {
             return;
         }
         open = false;
-        arena.close();
-        commitBuffer.close();
+        commits.close();
         metaArena.close();
         pageFile.close();
     }
@@ -716,29 +360,14 @@ public final class Database implements AutoCloseable {
                 }
             } finally {
                 open = false;
-                endCheckpoints();
+                checkpoints.end();
                 readers.awaitNone();
-                arena.close();
-                commitBuffer.close();
+                commits.close();
                 metaArena.close();
                 pageFile.close();
             }
         } finally {
             writer.release();
-        }
-    }
-
-    /** Waits for a running checkpoint. Later ones find nothing to do. */
-    private void endCheckpoints() {
-        checkpointing.lock();
-        try {
-            DurableState last = durable;
-            if (last != null) {
-                durable = null;
-                readers.release(last.slot);
-            }
-        } finally {
-            checkpointing.unlock();
         }
     }
 }

@@ -146,7 +146,7 @@ public final class OnlineShrink {
      * file.
      */
     public Step step(int pagesMax) {
-        database.shrinking(true); // so that commits avoid growth
+        database.commits().shrinking(true); // so that commits avoid growth
         search();
         isSearched = false;
         boolean finished = candidates.isEmpty() && isLastPart;
@@ -167,7 +167,7 @@ public final class OnlineShrink {
         }
         boolean cut = truncate();
         boolean isDone = finished && trimmed == 0 && !cut;
-        database.shrinking(!isDone);
+        database.commits().shrinking(!isDone);
         return new Step(
                 moved, trimmed, cut, database.pageFile().fileBytes(), candidates.isEmpty(), isDone);
     }
@@ -205,7 +205,7 @@ public final class OnlineShrink {
         return rearrangement.relocate(
                 candidate.key,
                 targetEnd,
-                pages -> database.freelist().hasRunBelow(targetEnd, pages));
+                pages -> database.commits().freelist().hasRunBelow(targetEnd, pages));
     }
 
     // ---------------------------------------------------------------- what to move

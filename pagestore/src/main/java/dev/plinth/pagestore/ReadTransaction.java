@@ -85,7 +85,7 @@ public final class ReadTransaction extends Transaction {
      */
     public void check(CheckOptions options, Consumer<Finding> findings) {
         requireOpen();
-        Database.check(state, options, findings);
+        state.check(options, findings);
     }
 
     int slot() {
@@ -104,7 +104,7 @@ public final class ReadTransaction extends Transaction {
         if (id < 0 || id >= state.meta().highWaterMark()) {
             return null;
         }
-        boolean free = database.freelist().contains(id);
+        boolean free = database.commits().freelist().contains(id);
         Pages pages = state.pages();
         if (id >= pages.readableEnd()) {
             throw pages.corrupted(id, "page beyond the end of the file");

@@ -79,7 +79,7 @@ public final class WriteTransaction extends Transaction {
         this.base = base;
         this.txid = txid;
         this.highWaterMark = base.meta().highWaterMark();
-        this.space = new NodeSpace(base.pages(), database.arena(), counters);
+        this.space = new NodeSpace(base.pages(), database.commits().arena(), counters);
         this.rootTree =
                 BucketTree.at(base.pages(), space, base.meta().root(), base.meta().rootSequence());
         this.memory = new TransactionMemory(base.mapping(), false);
@@ -174,7 +174,7 @@ public final class WriteTransaction extends Transaction {
      */
     long trimAndPreferLowest() {
         preferLowest = true;
-        long newEnd = database.freelist().trim(highWaterMark);
+        long newEnd = database.commits().freelist().trim(highWaterMark);
         long trimmed = highWaterMark - newEnd;
         highWaterMark = newEnd;
         trimmedStart = newEnd;
@@ -218,12 +218,12 @@ public final class WriteTransaction extends Transaction {
             throw e;
         }
         try {
-            long start = database.nanos();
+            long start = database.commits().nanos();
             database.persist(this, meta);
             if (meta.isFreelistPersisted()) {
-                database.freelist().listCommitted();
+                database.commits().freelist().listCommitted();
             }
-            counters.writeNanos += database.nanos() - start;
+            counters.writeNanos += database.commits().nanos() - start;
         } catch (IOException e) {
             DatabaseException failure = database.fail("commit", e);
             end(State.ROLLED_BACK);
@@ -239,18 +239,20 @@ public final class WriteTransaction extends Transaction {
 
     /** Steps 1 and 2: puts all pages of the new state into the commit buffer. */
     private Meta preparePages() {
-        long start = database.nanos();
+        long start = database.commits().nanos();
         rootTree.rebalance(sink);
-        long rebalanced = database.nanos();
+        long rebalanced = database.commits().nanos();
         counters.rebalanceNanos += rebalanced - start;
         if (preferLowest) {
-            database.freelist().preferLowest();
+            database.commits().freelist().preferLowest();
         } else {
             long pages = rootTree.estimatePages();
-            database.freelist().prepare(pages, database.sparePagesMax(highWaterMark));
+            database.commits()
+                    .freelist()
+                    .prepare(pages, database.commits().sparePagesMax(highWaterMark));
         }
         rootTree.spill(sink);
-        counters.spillNanos += database.nanos() - rebalanced;
+        counters.spillNanos += database.commits().nanos() - rebalanced;
         long freelistPage = prepareFreelist();
         Meta meta =
                 new Meta(
@@ -271,10 +273,10 @@ public final class WriteTransaction extends Transaction {
             long offset = base.pages().validateRun(old);
             sink.free(old, base.pages().runLength(offset));
         }
-        if (!database.persistsFreelist()) {
+        if (!database.commits().persistsFreelist()) {
             return Meta.NO_FREELIST;
         }
-        Freelist freelist = database.freelist();
+        Freelist freelist = database.commits().freelist();
         int pageSize = base.meta().pageSize();
         long countMax = freelist.freeCount() + freelist.pendingCount();
         long pages = freelist.listPages(FreelistPage.pagesFor(countMax, pageSize));
@@ -333,13 +335,13 @@ public final class WriteTransaction extends Transaction {
 
     /** Allocates pages for the commit and collects their content. */
     private final class CommitSink implements PageSink {
-        private final CommitBuffer buffer = database.commitBuffer();
+        private final CommitBuffer buffer = database.commits().commitBuffer();
         private long listFirst;
         private long listPages;
 
         @Override
         public long allocate(long pages) {
-            Freelist freelist = database.freelist();
+            Freelist freelist = database.commits().freelist();
             long first = freelist.allocate(txid, pages);
             // The list may prefer growth to scattered free pages, but a full file cannot grow.
             boolean isFull = first == 0 && !database.pageFile().hasRoomFor(highWaterMark + pages);
@@ -351,9 +353,9 @@ public final class WriteTransaction extends Transaction {
 
         long allocateForList(long pages) {
             buffer.treeEnds();
-            listFirst = taken(database.freelist().allocateForList(txid, pages), pages);
+            listFirst = taken(database.commits().freelist().allocateForList(txid, pages), pages);
             listPages = pages;
-            database.freelist().setAsideForList(listFirst, pages);
+            database.commits().freelist().setAsideForList(listFirst, pages);
             return listFirst;
         }
 
@@ -374,7 +376,7 @@ public final class WriteTransaction extends Transaction {
                 database.pageFile().reserve(highWaterMark + pages);
                 first = highWaterMark;
                 highWaterMark += pages;
-                database.freelist().recordGrowth(txid, first);
+                database.commits().freelist().recordGrowth(txid, first);
             }
             counters.pageCount += pages;
             counters.pageBytes += pages * base.meta().pageSize();
@@ -397,18 +399,18 @@ public final class WriteTransaction extends Transaction {
                 throw base.pages().corrupted(page, "run extends past the pages of the tree");
             }
             for (long each = page; each < page + pages; each++) {
-                if (database.freelist().contains(each)) {
+                if (database.commits().freelist().contains(each)) {
                     // Either the free list contains a page of the tree, or two places point to this
                     // page.
                     throw base.pages().corrupted(each, "page " + each + " already freed");
                 }
             }
-            database.freelist().free(txid, page, pages);
+            database.commits().freelist().free(txid, page, pages);
         }
 
         /** Undoes allocations and frees. */
         void giveBack() {
-            database.freelist().rollback(txid);
+            database.commits().freelist().rollback(txid);
             for (int run = 0; run < buffer.treeRunCount(); run++) {
                 giveBack(buffer.page(run), buffer.runLength(run));
             }
@@ -416,7 +418,7 @@ public final class WriteTransaction extends Transaction {
                 giveBack(listFirst, listPages);
             }
             if (trimmedEnd > trimmedStart) {
-                database.freelist().giveBack(trimmedStart, trimmedEnd - trimmedStart);
+                database.commits().freelist().giveBack(trimmedStart, trimmedEnd - trimmedStart);
             }
         }
 
@@ -424,7 +426,7 @@ public final class WriteTransaction extends Transaction {
         private void giveBack(long first, long pages) {
             long end = trimmedEnd == 0 ? base.meta().highWaterMark() : trimmedStart;
             if (first < end) {
-                database.freelist().giveBack(first, pages);
+                database.commits().freelist().giveBack(first, pages);
             }
         }
     }

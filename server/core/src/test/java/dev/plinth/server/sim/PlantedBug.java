@@ -101,7 +101,10 @@ enum PlantedBug {
 
     /** A restarted member trusts the page cache for its database after a failed sync. */
     LOST_DATABASE_PAGES_TRUSTED(
-            in("dev.plinth.pagestore.Database", "open", withoutCallOf("makeFoundStateDurable"))),
+            in(
+                    "dev.plinth.pagestore.DatabaseOpening",
+                    "open",
+                    withoutCallOf("makeFoundStateDurable"))),
 
     /** A removed leader disconnects and exits before the others know of the removal. */
     REMOVED_LEADER_LEAVES_AT_ONCE(

@@ -1,0 +1,215 @@
+package dev.plinth.pagestore;
+
+import dev.plinth.pagestore.error.DatabaseException;
+import dev.plinth.pagestore.file.PageFile;
+import dev.plinth.pagestore.options.Durability;
+import java.io.IOException;
+import java.lang.foreign.MemorySegment;
+import java.util.concurrent.locks.ReentrantLock;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Makes the states of a database durable while its writer continues. Any thread.
+ *
+ * <p>With {@link Durability#AT_CHECKPOINT}, a commit writes its pages to the file without a sync
+ * and publishes them. A reader of the new state sees these pages through the mapping: on Linux, a
+ * positioned write and a shared mapping of the same file use the same memory pages, and the write
+ * returned before the volatile write that published the state. The kernel may write the pages to
+ * the disk at any time. That is harmless, because nothing on the disk points to them yet.
+ *
+ * <p>{@link #checkpoint} makes the newest published state durable. The first sync covers all pages
+ * of this state, since they were written before it was published. Then the checkpoint writes the
+ * state's meta page and syncs again. Meanwhile the writer continues. Two rules make this safe:
+ *
+ * <ul>
+ *   <li><b>No one overwrites a page of the last durable state, or of the new one while its
+ *       checkpoint runs.</b> Both are protected like open read transactions: the writer does not
+ *       reuse pages that they can see. Pages that were allocated and freed since the last
+ *       checkpoint are reusable immediately. So between checkpoints, the file grows at most by the
+ *       size of the changes.
+ *   <li><b>The new meta page must not overwrite the last one,</b> or a torn write would leave no
+ *       valid one. The file has room for two. A meta page goes to the first place if its
+ *       transaction id is even, and to the second if it is odd. In this mode, write transactions
+ *       use every second id, so a checkpoint can add 1 to its state's id where it needs the other
+ *       place. Other programs that open the file notice nothing unusual.
+ * </ul>
+ *
+ * <p>After a crash at any moment, opening the file finds the last durable state or the new one by
+ * the normal rule: the valid meta page with the larger id wins. This mode does not store the list
+ * of free pages, because it would be outdated immediately.
+ */
+final class Checkpoints {
+    private final Database database;
+    private final PageFile pageFile;
+    private final ReaderRegistry readers;
+    private final MemorySegment metaPage;
+    private final ReentrantLock checkpointing = new ReentrantLock();
+
+    /**
+     * Held while a checkpoint selects its state, and while the file is truncated. Truncation must
+     * know every state whose meta page is on the disk or about to be written. Always the last lock
+     * to be taken.
+     */
+    private final Object fileEnd = new Object();
+
+    /**
+     * Size in pages of the state being checkpointed, or 0. The file must not become shorter. After
+     * a failed checkpoint this remains, since its meta page may be on the disk. Guarded by {@link
+     * #fileEnd}.
+     */
+    private long checkpointedPages;
+
+    /** The durable state and the reader slot that protects it. Only used with checkpoints. */
+    private volatile @Nullable DurableState durable;
+
+    private static final class DurableState {
+        final CommittedState state;
+        final long metaTxid;
+        final int slot;
+
+        DurableState(CommittedState state, long metaTxid, int slot) {
+            this.state = state;
+            this.metaTxid = metaTxid;
+            this.slot = slot;
+        }
+    }
+
+    Checkpoints(Database database, ReaderRegistry readers, MemorySegment metaPage) {
+        this.database = database;
+        this.pageFile = database.pageFile();
+        this.readers = readers;
+        this.metaPage = metaPage;
+    }
+
+    /** Protects the state found in the file. Unless this is called, there are no checkpoints. */
+    void start(CommittedState found) {
+        durable = new DurableState(found, found.txid(), readers.claim(found.txid()));
+    }
+
+    /** Changes with each checkpoint; null while no reader slot protects a durable state. */
+    @Nullable Object durable() {
+        return durable;
+    }
+
+    ReadTransaction beginDurableRead() {
+        DurableState current = durable;
+        if (current == null) {
+            return database.beginRead();
+        }
+        int slot = readers.claim(current.state.txid());
+        while (current != durable) {
+            current = durable;
+            if (current == null) { // the database is being closed, which waits for this slot
+                readers.release(slot);
+                throw new DatabaseException.NotOpen();
+            }
+            readers.set(slot, current.state.txid());
+        }
+        return database.started(current.state, slot, false);
+    }
+
+    Checkpoint checkpoint() {
+        checkpointing.lock();
+        try {
+            DurableState last = durable;
+            if (last == null) {
+                CommittedState current = database.state();
+                return new Checkpoint(current.txid(), current.txid(), false, 0);
+            }
+            database.requireSound();
+            return checkpointAfter(last);
+        } catch (IOException e) {
+            throw database.fail("checkpoint", e);
+        } catch (RuntimeException | Error e) {
+            database.fail(e);
+            throw e;
+        } finally {
+            checkpointing.unlock();
+        }
+    }
+
+    boolean writeBehind() {
+        // The kernel reports a failed write only once, so a checkpoint must not overtake this.
+        if (!checkpointing.tryLock()) {
+            return false;
+        }
+        try {
+            database.requireSound();
+            return pageFile.writeBehind();
+        } catch (IOException e) {
+            throw database.fail("write", e);
+        } finally {
+            checkpointing.unlock();
+        }
+    }
+
+    private Checkpoint checkpointAfter(DurableState last) throws IOException {
+        ReadTransaction captured;
+        synchronized (fileEnd) {
+            captured = database.beginRead();
+            checkpointedPages = captured.state().meta().highWaterMark();
+        }
+        CommittedState target = captured.state();
+        if (target.txid() == last.state.txid()) {
+            captured.close();
+            forgetCheckpointedPages();
+            return new Checkpoint(target.txid(), last.metaTxid, false, 0);
+        }
+        boolean done = false;
+        try {
+            long start = database.commits().nanos();
+            pageFile.syncGently();
+            long metaTxid =
+                    (target.txid() & 1) == (last.metaTxid & 1) ? target.txid() + 1 : target.txid();
+            metaPage.fill((byte) 0);
+            pageFile.writeMeta(target.meta().withTxid(metaTxid), metaPage, true);
+            long syncNanos = database.commits().nanos() - start;
+            // The reader slot that protected this state during the checkpoint now protects it as
+            // the durable one.
+            durable = new DurableState(target, metaTxid, captured.slot());
+            readers.release(last.slot);
+            done = true;
+            forgetCheckpointedPages();
+            return new Checkpoint(target.txid(), metaTxid, true, syncNanos);
+        } finally {
+            if (!done) {
+                captured.close();
+            }
+        }
+    }
+
+    /**
+     * Call this once the checkpoint's meta page is in the file, where {@link PageFile#shrinkTo} can
+     * see it.
+     */
+    private void forgetCheckpointedPages() {
+        synchronized (fileEnd) {
+            checkpointedPages = 0;
+        }
+    }
+
+    /**
+     * Truncates the file, but keeps the pages of the state being checkpointed. Only the writer may
+     * call this.
+     */
+    boolean truncate(long cutBytesMax) throws IOException {
+        synchronized (fileEnd) {
+            long end = Math.max(database.state().meta().highWaterMark(), checkpointedPages);
+            return pageFile.shrinkTo(end, cutBytesMax);
+        }
+    }
+
+    /** Waits for a running checkpoint. Later ones find nothing to do. */
+    void end() {
+        checkpointing.lock();
+        try {
+            DurableState last = durable;
+            if (last != null) {
+                durable = null;
+                readers.release(last.slot);
+            }
+        } finally {
+            checkpointing.unlock();
+        }
+    }
+}

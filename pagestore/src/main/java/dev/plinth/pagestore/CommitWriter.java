@@ -1,0 +1,170 @@
+package dev.plinth.pagestore;
+
+import static java.util.stream.Collectors.joining;
+
+import dev.plinth.pagestore.check.CheckOptions;
+import dev.plinth.pagestore.check.Finding;
+import dev.plinth.pagestore.error.DatabaseException;
+import dev.plinth.pagestore.file.CommitBuffer;
+import dev.plinth.pagestore.file.PageFile;
+import dev.plinth.pagestore.format.Meta;
+import dev.plinth.pagestore.freelist.ArrayFreelist;
+import dev.plinth.pagestore.freelist.BitmapFreelist;
+import dev.plinth.pagestore.freelist.FreePages;
+import dev.plinth.pagestore.freelist.Freelist;
+import dev.plinth.pagestore.options.Durability;
+import dev.plinth.pagestore.options.FreelistKind;
+import dev.plinth.pagestore.options.Options;
+import dev.plinth.pagestore.tree.ByteArena;
+import dev.plinth.pagestore.tree.TreeCounters;
+import java.io.IOException;
+import java.lang.foreign.MemorySegment;
+import java.util.ArrayList;
+import java.util.List;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Writes commits to the file, and owns what passes from one write transaction to the next: free
+ * pages and buffers. Only for the thread that has the write transaction, except for {@link
+ * #freeCounts}, {@link #totals} and {@link #shrinking}.
+ */
+final class CommitWriter {
+    private final Options options;
+    private final PageFile pageFile;
+    private final MemorySegment metaPage;
+    private final ByteArena arena = new ByteArena();
+    private final CommitBuffer commitBuffer;
+    private final TreeCounters totals = new TreeCounters();
+    private volatile boolean shrinking;
+    private volatile @Nullable Freelist freelist;
+    private volatile FreeCounts freeCounts = new FreeCounts(0, 0);
+
+    record FreeCounts(long free, long pending) {}
+
+    CommitWriter(PageFile pageFile, Options options, MemorySegment metaPage) {
+        this.options = options;
+        this.pageFile = pageFile;
+        this.metaPage = metaPage;
+        this.commitBuffer = new CommitBuffer(pageFile.pageSize());
+    }
+
+    void loadFreelist(CommittedState state) {
+        Freelist loaded =
+                options.freelist() == FreelistKind.ARRAY
+                        ? new ArrayFreelist()
+                        : new BitmapFreelist();
+        loaded.load(
+                options.readOnly()
+                        ? FreePages.plausible(state.meta(), state.pages())
+                        : FreePages.of(state.meta(), state.pages()));
+        freelist = loaded;
+        freeCounts = new FreeCounts(loaded.freeCount(), 0);
+    }
+
+    /**
+     * Writes the pages of a commit and, unless a checkpoint does that, its meta page. Returns the
+     * new state.
+     */
+    CommittedState write(CommittedState base, Meta meta, TreeCounters counters) throws IOException {
+        if (meta.highWaterMark() > base.meta().highWaterMark()) {
+            pageFile.growTo(meta.highWaterMark());
+        }
+        counters.writes += pageFile.write(commitBuffer);
+        pageFile.writeAhead(base.meta().highWaterMark(), meta.highWaterMark());
+        boolean durableNow = options.durability() == Durability.EVERY_COMMIT;
+        if (durableNow) {
+            long start = nanos();
+            pageFile.sync();
+            counters.syncNanos += nanos() - start;
+        }
+        CommittedState next = CommittedState.of(pageFile, meta);
+        if (options.strict()) {
+            requireConsistent(next);
+        }
+        if (options.durability() != Durability.AT_CHECKPOINT) {
+            metaPage.fill((byte) 0);
+            long start = nanos();
+            pageFile.writeMeta(meta, metaPage, durableNow);
+            counters.syncNanos += durableNow ? nanos() - start : 0;
+            counters.writes++;
+        }
+        return next;
+    }
+
+    private void requireConsistent(CommittedState next) {
+        List<Finding> findings = new ArrayList<>();
+        next.check(freelist().freeAndPendingPages(), CheckOptions.wholeFile(), findings::add);
+        if (!findings.isEmpty()) {
+            throw new DatabaseException.Inconsistent(
+                    pageFile.path(), findings.stream().map(Finding::text).collect(joining("\n")));
+        }
+    }
+
+    /** Ends a write transaction, committed or not. */
+    void end(TreeCounters counters) {
+        Freelist list = freelist();
+        freeCounts = new FreeCounts(list.freeCount(), list.pendingCount());
+        arena.reset();
+        commitBuffer.reset();
+        synchronized (totals) {
+            totals.add(counters);
+        }
+    }
+
+    boolean persistsFreelist() {
+        return options.persistFreelist() && options.durability() != Durability.AT_CHECKPOINT;
+    }
+
+    Freelist freelist() {
+        Freelist list = freelist;
+        if (list == null) {
+            throw new DatabaseException.FreePagesNotLoaded();
+        }
+        return list;
+    }
+
+    /**
+     * If a commit finds no contiguous free space, it extends the file as long as at most this many
+     * pages are free; -1 means never. The extra space is only worth it if commits wait for the
+     * device.
+     */
+    long sparePagesMax(long highWaterMark) {
+        if (options.durability() != Durability.EVERY_COMMIT || shrinking) {
+            return -1;
+        }
+        long used = highWaterMark - freelist().freeCount() - freelist().pendingCount();
+        return used * options.sparePercent() / 100;
+    }
+
+    /** While the file is being shrunk, avoid everything that makes it longer unnecessarily. */
+    void shrinking(boolean value) {
+        shrinking = value;
+    }
+
+    ByteArena arena() {
+        return arena;
+    }
+
+    CommitBuffer commitBuffer() {
+        return commitBuffer;
+    }
+
+    long nanos() {
+        return options.lockWait().clock().monotonicNanos();
+    }
+
+    FreeCounts freeCounts() {
+        return freeCounts;
+    }
+
+    TransactionStats totals() {
+        synchronized (totals) {
+            return TransactionStats.of(totals);
+        }
+    }
+
+    void close() {
+        arena.close();
+        commitBuffer.close();
+    }
+}

@@ -1,0 +1,98 @@
+package dev.plinth.pagestore;
+
+import dev.plinth.pagestore.error.DatabaseException;
+import dev.plinth.pagestore.file.PageFile;
+import dev.plinth.pagestore.format.Meta;
+import dev.plinth.pagestore.options.Options;
+import dev.plinth.walio.io.Disk;
+import java.io.IOException;
+import java.nio.file.Path;
+import org.jspecify.annotations.Nullable;
+
+/** Finds the newest state in a file, checks it, and makes it durable before anyone relies on it. */
+final class DatabaseOpening {
+    /** No real file reaches this many transactions. Larger ids could overflow. */
+    private static final long TXID_MAX = Long.MAX_VALUE / 2;
+
+    private DatabaseOpening() {}
+
+    static Database open(Disk disk, Path path, Options options) {
+        PageFile pageFile = PageFile.open(disk, path, options);
+        Meta meta;
+        try {
+            meta = pageFile.readMetas().active(path);
+            String finding = findingOf(pageFile, meta);
+            if (finding != null) {
+                throw new DatabaseException.Corrupted(path, meta.pageId(), finding);
+            }
+            if (!options.readOnly()) {
+                pageFile.makeFoundStateDurable();
+            }
+        } catch (IOException e) {
+            pageFile.close();
+            throw new DatabaseException.Failed(path, "open", e);
+        } catch (RuntimeException | Error e) {
+            pageFile.close();
+            throw e;
+        }
+        long pages = pageFile.fileBytes() / pageFile.pageSize();
+        boolean isCut =
+                !options.readOnly() && Long.compareUnsigned(meta.highWaterMark(), pages) > 0;
+        Meta start = isCut ? meta.withHighWaterMark(pages) : meta;
+        Database database = new Database(pageFile, start, options);
+        try {
+            if (isCut) {
+                recoverCut(database, meta);
+            } else {
+                database.prepare();
+            }
+            return database;
+        } catch (RuntimeException | Error e) {
+            database.abandon();
+            throw e;
+        }
+    }
+
+    /**
+     * Checks what the checksum does not cover, because another program may have written the page.
+     *
+     * @return what is wrong, or null
+     */
+    private static @Nullable String findingOf(PageFile pageFile, Meta meta) {
+        if (meta.pageSize() != pageFile.pageSize()) {
+            return "page size "
+                    + Integer.toUnsignedString(meta.pageSize())
+                    + " in a file of pages of "
+                    + pageFile.pageSize();
+        }
+        return meta.txid() < 0 || meta.txid() > TXID_MAX
+                ? "transaction id " + Long.toUnsignedString(meta.txid())
+                : null;
+    }
+
+    /**
+     * Repairs a file that is shorter than its state. Earlier versions could truncate the file while
+     * a checkpoint was writing the meta page of a state with a longer file. Only free pages were
+     * cut off, so the state is intact if all pages of its trees exist. The search for free pages
+     * verifies that. A file with a stored free list skips this search, so we reject it.
+     */
+    private static void recoverCut(Database database, Meta meta) {
+        DatabaseException.Corrupted refusal =
+                new DatabaseException.Corrupted(
+                        database.path(), meta.pageId(), "page beyond the end of the file");
+        if (meta.isFreelistPersisted()) {
+            throw refusal;
+        }
+        try {
+            database.prepare();
+        } catch (DatabaseException.Corrupted e) {
+            refusal.addSuppressed(e);
+            throw refusal;
+        }
+        // Write a meta page that matches the file, for the next program that opens it.
+        try (WriteTransaction transaction = database.beginWrite()) {
+            transaction.commit();
+        }
+        database.checkpoint();
+    }
+}
