@@ -3,7 +3,6 @@ package dev.plinth.mvcc.backend;
 import dev.plinth.mvcc.buffer.RevisionBuffer;
 import dev.plinth.mvcc.buffer.RevisionSegment;
 import dev.plinth.mvcc.codec.Bytes;
-import dev.plinth.mvcc.codec.RevisionKey;
 import dev.plinth.mvcc.error.StoreCorruptedException;
 import dev.plinth.mvcc.reclaim.Epochs;
 import dev.plinth.pagestore.Bucket;
@@ -15,6 +14,7 @@ import dev.plinth.pagestore.WriteTransaction;
 import dev.plinth.pagestore.options.Durability;
 import dev.plinth.pagestore.options.Options;
 import dev.plinth.walio.io.Disk;
+import java.nio.charset.StandardCharsets;
 import java.util.Arrays;
 import java.util.Locale;
 import java.util.concurrent.atomic.AtomicInteger;
@@ -22,7 +22,6 @@ import java.util.concurrent.locks.ReentrantLock;
 import java.util.function.BiConsumer;
 import java.util.function.Consumer;
 import java.util.function.LongConsumer;
-import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -48,8 +47,6 @@ import org.jspecify.annotations.Nullable;
  */
 public final class Backend implements AutoCloseable {
 
-    private static final double FILL_PERCENT = 0.9;
-
     /** If this many times the flush limit is buffered, the apply thread does a flush itself. */
     private static final int BACKLOG_LIMIT = 32;
 
@@ -57,12 +54,9 @@ public final class Backend implements AutoCloseable {
     private final Epochs epochs = new Epochs();
     private final RevisionBuffer revisions = new RevisionBuffer();
     private final ReentrantLock applyLock = new ReentrantLock();
-    private final ReentrantLock flushLock = new ReentrantLock();
-
-    /** Always taken before the flush lock. */
-    private final ReentrantLock checkpointLock = new ReentrantLock();
 
     private final SmallBuckets buckets;
+    private final Flusher flusher;
     private final Committer committer;
 
     private final Database database;
@@ -70,8 +64,6 @@ public final class Backend implements AutoCloseable {
     private final Generations generations;
     private volatile long consistentIndex;
     private volatile long consistentTerm;
-    private volatile long durableConsistentIndex;
-    private volatile LongConsumer checkpointListener = index -> {};
 
     // Guarded by the apply lock.
     private boolean inEntry;
@@ -83,35 +75,20 @@ public final class Backend implements AutoCloseable {
     private long applyingTerm;
     private boolean indexMoved;
 
-    // Guarded by the flush lock; the volatile one is also read without it.
-    private long flushedIndex;
-    private volatile boolean isCheckpointWanted;
-
-    /**
-     * The changes of a flush that has failed, for example because the disk was full for a moment.
-     * The next flush must write them first: they are no longer among the new changes, but its
-     * consistent index covers them. Guarded by the flush lock.
-     */
-    private @Nullable Batch unfinished;
-
-    /** Written with the checkpoint lock and the flush lock held. */
-    private boolean isClosed;
-
     /** Number of operations since the last flush began. A hint for the committer. */
     private final AtomicInteger pendingOperations = new AtomicInteger();
 
     private Backend(Database database, BackendOptions options, Generation generation) {
         this.database = database;
-        this.defragmentation =
-                new OnlineDefragmentation(
-                        this, new OnlineShrink(database, OnlineDefragmentation.CUT_BYTES_MAX));
         this.options = options;
         this.generations = new Generations(epochs, generation);
         this.buckets = new SmallBuckets(epochs, generations);
         this.consistentIndex = metaLong(MetaKeys.consistentIndex());
         this.consistentTerm = metaLong(MetaKeys.term());
-        this.durableConsistentIndex = consistentIndex;
-        this.flushedIndex = consistentIndex;
+        this.flusher = new Flusher(this, database, generations, buckets);
+        this.defragmentation =
+                new OnlineDefragmentation(
+                        this, new OnlineShrink(database, OnlineDefragmentation.CUT_BYTES_MAX));
         this.committer = new Committer(this, options);
     }
 
@@ -171,7 +148,7 @@ public final class Backend implements AutoCloseable {
                     String.format(
                             Locale.ROOT,
                             "bucket meta, %s: expected 8 bytes, found %d",
-                            new String(key, java.nio.charset.StandardCharsets.US_ASCII),
+                            new String(key, StandardCharsets.US_ASCII),
                             value.length));
         }
         return Bytes.getLong(value, 0);
@@ -366,36 +343,11 @@ public final class Backend implements AutoCloseable {
      */
     public int flush() {
         requireNotInEntry();
-        flushLock.lock();
-        try {
-            return flushLocked();
-        } finally {
-            flushLock.unlock();
-        }
-    }
-
-    /** The changes that one flush writes. */
-    private static final class Batch {
-        final RevisionSegment[] segments;
-        final Overlay changes;
-        final long index;
-        final long term;
-        final int operations;
-
-        /** Whether the page store has the changes, although readers may not see that yet. */
-        boolean isCommitted;
-
-        Batch(RevisionSegment[] segments, Overlay changes, long index, long term, int operations) {
-            this.segments = segments;
-            this.changes = changes;
-            this.index = index;
-            this.term = term;
-            this.operations = operations;
-        }
+        return flusher.flush();
     }
 
     /** Takes the changes of all complete entries; null if there are none. */
-    private @Nullable Batch seal() {
+    @Nullable FlushBatch seal() {
         applyLock.lock();
         try {
             if (isAbandoned) {
@@ -405,8 +357,8 @@ public final class Backend implements AutoCloseable {
             if (segments.length == 0 && !buckets.isChanged() && !indexMoved) {
                 return null;
             }
-            Batch batch =
-                    new Batch(
+            FlushBatch batch =
+                    new FlushBatch(
                             segments,
                             buckets.seal(),
                             consistentIndex,
@@ -416,59 +368,6 @@ public final class Backend implements AutoCloseable {
             return batch;
         } finally {
             applyLock.unlock();
-        }
-    }
-
-    private int flushLocked() {
-        Batch failed = unfinished;
-        int operations = failed == null ? 0 : write(failed);
-        Batch batch = seal();
-        return batch == null ? operations : operations + write(batch);
-    }
-
-    private int write(Batch batch) {
-        unfinished = batch;
-        if (!batch.isCommitted) {
-            commit(batch);
-            batch.isCommitted = true;
-        }
-        flushedIndex = batch.index;
-        isCheckpointWanted = true;
-        generations.publish(database);
-        buckets.flushed();
-        revisions.drop(batch.segments.length);
-        unfinished = null;
-        // Never 0, which would mean that nothing was flushed.
-        return Math.max(batch.operations, 1);
-    }
-
-    private void commit(Batch batch) {
-        try (WriteTransaction write = database.beginWrite()) {
-            appendRevisions(bucket(write, SchemaBucket.KEY), batch.segments);
-            SmallBuckets.write(write, batch.changes);
-            if (batch.index > 0) {
-                Bucket meta = bucket(write, SchemaBucket.META);
-                meta.put(MetaKeys.consistentIndex(), Bytes.ofLong(batch.index));
-                if (batch.term > 0) {
-                    meta.put(MetaKeys.term(), Bytes.ofLong(batch.term));
-                }
-            }
-            write.commit();
-        }
-    }
-
-    private static void appendRevisions(Bucket bucket, RevisionSegment[] segments) {
-        bucket.setFillPercent(FILL_PERCENT);
-        for (RevisionSegment segment : segments) {
-            // All of them. The method adds 1, so the maximum could overflow.
-            int entries = segment.entriesUpTo(Long.MAX_VALUE - 1);
-            for (int entry = 0; entry < entries; entry++) {
-                long main = segment.main(entry);
-                boolean tombstone = segment.isTombstone(entry);
-                bucket.put(
-                        RevisionKey.encode(main, segment.sub(entry, main), tombstone),
-                        segment.memory().asSlice(segment.offset(entry), segment.length(entry)));
-            }
         }
     }
 
@@ -488,53 +387,7 @@ public final class Backend implements AutoCloseable {
      *     compaction was accepted
      */
     public void rewriteRevisions(Consumer<WriteTransaction> change) {
-        flushLock.lock();
-        try {
-            if (isAbandoned) {
-                throw new IllegalStateException("an entry has failed, so the file must not change");
-            }
-            try (WriteTransaction write = database.beginWrite()) {
-                change.accept(write);
-                write.commit();
-            }
-            isCheckpointWanted = true;
-            generations.publish(database);
-        } finally {
-            flushLock.unlock();
-        }
-    }
-
-    /** See {@link Database#writeBehind}. Any thread. */
-    boolean writeBehind() {
-        if (!checkpointLock.tryLock()) {
-            return false;
-        }
-        try {
-            return !isClosed && database.writeBehind();
-        } finally {
-            checkpointLock.unlock();
-        }
-    }
-
-    /** Makes flushed data durable. Any thread, but only one at a time. */
-    void checkpoint() {
-        checkpointLock.lock();
-        try {
-            long index;
-            flushLock.lock();
-            try {
-                index = flushedIndex;
-                isCheckpointWanted = false;
-                generations.closeUnread();
-            } finally {
-                flushLock.unlock();
-            }
-            database.checkpoint();
-            durableConsistentIndex = index;
-        } finally {
-            checkpointLock.unlock();
-        }
-        checkpointListener.accept(durableConsistentIndex);
+        flusher.rewriteRevisions(change);
     }
 
     /**
@@ -569,22 +422,12 @@ public final class Backend implements AutoCloseable {
         return defragmentation.run(betweenSteps);
     }
 
-    /** Runs one commit of a defragmentation, which only moves pages. */
-    <T> T rearrange(Supplier<T> step) {
-        flushLock.lock();
-        try {
-            T done = step.get();
-            isCheckpointWanted = true;
-            generations.publish(database);
-            return done;
-        } finally {
-            flushLock.unlock();
-        }
+    Flusher flusher() {
+        return flusher;
     }
 
-    /** Whether the file has changed since the last checkpoint began, whoever changed it. */
-    boolean isCheckpointWanted() {
-        return isCheckpointWanted;
+    boolean isAbandoned() {
+        return isAbandoned;
     }
 
     int pendingOperations() {
@@ -594,7 +437,7 @@ public final class Backend implements AutoCloseable {
     /** Flushes everything and makes it durable, on the calling thread (etcd's ForceCommit). */
     public void forceCommit() {
         flush();
-        checkpoint();
+        flusher.checkpoint();
     }
 
     // --- any thread ---
@@ -604,12 +447,12 @@ public final class Backend implements AutoCloseable {
      * needed.
      */
     public long durableConsistentIndex() {
-        return durableConsistentIndex;
+        return flusher.durableConsistentIndex();
     }
 
     /** Sets a callback that receives {@link #durableConsistentIndex} after each checkpoint. */
     public void onCheckpoint(LongConsumer listener) {
-        checkpointListener = listener;
+        flusher.onCheckpoint(listener);
     }
 
     /** Size of the file up to the high water mark, as etcd reports it. */
@@ -643,13 +486,7 @@ public final class Backend implements AutoCloseable {
      */
     public ReadTransaction flushedRead() {
         requireNotInEntry();
-        flushLock.lock();
-        try {
-            flushLocked();
-            return database.beginRead();
-        } finally {
-            flushLock.unlock();
-        }
+        return flusher.flushedRead();
     }
 
     /**
@@ -685,25 +522,6 @@ public final class Backend implements AutoCloseable {
     public void close() {
         defragmentation.stop();
         epochs.advance();
-        checkpointLock.lock();
-        try {
-            flushLock.lock();
-            try {
-                if (!isClosed) {
-                    try {
-                        flushLocked();
-                    } finally {
-                        // Also after an error, so that another start in this process can open it.
-                        generations.close();
-                        isClosed = true;
-                        database.close();
-                    }
-                }
-            } finally {
-                flushLock.unlock();
-            }
-        } finally {
-            checkpointLock.unlock();
-        }
+        flusher.close();
     }
 }

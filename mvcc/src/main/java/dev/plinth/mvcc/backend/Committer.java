@@ -60,7 +60,7 @@ public final class Committer {
 
     /** Writes a few flushed pages ahead of their checkpoint. Returns 1 if it did, otherwise 0. */
     public int doWriteBehind() {
-        return backend.writeBehind() ? 1 : 0;
+        return backend.flusher().writeBehind() ? 1 : 0;
     }
 
     /** Makes a checkpoint if one is due. Returns 1 if it did, otherwise 0. */
@@ -69,14 +69,14 @@ public final class Committer {
             hasCheckpointTime = true;
             lastCheckpointNanos = nowNanos;
         }
-        if (!backend.isCheckpointWanted()
+        if (!backend.flusher().isCheckpointWanted()
                 || (flushedBytes.get() < options.checkpointBytes()
                         && nowNanos - lastCheckpointNanos < options.checkpointIntervalNanos())) {
             return 0;
         }
         flushedBytes.set(0);
         lastCheckpointNanos = nowNanos;
-        backend.checkpoint();
+        backend.flusher().checkpoint();
         return 1;
     }
 }

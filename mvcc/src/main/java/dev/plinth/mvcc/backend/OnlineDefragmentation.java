@@ -55,9 +55,10 @@ final class OnlineDefragmentation {
             }
             while (!isStopped && idlePasses < IDLE_PASSES) {
                 shrink.search(); // takes long in a large file, so flushes must not wait for it
-                OnlineShrink.Step step = backend.rearrange(() -> shrink.step(PAGES_PER_STEP));
+                OnlineShrink.Step step =
+                        backend.flusher().rearrange(() -> shrink.step(PAGES_PER_STEP));
                 sinceCheckpoint += step.movedPages();
-                var _ = backend.writeBehind();
+                var _ = backend.flusher().writeBehind();
                 betweenSteps.run();
                 if (step.endsPass()) {
                     long size = backend.sizeBytes();
@@ -68,7 +69,7 @@ final class OnlineDefragmentation {
                     // An empty transaction: a checkpoint without a new one would write no meta
                     // page.
                     backend.rewriteRevisions(_ -> {});
-                    backend.checkpoint();
+                    backend.flusher().checkpoint();
                     sinceCheckpoint = 0;
                 }
             }

@@ -1,0 +1,192 @@
+package dev.plinth.mvcc.backend;
+
+import dev.plinth.pagestore.Database;
+import dev.plinth.pagestore.ReadTransaction;
+import dev.plinth.pagestore.WriteTransaction;
+import java.util.concurrent.locks.ReentrantLock;
+import java.util.function.Consumer;
+import java.util.function.LongConsumer;
+import java.util.function.Supplier;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * All writing to the file of a {@link Backend}: flushes, checkpoints, and the commits of compaction
+ * and defragmentation. Any thread that does not have the apply lock.
+ */
+final class Flusher {
+    private final Backend backend;
+    private final Database database;
+    private final Generations generations;
+    private final SmallBuckets buckets;
+    private final ReentrantLock flushLock = new ReentrantLock();
+
+    /** Always taken before the flush lock. */
+    private final ReentrantLock checkpointLock = new ReentrantLock();
+
+    private volatile long durableConsistentIndex;
+
+    private volatile LongConsumer checkpointListener = index -> {};
+
+    // Guarded by the flush lock; the volatile one is also read without it.
+    private long flushedIndex;
+
+    private volatile boolean isCheckpointWanted;
+
+    /**
+     * The changes of a flush that has failed, for example because the disk was full for a moment.
+     * The next flush must write them first: they are no longer among the new changes, but its
+     * consistent index covers them. Guarded by the flush lock.
+     */
+    private @Nullable FlushBatch unfinished;
+
+    /** Written with the checkpoint lock and the flush lock held. */
+    private boolean isClosed;
+
+    Flusher(Backend backend, Database database, Generations generations, SmallBuckets buckets) {
+        this.backend = backend;
+        this.database = database;
+        this.generations = generations;
+        this.buckets = buckets;
+        this.flushedIndex = backend.consistentIndex();
+        this.durableConsistentIndex = flushedIndex;
+    }
+
+    int flush() {
+        flushLock.lock();
+        try {
+            return flushLocked();
+        } finally {
+            flushLock.unlock();
+        }
+    }
+
+    ReadTransaction flushedRead() {
+        flushLock.lock();
+        try {
+            flushLocked();
+            return database.beginRead();
+        } finally {
+            flushLock.unlock();
+        }
+    }
+
+    private int flushLocked() {
+        FlushBatch failed = unfinished;
+        int operations = failed == null ? 0 : write(failed);
+        FlushBatch batch = backend.seal();
+        return batch == null ? operations : operations + write(batch);
+    }
+
+    private int write(FlushBatch batch) {
+        unfinished = batch;
+        batch.commit(database);
+        flushedIndex = batch.index;
+        isCheckpointWanted = true;
+        generations.publish(database);
+        buckets.flushed();
+        backend.revisions().drop(batch.segments.length);
+        unfinished = null;
+        // Never 0, which would mean that nothing was flushed.
+        return Math.max(batch.operations, 1);
+    }
+
+    void rewriteRevisions(Consumer<WriteTransaction> change) {
+        flushLock.lock();
+        try {
+            if (backend.isAbandoned()) {
+                throw new IllegalStateException("an entry has failed, so the file must not change");
+            }
+            try (WriteTransaction write = database.beginWrite()) {
+                change.accept(write);
+                write.commit();
+            }
+            isCheckpointWanted = true;
+            generations.publish(database);
+        } finally {
+            flushLock.unlock();
+        }
+    }
+
+    /** Runs one commit of a defragmentation, which only moves pages. */
+    <T> T rearrange(Supplier<T> step) {
+        flushLock.lock();
+        try {
+            T done = step.get();
+            isCheckpointWanted = true;
+            generations.publish(database);
+            return done;
+        } finally {
+            flushLock.unlock();
+        }
+    }
+
+    /** See {@link Database#writeBehind}. Any thread. */
+    boolean writeBehind() {
+        if (!checkpointLock.tryLock()) {
+            return false;
+        }
+        try {
+            return !isClosed && database.writeBehind();
+        } finally {
+            checkpointLock.unlock();
+        }
+    }
+
+    /** Makes flushed data durable. Any thread, but only one at a time. */
+    void checkpoint() {
+        checkpointLock.lock();
+        try {
+            long index;
+            flushLock.lock();
+            try {
+                index = flushedIndex;
+                isCheckpointWanted = false;
+                generations.closeUnread();
+            } finally {
+                flushLock.unlock();
+            }
+            database.checkpoint();
+            durableConsistentIndex = index;
+        } finally {
+            checkpointLock.unlock();
+        }
+        checkpointListener.accept(durableConsistentIndex);
+    }
+
+    /** Whether the file has changed since the last checkpoint began, whoever changed it. */
+    boolean isCheckpointWanted() {
+        return isCheckpointWanted;
+    }
+
+    long durableConsistentIndex() {
+        return durableConsistentIndex;
+    }
+
+    void onCheckpoint(LongConsumer listener) {
+        checkpointListener = listener;
+    }
+
+    /** Does a last flush and closes the file. */
+    void close() {
+        checkpointLock.lock();
+        try {
+            flushLock.lock();
+            try {
+                if (!isClosed) {
+                    try {
+                        flushLocked();
+                    } finally {
+                        // Also after an error, so that another start in this process can open it.
+                        generations.close();
+                        isClosed = true;
+                        database.close();
+                    }
+                }
+            } finally {
+                flushLock.unlock();
+            }
+        } finally {
+            checkpointLock.unlock();
+        }
+    }
+}
