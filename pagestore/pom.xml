@@ -11,6 +11,7 @@
 
   <artifactId>plinth-pagestore</artifactId>
   <name>Plinth pagestore: copy-on-write B+tree</name>
+  <description>An embedded key-value database with transactions that reads and writes bbolt files</description>
 
   <dependencies>
     <dependency>

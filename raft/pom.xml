@@ -11,6 +11,7 @@
 
   <artifactId>plinth-raft</artifactId>
   <name>Plinth raft: the consensus core</name>
+  <description>The raft consensus algorithm as a state machine without I/O, in the style of etcd's raft library</description>
 
   <build>
     <plugins>

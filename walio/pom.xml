@@ -11,6 +11,7 @@
 
   <artifactId>plinth-walio</artifactId>
   <name>Plinth walio: system calls and write-ahead log</name>
+  <description>Linux system calls for files, and a write-ahead log in etcd's format</description>
 
   <build>
     <plugins>

@@ -11,9 +11,10 @@ import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
-import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 
-/** What docs/client.md shows compiles and runs, since it stands in an example. */
+/** What the pages on the libraries show compiles and runs, since it is part of an example. */
 class ClientDocumentTest {
     private static final Pattern BLOCK = Pattern.compile("(?s)```java\n(.*?)```");
 
@@ -24,8 +25,9 @@ class ClientDocumentTest {
                 .collect(Collectors.joining("\n"));
     }
 
-    @Test
-    void everySnippetIsInAnExample() throws IOException {
+    @ParameterizedTest
+    @CsvSource({"client.md, 9", "pagestore.md, 2", "raft.md, 3"})
+    void everySnippetIsInAnExample(String page, int snippetsMin) throws IOException {
         Path top = Launcher.ofProject().resolveSibling("");
         List<String> examples;
         try (Stream<Path> files =
@@ -33,14 +35,14 @@ class ClientDocumentTest {
                         top.resolve("server/testing/src/test/java/dev/plinth/testing/examples"))) {
             examples = files.map(ClientDocumentTest::read).map(ClientDocumentTest::plain).toList();
         }
-        Matcher blocks = BLOCK.matcher(read(top.resolve("docs/client.md")));
+        Matcher blocks = BLOCK.matcher(read(top.resolve("docs").resolve(page)));
         int count = 0;
         while (blocks.find()) {
             count++;
             String snippet = plain(blocks.group(1));
             assertThat(examples).as(snippet).anyMatch(example -> example.contains(snippet));
         }
-        assertThat(count).isGreaterThan(8);
+        assertThat(count).isGreaterThanOrEqualTo(snippetsMin);
     }
 
     private static String read(Path file) {
