@@ -1,5 +1,6 @@
 package dev.plinth.raft;
 
+import dev.plinth.raft.encoding.Wire;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 
@@ -37,7 +38,7 @@ public record ConfChange(long id, ConfChangeType type, long nodeId, @Nullable By
         pos = Wire.putField(dst, pos, 2, type.number());
         pos = Wire.putField(dst, pos, 3, nodeId);
         if (context != null) {
-            Wire.putBytes(dst, pos, 4, context);
+            Wire.putBytes(dst, pos, 4, context.array(), context.offset(), context.length());
         }
         return dst;
     }

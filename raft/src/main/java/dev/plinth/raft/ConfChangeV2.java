@@ -1,5 +1,6 @@
 package dev.plinth.raft;
 
+import dev.plinth.raft.encoding.Wire;
 import java.util.ArrayList;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
@@ -65,7 +66,7 @@ public record ConfChangeV2(
             pos = Wire.putField(dst, pos, 2, change.nodeId);
         }
         if (context != null) {
-            Wire.putBytes(dst, pos, 3, context);
+            Wire.putBytes(dst, pos, 3, context.array(), context.offset(), context.length());
         }
         return dst;
     }

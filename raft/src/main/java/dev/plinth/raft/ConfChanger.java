@@ -1,5 +1,6 @@
 package dev.plinth.raft;
 
+import dev.plinth.raft.encoding.U64;
 import dev.plinth.raft.quorum.IdSet;
 import dev.plinth.raft.quorum.JointConfig;
 import java.util.ArrayList;

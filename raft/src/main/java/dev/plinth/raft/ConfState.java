@@ -1,5 +1,6 @@
 package dev.plinth.raft;
 
+import dev.plinth.raft.encoding.Wire;
 import java.util.ArrayList;
 import java.util.List;
 

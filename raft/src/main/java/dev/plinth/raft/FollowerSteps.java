@@ -1,5 +1,6 @@
 package dev.plinth.raft;
 
+import dev.plinth.raft.encoding.U64;
 import java.util.List;
 
 /** How a follower handles messages, including the leader's entries and snapshots. */
@@ -34,7 +35,7 @@ final class FollowerSteps {
                         raft.id, raft.term, m.from());
                 // No pre-vote: the leader asked this member to take over, not to find out whether
                 // it could.
-                raft.hup(Campaign.TRANSFER);
+                raft.hup(CampaignKind.TRANSFER);
             }
             case READ_INDEX -> forward(m, "dropping index reading msg");
             case READ_INDEX_RESP -> takeReadIndex(m);

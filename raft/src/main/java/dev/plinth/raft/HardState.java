@@ -1,5 +1,7 @@
 package dev.plinth.raft;
 
+import dev.plinth.raft.encoding.Wire;
+
 /**
  * What a member must remember after a crash: its term, its vote in that term, and how much of the
  * log was committed.

@@ -1,5 +1,7 @@
 package dev.plinth.raft;
 
+import dev.plinth.raft.encoding.Quoted;
+import dev.plinth.raft.encoding.U64;
 import dev.plinth.raft.quorum.IdSet;
 import dev.plinth.raft.quorum.JointConfig;
 import java.util.ArrayList;
@@ -172,7 +174,7 @@ final class LeaderSteps {
         }
         Bytes context = change.context();
         if (context != null && !context.isEmpty()) {
-            text.append(" context:").append(Quoted.text(context));
+            text.append(" context:").append(Quoted.text(context.toArray()));
         }
         return text.toString();
     }

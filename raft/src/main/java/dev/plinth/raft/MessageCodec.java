@@ -1,5 +1,6 @@
 package dev.plinth.raft;
 
+import dev.plinth.raft.encoding.Wire;
 import java.util.ArrayList;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
@@ -126,7 +127,14 @@ final class MessageCodec {
         pos = putScalar(dst, pos, 10, m.reject() ? 1 : 0, writesZeros);
         pos = putScalar(dst, pos, 11, m.rejectHint(), writesZeros);
         if (!m.context().isEmpty()) {
-            pos = Wire.putBytes(dst, pos, 12, m.context());
+            pos =
+                    Wire.putBytes(
+                            dst,
+                            pos,
+                            12,
+                            m.context().array(),
+                            m.context().offset(),
+                            m.context().length());
         }
         pos = putScalar(dst, pos, 13, m.vote(), false);
         for (Message response : m.responses()) {

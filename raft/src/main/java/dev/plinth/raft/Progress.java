@@ -1,5 +1,7 @@
 package dev.plinth.raft;
 
+import dev.plinth.raft.encoding.U64;
+
 /**
  * What a leader knows about one member, which determines what it sends next. Always {@code match <
  * next}.

@@ -1,5 +1,6 @@
 package dev.plinth.raft;
 
+import dev.plinth.raft.encoding.U64;
 import dev.plinth.raft.quorum.IdSet;
 import java.util.ArrayList;
 import java.util.List;
@@ -23,7 +24,7 @@ final class Raft {
     final RaftLog log;
     final ProgressTracker tracker = new ProgressTracker();
     final ReadOnly readOnly = new ReadOnly();
-    final Tracing tracing;
+    final NodeTracing tracing;
 
     private final FollowerSteps followerSteps = new FollowerSteps(this);
     private final CandidateSteps candidateSteps = new CandidateSteps(this);
@@ -70,7 +71,7 @@ final class Raft {
         id = config.id();
         out = new NodeLog(config.logger());
         log = new RaftLog(config.storage(), config.committedSizePerReadyMax(), out);
-        tracing = new Tracing(this, config.tracer());
+        tracing = new NodeTracing(this, config.tracer());
         RaftStorage.InitialState stored = config.storage().initialState();
         tracing.initState(stored);
         restoreConfiguration(stored.confState());
@@ -392,7 +393,7 @@ final class Raft {
             }
         }
         switch (m.type()) {
-            case HUP -> hup(config.preVote() ? Campaign.PRE_ELECTION : Campaign.ELECTION);
+            case HUP -> hup(config.preVote() ? CampaignKind.PRE_ELECTION : CampaignKind.ELECTION);
             case STORAGE_APPEND_RESP -> stored(m);
             case STORAGE_APPLY_RESP -> applied(m);
             case VOTE, PRE_VOTE -> answerCandidate(m);
@@ -414,7 +415,7 @@ final class Raft {
         if (m.type() != MessageType.VOTE && m.type() != MessageType.PRE_VOTE) {
             return false;
         }
-        boolean forced = m.context().equals(Campaign.TRANSFER_CONTEXT);
+        boolean forced = m.context().equals(CampaignKind.TRANSFER_CONTEXT);
         boolean inLease =
                 config.checkQuorum() && lead != NONE && electionElapsed < config.electionTicks();
         if (forced || !inLease) {
@@ -542,7 +543,7 @@ final class Raft {
 
     // ---------------------------------------------------------------- elections
 
-    void hup(Campaign campaign) {
+    void hup(CampaignKind campaign) {
         if (role == Role.LEADER) {
             out.debug("%x ignoring MsgHup because already leader", id);
             return;
@@ -590,8 +591,8 @@ final class Raft {
         return false;
     }
 
-    void campaign(Campaign campaign) {
-        boolean preVote = campaign == Campaign.PRE_ELECTION;
+    void campaign(CampaignKind campaign) {
+        boolean preVote = campaign == CampaignKind.PRE_ELECTION;
         if (preVote) {
             becomePreCandidate();
         } else {
@@ -623,8 +624,8 @@ final class Raft {
                             .index(claimed)
                             .logTerm(claimedTerm)
                             .context(
-                                    campaign == Campaign.TRANSFER
-                                            ? Campaign.TRANSFER_CONTEXT
+                                    campaign == CampaignKind.TRANSFER
+                                            ? CampaignKind.TRANSFER_CONTEXT
                                             : Bytes.EMPTY));
         }
     }

@@ -1,5 +1,6 @@
 package dev.plinth.raft;
 
+import dev.plinth.raft.encoding.Wire;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -36,7 +37,7 @@ public record Snapshot(@Nullable Bytes data, SnapshotMetadata metadata) {
      */
     public int writeTo(byte[] dst, int pos, WireForm form) {
         if (data != null) {
-            pos = Wire.putBytes(dst, pos, 1, data);
+            pos = Wire.putBytes(dst, pos, 1, data.array(), data.offset(), data.length());
         }
         pos = Wire.putLength(dst, pos, 2, metadata.encodedSize(form));
         return metadata.writeTo(dst, pos, form);

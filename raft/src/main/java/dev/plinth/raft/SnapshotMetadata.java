@@ -1,5 +1,7 @@
 package dev.plinth.raft;
 
+import dev.plinth.raft.encoding.Wire;
+
 /**
  * A snapshot's position in the log.
  *

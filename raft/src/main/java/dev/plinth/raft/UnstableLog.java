@@ -1,5 +1,6 @@
 package dev.plinth.raft;
 
+import dev.plinth.raft.encoding.U64;
 import java.util.Arrays;
 import java.util.List;
 import org.jspecify.annotations.Nullable;

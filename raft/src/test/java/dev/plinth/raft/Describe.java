@@ -1,5 +1,7 @@
 package dev.plinth.raft;
 
+import dev.plinth.raft.encoding.Quoted;
+import dev.plinth.raft.encoding.U64;
 import java.util.List;
 import java.util.stream.Collectors;
 
@@ -61,7 +63,7 @@ final class Describe {
     static String entry(Entry entry) {
         String text =
                 switch (entry.type()) {
-                    case NORMAL -> Quoted.text(entry.data());
+                    case NORMAL -> Quoted.text(entry.data().toArray());
                     case CONF_CHANGE, CONF_CHANGE_V2 -> changes(change(entry).changes());
                 };
         return U64.text(entry.term())

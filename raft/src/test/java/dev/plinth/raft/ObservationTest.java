@@ -2,6 +2,7 @@ package dev.plinth.raft;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import dev.plinth.raft.encoding.Quoted;
 import java.util.ArrayList;
 import java.util.EnumSet;
 import java.util.LinkedHashMap;
@@ -180,16 +181,16 @@ class ObservationTest {
         for (int i = 0; i < bytes.length; i++) {
             array[i] = (byte) bytes[i];
         }
-        return Quoted.text(Bytes.wrap(array));
+        return Quoted.text(array);
     }
 
     @Test
     void opaqueBytesAreQuoted() {
-        assertThat(Quoted.text(Bytes.utf8("a\"\\\n\t\r\b\f\u0007\u000b")))
+        assertThat(Quoted.text(utf8("a\"\\\n\t\r\b\f\u0007\u000b")))
                 .isEqualTo("\"a\\\"\\\\\\n\\t\\r\\b\\f\\a\\v\"");
-        assertThat(Quoted.text(Bytes.utf8("é漢😀 \u00a0\u200b\u007f\u0001")))
+        assertThat(Quoted.text(utf8("é漢😀 \u00a0\u200b\u007f\u0001")))
                 .isEqualTo("\"é漢😀 \\u00a0\\u200b\\x7f\\x01\"");
-        assertThat(Quoted.text(Bytes.utf8(new String(Character.toChars(0xe0001)))))
+        assertThat(Quoted.text(utf8(new String(Character.toChars(0xe0001)))))
                 .isEqualTo("\"\\U000e0001\"");
         assertThat(quoted(0xff, 0xc0, 0x80, 0xe0, 0x80, 0x80, 0xed, 0xa0, 0x80, 0xf5, 0xc3))
                 .isEqualTo("\"\\xff\\xc0\\x80\\xe0\\x80\\x80\\xed\\xa0\\x80\\xf5\\xc3\"");
@@ -253,5 +254,9 @@ class ObservationTest {
         assertThat(byBytes.isFull()).isTrue();
         byBytes.reset();
         assertThat(byBytes.isFull()).isFalse();
+    }
+
+    private static byte[] utf8(String text) {
+        return Bytes.utf8(text).toArray();
     }
 }

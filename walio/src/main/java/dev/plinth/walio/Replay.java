@@ -164,10 +164,6 @@ public final class Replay {
         return metadata.clone();
     }
 
-    boolean hasMetadata() {
-        return metadata != null;
-    }
-
     byte[] requireMetadata(Path directory) throws WalException {
         if (metadata == null) {
             Path file = endFile == null ? directory : endFile;

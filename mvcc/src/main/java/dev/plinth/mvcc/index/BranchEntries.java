@@ -70,19 +70,19 @@ final class BranchEntries {
      * {@code separator}.
      */
     void addAll(MemorySegment s, long o, byte[] separator) {
-        int children = Node.count(s, o);
+        int children = IndexNode.count(s, o);
         for (int i = 0; i < children; i++) {
             add(
-                    i == 0 ? separator : Node.separatorOf(s, o, i),
-                    Node.child(s, o, i),
-                    Node.childLive(s, o, i));
+                    i == 0 ? separator : IndexNode.separatorOf(s, o, i),
+                    IndexNode.child(s, o, i),
+                    IndexNode.childLive(s, o, i));
         }
     }
 
     /** Size of a branch with children {@code [from, to)}. */
     int branchBytes(int from, int to) {
         int prefix = prefix(from, to);
-        int bytes = Node.HEADER_BYTES + prefix + 8 * (to - from);
+        int bytes = IndexNode.HEADER_BYTES + prefix + 8 * (to - from);
         for (int i = from + 1; i < to; i++) {
             bytes += separators[i].length - prefix;
         }
@@ -116,9 +116,9 @@ final class BranchEntries {
         int ref = memory.allocate(used);
         MemorySegment s = memory.slab(ref);
         long o = IndexMemory.offset(ref);
-        Node.writeHeader(s, o, Node.BRANCH, shift, count, used, prefix);
-        Node.stamp(s, o, stamp);
-        long slots = o + Node.slotsAt(false, count);
+        IndexNode.writeHeader(s, o, IndexNode.BRANCH, shift, count, used, prefix);
+        IndexNode.stamp(s, o, stamp);
+        long slots = o + IndexNode.slotsAt(false, count);
         long at = slots + ((long) count << shift);
         if (prefix > 0) {
             MemorySegment.copy(separators[from + 1], 0, s, IndexMemory.BYTE, at, prefix);
@@ -126,10 +126,10 @@ final class BranchEntries {
         }
         int live = 0;
         for (int i = 0; i < count; i++) {
-            Node.child(s, o, i, refs[from + i]);
-            Node.childLive(s, o, i, lives[from + i]);
+            IndexNode.child(s, o, i, refs[from + i]);
+            IndexNode.childLive(s, o, i, lives[from + i]);
             live += lives[from + i];
-            Node.slot(s, slots, shift, i, (int) (at - o));
+            IndexNode.slot(s, slots, shift, i, (int) (at - o));
             if (i > 0) {
                 byte[] separator = separators[from + i];
                 int length = separator.length - prefix;
@@ -137,7 +137,7 @@ final class BranchEntries {
                 at += length;
             }
         }
-        Node.live(s, o, live);
+        IndexNode.live(s, o, live);
         return ref;
     }
 

@@ -39,7 +39,7 @@ final class IndexCompaction {
         int compacted = compactNode(root, from, null, at);
         while (compacted != 0 && isSingleChild(compacted)) {
             int old = compacted;
-            compacted = Node.child(memory.slab(old), IndexMemory.offset(old), 0);
+            compacted = IndexNode.child(memory.slab(old), IndexMemory.offset(old), 0);
             nodes.release(old);
         }
         return compacted;
@@ -53,13 +53,14 @@ final class IndexCompaction {
     private int compactNode(int ref, byte[] from, byte @Nullable [] bound, long at) {
         MemorySegment s = memory.slab(ref);
         long o = IndexMemory.offset(ref);
-        if (Node.isLeaf(s, o)) {
+        if (IndexNode.isLeaf(s, o)) {
             next = bound;
             return compactLeaf(ref, s, o, at);
         }
-        int i = Node.childIndex(s, o, from);
-        byte[] childBound = i + 1 < Node.count(s, o) ? Node.separatorOf(s, o, i + 1) : bound;
-        int child = Node.child(s, o, i);
+        int i = IndexNode.childIndex(s, o, from);
+        byte[] childBound =
+                i + 1 < IndexNode.count(s, o) ? IndexNode.separatorOf(s, o, i + 1) : bound;
+        int child = IndexNode.child(s, o, i);
         int compacted = compactNode(child, from, childBound, at);
         if (compacted == child) {
             return ref;
@@ -82,13 +83,13 @@ final class IndexCompaction {
 
     /** Merges a small child with a neighbour if both fit into one node. */
     private void mergeChild(MemorySegment s, long o, int i, int child) {
-        int count = Node.count(s, o);
+        int count = IndexNode.count(s, o);
         int left = i + 1 < count ? i : i - 1;
         if (left < 0) {
             return;
         }
-        int first = left == i ? child : Node.child(s, o, left);
-        int second = left == i ? Node.child(s, o, left + 1) : child;
+        int first = left == i ? child : IndexNode.child(s, o, left);
+        int second = left == i ? IndexNode.child(s, o, left + 1) : child;
         if (nodes.usedOf(first) + nodes.usedOf(second) > TreeNodes.NODE_MAX_BYTES * 3 / 4) {
             return;
         }
@@ -97,15 +98,15 @@ final class IndexCompaction {
         MemorySegment b = memory.slab(second);
         long q = IndexMemory.offset(second);
         int merged;
-        if (Node.isLeaf(a, p)) {
+        if (IndexNode.isLeaf(a, p)) {
             leafEntries.clear();
-            leafEntries.addAll(a, p, 0, Node.count(a, p));
-            leafEntries.addAll(b, q, 0, Node.count(b, q));
+            leafEntries.addAll(a, p, 0, IndexNode.count(a, p));
+            leafEntries.addAll(b, q, 0, IndexNode.count(b, q));
             merged = leafEntries.build(0, leafEntries.count(), memory, nodes.stamp());
         } else {
             BranchEntries both = new BranchEntries();
             both.addAll(a, p, new byte[0]);
-            both.addAll(b, q, Node.separatorOf(s, o, left + 1));
+            both.addAll(b, q, IndexNode.separatorOf(s, o, left + 1));
             merged = both.build(0, both.count(), memory, nodes.stamp());
         }
         nodes.release(first);
@@ -115,12 +116,12 @@ final class IndexCompaction {
     }
 
     private int compactLeaf(int ref, MemorySegment s, long o, long at) {
-        int count = Node.count(s, o);
+        int count = IndexNode.count(s, o);
         leafEntries.clear();
         boolean changed = false;
         for (int i = 0; i < count; i++) {
-            long from = Node.recordAt(s, Node.entryAt(s, o, i));
-            long to = Node.entryAt(s, o, i + 1);
+            long from = IndexNode.recordAt(s, IndexNode.entryAt(s, o, i));
+            long to = IndexNode.entryAt(s, o, i + 1);
             cursor.open(s, from, to);
             // The common case: a key with one revision only goes if that is an old tombstone.
             boolean single = cursor.overflow() == 0 && cursor.position() == to;
@@ -132,7 +133,7 @@ final class IndexCompaction {
             }
             changed = true;
             if (!single && cutter.length() > 0) {
-                leafEntries.add(Node.keyOf(s, o, i), cutter.copy());
+                leafEntries.add(IndexNode.keyOf(s, o, i), cutter.copy());
             }
         }
         if (!changed) {
@@ -146,6 +147,6 @@ final class IndexCompaction {
     private boolean isSingleChild(int ref) {
         MemorySegment s = memory.slab(ref);
         long o = IndexMemory.offset(ref);
-        return !Node.isLeaf(s, o) && Node.count(s, o) == 1;
+        return !IndexNode.isLeaf(s, o) && IndexNode.count(s, o) == 1;
     }
 }

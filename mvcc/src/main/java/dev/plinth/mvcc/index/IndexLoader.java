@@ -152,7 +152,7 @@ public final class IndexLoader implements AutoCloseable {
         private void visit(int ref, byte[] lowest, byte @Nullable [] end) {
             MemorySegment s = nodes.memory.slab(ref);
             long o = IndexMemory.offset(ref);
-            if (!Node.isLeaf(s, o)) {
+            if (!IndexNode.isLeaf(s, o)) {
                 BranchEntries children = new BranchEntries();
                 children.addAll(s, o, lowest);
                 nodes.release(ref);
@@ -162,7 +162,7 @@ public final class IndexLoader implements AutoCloseable {
                 }
             } else if (isNextBefore(end)) {
                 old.clear();
-                old.addAll(s, o, 0, Node.count(s, o));
+                old.addAll(s, o, 0, IndexNode.count(s, o));
                 nodes.release(ref);
                 builder.continueAt(lowest);
                 for (int i = 0; i < old.count(); i++) {
@@ -219,7 +219,7 @@ public final class IndexLoader implements AutoCloseable {
     }
 
     private int compare(byte[] key, int record) {
-        return Node.compare(key, 0, batch, record + 4L, batch.get(INT, record));
+        return IndexNode.compare(key, 0, batch, record + 4L, batch.get(INT, record));
     }
 
     /** Frees the memory. */

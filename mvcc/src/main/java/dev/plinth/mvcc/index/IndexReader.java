@@ -99,9 +99,9 @@ public final class IndexReader {
         }
         MemorySegment s = memory.slab(root);
         long o = IndexMemory.offset(root);
-        boolean isLeaf = Node.isLeaf(s, o);
-        for (int i = 0; i < Node.count(s, o); i++) {
-            if (isLeaf ? seekEntry(s, o, i, main) : knowsUpTo(Node.child(s, o, i), main)) {
+        boolean isLeaf = IndexNode.isLeaf(s, o);
+        for (int i = 0; i < IndexNode.count(s, o); i++) {
+            if (isLeaf ? seekEntry(s, o, i, main) : knowsUpTo(IndexNode.child(s, o, i), main)) {
                 return true;
             }
         }
@@ -155,7 +155,7 @@ public final class IndexReader {
 
     /** A copy of the current key. */
     public byte[] currentKey() {
-        return Node.keyOf(leaf, leafAt, entry);
+        return IndexNode.keyOf(leaf, leafAt, entry);
     }
 
     private boolean seekKey(int root, byte[] key) {
@@ -166,23 +166,23 @@ public final class IndexReader {
         while (true) {
             MemorySegment s = memory.slab(ref);
             long o = IndexMemory.offset(ref);
-            if (Node.isLeaf(s, o)) {
+            if (IndexNode.isLeaf(s, o)) {
                 leaf = s;
                 leafAt = o;
-                entry = Node.lowerBound(s, o, key);
-                if (!Node.isKey(s, o, entry, key)) {
+                entry = IndexNode.lowerBound(s, o, key);
+                if (!IndexNode.isKey(s, o, entry, key)) {
                     return false;
                 }
                 openEntry();
                 return true;
             }
-            ref = Node.child(s, o, Node.childIndex(s, o, key));
+            ref = IndexNode.child(s, o, IndexNode.childIndex(s, o, key));
         }
     }
 
     private void openEntry() {
-        long at = Node.recordAt(leaf, Node.entryAt(leaf, leafAt, entry));
-        cursor.open(leaf, at, Node.entryAt(leaf, leafAt, entry + 1));
+        long at = IndexNode.recordAt(leaf, IndexNode.entryAt(leaf, leafAt, entry));
+        cursor.open(leaf, at, IndexNode.entryAt(leaf, leafAt, entry + 1));
     }
 
     private boolean aliveAt(long atRevision, KeyState out) {
@@ -205,12 +205,12 @@ public final class IndexReader {
             Visitor visitor) {
         MemorySegment s = memory.slab(ref);
         long o = IndexMemory.offset(ref);
-        if (!Node.isLeaf(s, o)) {
-            int first = low == null ? 0 : Node.childIndex(s, o, low);
-            int last = high == null ? Node.count(s, o) - 1 : Node.childIndex(s, o, high);
+        if (!IndexNode.isLeaf(s, o)) {
+            int first = low == null ? 0 : IndexNode.childIndex(s, o, low);
+            int last = high == null ? IndexNode.count(s, o) - 1 : IndexNode.childIndex(s, o, high);
             for (int i = first; i <= last; i++) {
                 if (!scanNode(
-                        Node.child(s, o, i),
+                        IndexNode.child(s, o, i),
                         i == first ? low : null,
                         i == last ? high : null,
                         atRevision,
@@ -220,8 +220,8 @@ public final class IndexReader {
             }
             return true;
         }
-        int from = low == null ? 0 : Node.lowerBound(s, o, low);
-        int to = high == null ? Node.count(s, o) : Node.lowerBound(s, o, high);
+        int from = low == null ? 0 : IndexNode.lowerBound(s, o, low);
+        int to = high == null ? IndexNode.count(s, o) : IndexNode.lowerBound(s, o, high);
         for (int i = from; i < to; i++) {
             leaf = s;
             leafAt = o;
@@ -238,29 +238,29 @@ public final class IndexReader {
         MemorySegment s = memory.slab(ref);
         long o = IndexMemory.offset(ref);
         if (low == null && high == null) {
-            return Node.live(s, o);
+            return IndexNode.live(s, o);
         }
         long count = 0;
-        if (Node.isLeaf(s, o)) {
-            int from = low == null ? 0 : Node.lowerBound(s, o, low);
-            int to = high == null ? Node.count(s, o) : Node.lowerBound(s, o, high);
+        if (IndexNode.isLeaf(s, o)) {
+            int from = low == null ? 0 : IndexNode.lowerBound(s, o, low);
+            int to = high == null ? IndexNode.count(s, o) : IndexNode.lowerBound(s, o, high);
             for (int i = from; i < to; i++) {
-                long record = Node.recordAt(s, Node.entryAt(s, o, i));
+                long record = IndexNode.recordAt(s, IndexNode.entryAt(s, o, i));
                 if ((s.get(IndexMemory.BYTE, record) & RecordCursor.TOMBSTONE) == 0) {
                     count++;
                 }
             }
             return count;
         }
-        int first = low == null ? 0 : Node.childIndex(s, o, low);
-        int last = high == null ? Node.count(s, o) - 1 : Node.childIndex(s, o, high);
+        int first = low == null ? 0 : IndexNode.childIndex(s, o, low);
+        int last = high == null ? IndexNode.count(s, o) - 1 : IndexNode.childIndex(s, o, high);
         for (int i = first; i <= last; i++) {
             boolean whole = (i != first || low == null) && (i != last || high == null);
             count +=
                     whole
-                            ? Node.childLive(s, o, i)
+                            ? IndexNode.childLive(s, o, i)
                             : countNode(
-                                    Node.child(s, o, i),
+                                    IndexNode.child(s, o, i),
                                     i == first ? low : null,
                                     i == last ? high : null);
         }

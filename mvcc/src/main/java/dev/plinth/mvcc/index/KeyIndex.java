@@ -216,11 +216,11 @@ public final class KeyIndex implements AutoCloseable {
     private int changeNode(int ref) {
         MemorySegment s = memory.slab(ref);
         long o = IndexMemory.offset(ref);
-        if (Node.isLeaf(s, o)) {
+        if (IndexNode.isLeaf(s, o)) {
             return changeLeaf(ref, s, o);
         }
-        int i = Node.childIndex(s, o, change.key);
-        int child = changeNode(Node.child(s, o, i));
+        int i = IndexNode.childIndex(s, o, change.key);
+        int child = changeNode(IndexNode.child(s, o, i));
         if (change.splitRef == 0) {
             return nodes.patchBranch(ref, s, o, i, child);
         }
@@ -247,21 +247,21 @@ public final class KeyIndex implements AutoCloseable {
     }
 
     private int changeLeaf(int ref, MemorySegment s, long o) {
-        int i = Node.lowerBound(s, o, change.key);
-        boolean known = Node.isKey(s, o, i, change.key);
-        int used = Node.used(s, o);
+        int i = IndexNode.lowerBound(s, o, change.key);
+        boolean known = IndexNode.isKey(s, o, i, change.key);
+        int used = IndexNode.used(s, o);
         if (known) {
-            long from = Node.recordAt(s, Node.entryAt(s, o, i));
-            long to = Node.entryAt(s, o, i + 1);
+            long from = IndexNode.recordAt(s, IndexNode.entryAt(s, o, i));
+            long to = IndexNode.entryAt(s, o, i + 1);
             record.next(s, from, to, change.main, change.sub, change.tombstone);
             if (used + record.length() - (to - from) <= TreeNodes.NODE_MAX_BYTES) {
                 return replaceRecord(ref, s, o, i, from, to);
             }
         } else {
             writeFirst();
-            int prefix = Node.prefixLength(s, o);
+            int prefix = IndexNode.prefixLength(s, o);
             int suffix = change.key.length - prefix;
-            if (Node.hasPrefix(s, o, change.key)) {
+            if (IndexNode.hasPrefix(s, o, change.key)) {
                 int entry = RecordBuffer.varintSize(suffix) + suffix + record.length();
                 if (used + 2 + entry <= TreeNodes.NODE_MAX_BYTES) {
                     return insertEntry(ref, s, o, i, entry);
@@ -273,8 +273,8 @@ public final class KeyIndex implements AutoCloseable {
 
     /** Copies a leaf with another record for entry {@code i}, which is at [from, to). */
     private int replaceRecord(int ref, MemorySegment s, long o, int i, long from, long to) {
-        int used = Node.used(s, o);
-        int count = Node.count(s, o);
+        int used = IndexNode.used(s, o);
+        int count = IndexNode.count(s, o);
         int delta = record.length() - (int) (to - from);
         boolean wasAlive = (s.get(IndexMemory.BYTE, from) & RecordCursor.TOMBSTONE) == 0;
         int copy = memory.allocate(used + delta);
@@ -284,44 +284,44 @@ public final class KeyIndex implements AutoCloseable {
         long at = p + (from - o);
         MemorySegment.copy(record.array(), 0, t, IndexMemory.BYTE, at, record.length());
         MemorySegment.copy(s, to, t, at + record.length(), o + used - to);
-        long slots = Node.HEADER_BYTES;
+        long slots = IndexNode.HEADER_BYTES;
         for (int j = i + 1; j < count; j++) {
             short slot = s.get(IndexMemory.SHORT, o + slots + 2L * j);
             t.set(IndexMemory.SHORT, p + slots + 2L * j, (short) (slot + delta));
         }
-        int prefix = Node.prefixLength(s, o);
-        Node.writeHeader(t, p, Node.LEAF, 1, count, used + delta, prefix);
-        Node.stamp(t, p, nodes.stamp());
+        int prefix = IndexNode.prefixLength(s, o);
+        IndexNode.writeHeader(t, p, IndexNode.LEAF, 1, count, used + delta, prefix);
+        IndexNode.stamp(t, p, nodes.stamp());
         int alive = (change.tombstone ? 0 : 1) - (wasAlive ? 1 : 0);
-        Node.live(t, p, Node.live(s, o) + alive);
+        IndexNode.live(t, p, IndexNode.live(s, o) + alive);
         nodes.release(ref);
         return copy;
     }
 
     /** Copies a leaf with a new entry of {@code entryBytes} before entry {@code i}. */
     private int insertEntry(int ref, MemorySegment s, long o, int i, int entryBytes) {
-        int used = Node.used(s, o);
-        int count = Node.count(s, o);
-        int prefix = Node.prefixLength(s, o);
+        int used = IndexNode.used(s, o);
+        int count = IndexNode.count(s, o);
+        int prefix = IndexNode.prefixLength(s, o);
         int copy = memory.allocate(used + 2 + entryBytes);
         MemorySegment t = memory.slab(copy);
         long p = IndexMemory.offset(copy);
-        Node.writeHeader(t, p, Node.LEAF, 1, count + 1, used + 2 + entryBytes, prefix);
-        Node.stamp(t, p, nodes.stamp());
-        Node.live(t, p, Node.live(s, o) + (change.tombstone ? 0 : 1));
-        long from = o + Node.HEADER_BYTES;
-        long to = p + Node.HEADER_BYTES;
+        IndexNode.writeHeader(t, p, IndexNode.LEAF, 1, count + 1, used + 2 + entryBytes, prefix);
+        IndexNode.stamp(t, p, nodes.stamp());
+        IndexNode.live(t, p, IndexNode.live(s, o) + (change.tombstone ? 0 : 1));
+        long from = o + IndexNode.HEADER_BYTES;
+        long to = p + IndexNode.HEADER_BYTES;
         for (int j = 0; j < i; j++) {
             short slot = s.get(IndexMemory.SHORT, from + 2L * j);
             t.set(IndexMemory.SHORT, to + 2L * j, (short) (slot + 2));
         }
-        long entryAt = Node.entryAt(s, o, i) - o;
+        long entryAt = IndexNode.entryAt(s, o, i) - o;
         t.set(IndexMemory.SHORT, to + 2L * i, (short) (entryAt + 2));
         for (int j = i; j < count; j++) {
             short slot = s.get(IndexMemory.SHORT, from + 2L * j);
             t.set(IndexMemory.SHORT, to + 2L * (j + 1), (short) (slot + 2 + entryBytes));
         }
-        long bodyAt = Node.HEADER_BYTES + 2L * count;
+        long bodyAt = IndexNode.HEADER_BYTES + 2L * count;
         MemorySegment.copy(s, o + bodyAt, t, p + bodyAt + 2, entryAt - bodyAt);
         int suffix = change.key.length - prefix;
         long at = LeafEntries.putVarint(t, p + entryAt + 2, suffix);
@@ -336,7 +336,7 @@ public final class KeyIndex implements AutoCloseable {
 
     /** The general case: the leaf needs another prefix, or is full and may have to be split. */
     private int rebuildLeaf(int ref, MemorySegment s, long o, int i, boolean known) {
-        int count = Node.count(s, o);
+        int count = IndexNode.count(s, o);
         leafEntries.clear();
         leafEntries.addAll(s, o, 0, i);
         leafEntries.add(change.key, record.copy());

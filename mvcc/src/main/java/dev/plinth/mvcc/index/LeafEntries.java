@@ -42,18 +42,18 @@ final class LeafEntries {
     /** Appends entries {@code [from, to)} of the leaf at offset {@code o} of slab {@code s}. */
     void addAll(MemorySegment s, long o, int from, int to) {
         for (int i = from; i < to; i++) {
-            long entry = Node.entryAt(s, o, i);
-            long record = Node.recordAt(s, entry);
-            byte[] bytes = new byte[(int) (Node.entryAt(s, o, i + 1) - record)];
+            long entry = IndexNode.entryAt(s, o, i);
+            long record = IndexNode.recordAt(s, entry);
+            byte[] bytes = new byte[(int) (IndexNode.entryAt(s, o, i + 1) - record)];
             MemorySegment.copy(s, IndexMemory.BYTE, record, bytes, 0, bytes.length);
-            add(Node.keyOf(s, o, i), bytes);
+            add(IndexNode.keyOf(s, o, i), bytes);
         }
     }
 
     /** Size of a leaf with entries {@code [from, to)}. */
     int leafBytes(int from, int to) {
         int prefix = prefix(from, to);
-        int bytes = Node.HEADER_BYTES + prefix;
+        int bytes = IndexNode.HEADER_BYTES + prefix;
         for (int i = from; i < to; i++) {
             int suffix = keys[i].length - prefix;
             bytes += RecordBuffer.varintSize(suffix) + suffix + records[i].length;
@@ -86,15 +86,15 @@ final class LeafEntries {
         int ref = memory.allocate(used);
         MemorySegment s = memory.slab(ref);
         long o = IndexMemory.offset(ref);
-        Node.writeHeader(s, o, Node.LEAF, shift, to - from, used, prefix);
-        Node.stamp(s, o, stamp);
-        long slots = o + Node.HEADER_BYTES;
+        IndexNode.writeHeader(s, o, IndexNode.LEAF, shift, to - from, used, prefix);
+        IndexNode.stamp(s, o, stamp);
+        long slots = o + IndexNode.HEADER_BYTES;
         long at = slots + ((long) (to - from) << shift);
         MemorySegment.copy(keys[from], 0, s, IndexMemory.BYTE, at, prefix);
         at += prefix;
         int live = 0;
         for (int i = from; i < to; i++) {
-            Node.slot(s, slots, shift, i - from, (int) (at - o));
+            IndexNode.slot(s, slots, shift, i - from, (int) (at - o));
             byte[] key = keys[i];
             byte[] record = records[i];
             at = putVarint(s, at, key.length - prefix);
@@ -104,7 +104,7 @@ final class LeafEntries {
             at += record.length;
             live += (record[0] & RecordCursor.TOMBSTONE) == 0 ? 1 : 0;
         }
-        Node.live(s, o, live);
+        IndexNode.live(s, o, live);
         return ref;
     }
 

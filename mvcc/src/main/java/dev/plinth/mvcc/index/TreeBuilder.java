@@ -69,7 +69,7 @@ final class TreeBuilder {
         byte[] first = leaf.key(0);
         int prefix = Math.max(0, Arrays.mismatch(first, key));
         long keys = leafKeyBytes + key.length + RecordBuffer.varintSize(key.length);
-        return Node.HEADER_BYTES
+        return IndexNode.HEADER_BYTES
                 + prefix
                 + keys
                 - (long) prefix * entries

@@ -34,7 +34,7 @@ final class TreeNodes {
 
     /** Removes a node from the tree. If it was published, readers may still be using it. */
     void release(int ref) {
-        if (Node.stamp(memory.slab(ref), IndexMemory.offset(ref)) == stamp) {
+        if (IndexNode.stamp(memory.slab(ref), IndexMemory.offset(ref)) == stamp) {
             memory.free(ref);
         } else {
             retired.add(ref);
@@ -42,11 +42,11 @@ final class TreeNodes {
     }
 
     int liveOf(int ref) {
-        return Node.live(memory.slab(ref), IndexMemory.offset(ref));
+        return IndexNode.live(memory.slab(ref), IndexMemory.offset(ref));
     }
 
     int usedOf(int ref) {
-        return Node.used(memory.slab(ref), IndexMemory.offset(ref));
+        return IndexNode.used(memory.slab(ref), IndexMemory.offset(ref));
     }
 
     /**
@@ -57,23 +57,23 @@ final class TreeNodes {
      */
     int patchBranch(int ref, MemorySegment s, long o, int i, int child) {
         int live = liveOf(child);
-        int delta = live - Node.childLive(s, o, i);
-        if (Node.stamp(s, o) == stamp) {
-            Node.child(s, o, i, child);
-            Node.childLive(s, o, i, live);
-            Node.live(s, o, Node.live(s, o) + delta);
+        int delta = live - IndexNode.childLive(s, o, i);
+        if (IndexNode.stamp(s, o) == stamp) {
+            IndexNode.child(s, o, i, child);
+            IndexNode.childLive(s, o, i, live);
+            IndexNode.live(s, o, IndexNode.live(s, o) + delta);
             return ref;
         }
-        int used = Node.used(s, o);
+        int used = IndexNode.used(s, o);
         int copy = memory.allocate(used);
         MemorySegment t = memory.slab(copy);
         long p = IndexMemory.offset(copy);
         // Without the first four bytes, which contain the size of each block.
         MemorySegment.copy(s, o + 4, t, p + 4, used - 4);
-        Node.stamp(t, p, stamp);
-        Node.child(t, p, i, child);
-        Node.childLive(t, p, i, live);
-        Node.live(t, p, Node.live(t, p) + delta);
+        IndexNode.stamp(t, p, stamp);
+        IndexNode.child(t, p, i, child);
+        IndexNode.childLive(t, p, i, live);
+        IndexNode.live(t, p, IndexNode.live(t, p) + delta);
         release(ref);
         return copy;
     }

@@ -287,11 +287,6 @@ public final class PageFile implements AutoCloseable {
                 options.verifyKeyOrder());
     }
 
-    /** The mapped bytes, accessible only while {@code scope} is open. */
-    public MemorySegment scoped(Arena scope) {
-        return mapping.segment(scope);
-    }
-
     /** The current mapping. */
     public Mapping mapping() {
         return mapping;

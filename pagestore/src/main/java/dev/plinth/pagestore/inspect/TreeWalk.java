@@ -7,7 +7,6 @@ import dev.plinth.pagestore.format.Bytes;
 import dev.plinth.pagestore.format.LeafPage;
 import dev.plinth.pagestore.format.PageHeader;
 import java.lang.foreign.MemorySegment;
-import java.util.Arrays;
 import java.util.Locale;
 import java.util.function.Consumer;
 
@@ -137,12 +136,6 @@ final class TreeWalk {
         byte[] key() {
             return Bytes.copy(
                     map, LeafPage.keyOffset(map, element), LeafPage.keySize(map, element));
-        }
-
-        boolean keyStartsWith(byte[] prefix) {
-            byte[] key = key();
-            return key.length >= prefix.length
-                    && Arrays.equals(key, 0, prefix.length, prefix, 0, prefix.length);
         }
 
         Root bucketRoot() {

@@ -19,8 +19,8 @@ import org.jspecify.annotations.Nullable;
 /**
  * The tree of one bucket, as one transaction sees it. In a read transaction, it consists only of
  * committed pages, and any thread may search it. In a write transaction, pages on the path to a
- * change are loaded into {@link Node}s, while the rest stays in the mapping. Only the transaction's
- * thread may then use the tree.
+ * change are loaded into {@link PageNode}s, while the rest stays in the mapping. Only the
+ * transaction's thread may then use the tree.
  *
  * <p>Search keys are arrays with a separate length, so that callers can reuse a buffer.
  */
@@ -38,18 +38,18 @@ public final class BucketTree {
     private long inlineOffset;
     private long sequence;
     private double fillPercent = DEFAULT_FILL_PERCENT;
-    private @Nullable Node root;
+    private @Nullable PageNode root;
 
     /** Open nested buckets, sorted by name. A commit visits them in this order. */
     private final TreeMap<byte[], BucketTree> openChildren = new TreeMap<>(Arrays::compareUnsigned);
 
     /** Leaves with deleted elements, and branches that lost children. */
-    private final List<Node> unbalanced = new ArrayList<>();
+    private final List<PageNode> unbalanced = new ArrayList<>();
 
     /**
      * The last leaf, once something was added there. Appending then needs no search from the root.
      */
-    private @Nullable Node rightmost;
+    private @Nullable PageNode rightmost;
 
     /** Counts changes, so that cursors know when to find their position again. */
     private int changes;
@@ -103,7 +103,7 @@ public final class BucketTree {
 
     private static BucketTree created(Pages pages, NodeSpace space) {
         BucketTree tree = new BucketTree(pages, space, INLINE, 0, 0);
-        tree.root = Node.empty(space, true);
+        tree.root = PageNode.empty(space, true);
         return tree;
     }
 
@@ -142,7 +142,7 @@ public final class BucketTree {
         return changes;
     }
 
-    @Nullable Node root() {
+    @Nullable PageNode root() {
         return root;
     }
 
@@ -163,10 +163,10 @@ public final class BucketTree {
         return space;
     }
 
-    Node rootNode() {
-        Node node = root;
+    PageNode rootNode() {
+        PageNode node = root;
         if (node == null) {
-            node = Node.read(space(), rootPage, rootOffset(), null);
+            node = PageNode.read(space(), rootPage, rootOffset(), null);
             root = node;
         }
         return node;
@@ -186,13 +186,13 @@ public final class BucketTree {
 
     /** Finds a key in a tree that may have nodes. Null if it does not exist. */
     public @Nullable Entry find(byte[] key, int keyLength) {
-        Node node = root;
+        PageNode node = root;
         if (node == null) {
             return committedEntry(findElement(key, keyLength));
         }
         while (!node.isLeaf()) {
             int index = node.searchChild(key, keyLength);
-            Node child = node.childNode(index);
+            PageNode child = node.childNode(index);
             if (child == null) {
                 long page = pages.locate(node.child(index));
                 return committedEntry(TreeSearch.find(pages, page, key, keyLength));
@@ -216,7 +216,7 @@ public final class BucketTree {
                 LeafPage.isBucket(map, element));
     }
 
-    private static Entry entry(Node node, int index) {
+    private static Entry entry(PageNode node, int index) {
         long place = node.place(index);
         return new Entry(
                 node.space.segment(place),
@@ -244,7 +244,7 @@ public final class BucketTree {
      * Inserts or replaces an element and copies its bytes. The caller must check sizes and flags.
      */
     public void put(byte[] key, int keyLength, MemorySegment value, boolean isBucket) {
-        Node leaf = leafFor(key, keyLength);
+        PageNode leaf = leafFor(key, keyLength);
         int valueSize = (int) value.byteSize();
         long place = space().arena.reserve((long) keyLength + valueSize);
         MemorySegment target = space().arena.segment(place);
@@ -256,7 +256,7 @@ public final class BucketTree {
 
     /** Like the method above, with the value in an array. */
     public void put(byte[] key, int keyLength, byte[] value, boolean isBucket) {
-        Node leaf = leafFor(key, keyLength);
+        PageNode leaf = leafFor(key, keyLength);
         long place = space().arena.reserve((long) keyLength + value.length);
         MemorySegment target = space().arena.segment(place);
         long offset = ByteArena.offset(place);
@@ -267,9 +267,9 @@ public final class BucketTree {
     }
 
     private void place(
-            Node leaf, byte[] key, int keyLength, long place, int valueSize, boolean isBucket) {
+            PageNode leaf, byte[] key, int keyLength, long place, int valueSize, boolean isBucket) {
         int last = leaf.count() - 1;
-        // A key after the last one needs no search. As in Node.search, negative means new.
+        // A key after the last one needs no search. As in PageNode.search, negative means new.
         int index =
                 last >= 0 && leaf.compareKey(last, key, keyLength) < 0
                         ? -(last + 1) - 1
@@ -281,19 +281,19 @@ public final class BucketTree {
 
     /** Whether the key belongs to a bucket or a value, or does not exist. */
     public Kind kindOf(byte[] key, int keyLength) {
-        Node hint = rightmost;
+        PageNode hint = rightmost;
         if (hint != null
                 && hint.count() > 0
                 && hint.compareKey(hint.count() - 1, key, keyLength) < 0) {
             return Kind.MISSING;
         }
-        Node node = root;
+        PageNode node = root;
         if (node == null) {
             return kindOfElement(findElement(key, keyLength));
         }
         while (!node.isLeaf()) {
             int index = node.searchChild(key, keyLength);
-            Node child = node.childNode(index);
+            PageNode child = node.childNode(index);
             if (child == null) {
                 long page = pages.locate(node.child(index));
                 return kindOfElement(TreeSearch.find(pages, page, key, keyLength));
@@ -326,7 +326,7 @@ public final class BucketTree {
         if (kindOf(key, keyLength) == Kind.MISSING) {
             return;
         }
-        Node leaf = leafFor(key, keyLength);
+        PageNode leaf = leafFor(key, keyLength);
         int index = leaf.search(key, keyLength);
         if (index < 0) {
             throw pages.corrupted(leaf.page, "keys are out of order across pages");
@@ -336,14 +336,14 @@ public final class BucketTree {
         changes++;
     }
 
-    private Node leafFor(byte[] key, int keyLength) {
-        Node hint = rightmost;
+    private PageNode leafFor(byte[] key, int keyLength) {
+        PageNode hint = rightmost;
         if (hint != null
                 && hint.count() > 0
                 && hint.compareKey(hint.count() - 1, key, keyLength) <= 0) {
             return hint;
         }
-        Node node = rootNode();
+        PageNode node = rootNode();
         boolean right = true;
         int depth = 0;
         while (!node.isLeaf()) {
@@ -361,7 +361,7 @@ public final class BucketTree {
     }
 
     /** Makes the commit check whether the node is now too small. */
-    void setUnbalanced(Node node) {
+    void setUnbalanced(PageNode node) {
         if (!node.unbalanced) {
             node.unbalanced = true;
             unbalanced.add(node);
@@ -373,8 +373,8 @@ public final class BucketTree {
         changes++;
     }
 
-    List<Node> takeUnbalanced() {
-        List<Node> taken = new ArrayList<>(unbalanced);
+    List<PageNode> takeUnbalanced() {
+        List<PageNode> taken = new ArrayList<>(unbalanced);
         unbalanced.clear();
         rightmost = null;
         return taken;
@@ -475,7 +475,7 @@ public final class BucketTree {
 
     /** Frees the pages of the committed tree, except those that a merge has already freed. */
     void freePages(PageSink sink) {
-        Node node = root;
+        PageNode node = root;
         if (node != null) {
             freeNode(node, sink, 0);
         } else if (rootPage != INLINE) {
@@ -484,7 +484,7 @@ public final class BucketTree {
         rootPage = INLINE;
     }
 
-    private void freeNode(Node node, PageSink sink, int depth) {
+    private void freeNode(PageNode node, PageSink sink, int depth) {
         if (depth > Pages.DEPTH_MAX) {
             throw TreeSearch.tooDeep(pages, node.page * pages.pageSize());
         }
@@ -494,7 +494,7 @@ public final class BucketTree {
         }
         if (!node.isLeaf()) {
             for (int i = 0; i < node.count(); i++) {
-                Node child = node.childNode(i);
+                PageNode child = node.childNode(i);
                 if (child != null) {
                     freeNode(child, sink, depth + 1);
                 } else {

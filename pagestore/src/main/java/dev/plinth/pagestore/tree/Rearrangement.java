@@ -36,7 +36,7 @@ public final class Rearrangement {
             return 0;
         }
         long moved = 0;
-        Node node = tree.root();
+        PageNode node = tree.root();
         if (node == null) {
             if (!placeable.test(pages.runLength(pages.locate(tree.rootPage())))) {
                 return 0;
@@ -69,10 +69,10 @@ public final class Rearrangement {
         if (tree.isInline() || tree.rootNode().isLeaf()) {
             return 0;
         }
-        Node parent = tree.rootNode();
+        PageNode parent = tree.rootNode();
         int index = parent.searchChild(key, key.length);
         for (int depth = 0; !isUnchangedLeaf(parent, index); depth++) {
-            Node child = parent.childNode(index);
+            PageNode child = parent.childNode(index);
             if (child != null && child.isLeaf()) {
                 return 0;
             }
@@ -87,9 +87,9 @@ public final class Rearrangement {
                 return 0;
             }
         }
-        Node left = parent.readChild(index);
+        PageNode left = parent.readChild(index);
         for (int i = 1; i < leaves; i++) {
-            Node right = parent.readChild(index + 1);
+            PageNode right = parent.readChild(index + 1);
             left.takeOver(right);
             parent.remove(index + 1);
             Rebalance.drop(right, sink);
@@ -99,7 +99,7 @@ public final class Rearrangement {
         return leaves;
     }
 
-    private boolean isUnchangedLeaf(Node parent, int index) {
+    private boolean isUnchangedLeaf(PageNode parent, int index) {
         return parent.childNode(index) == null
                 && PageHeader.isLeaf(pages.map(), pages.locate(parent.child(index)));
     }

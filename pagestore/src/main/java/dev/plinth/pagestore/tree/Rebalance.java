@@ -24,20 +24,20 @@ final class Rebalance {
     }
 
     static void run(BucketTree tree, PageSink sink) {
-        List<Node> nodes = tree.takeUnbalanced();
+        List<PageNode> nodes = tree.takeUnbalanced();
         if (nodes.isEmpty()) {
             return;
         }
-        nodes.sort(Node::compareNames);
+        nodes.sort(PageNode::compareNames);
         Rebalance rebalance = new Rebalance(tree, sink);
-        for (Node node : nodes) {
+        for (PageNode node : nodes) {
             if (!node.dropped) {
                 rebalance.visit(node);
             }
         }
     }
 
-    private void visit(Node node) {
+    private void visit(PageNode node) {
         if (!node.unbalanced) {
             return;
         }
@@ -47,7 +47,7 @@ final class Rebalance {
         if (node.serializedBytes() > thresholdBytes && node.count() > keysMin) {
             return;
         }
-        Node parent = node.parent;
+        PageNode parent = node.parent;
         if (parent == null) {
             collapseRoot(node);
         } else if (node.count() == 0) {
@@ -60,19 +60,19 @@ final class Rebalance {
         }
     }
 
-    private void collapseRoot(Node node) {
+    private void collapseRoot(PageNode node) {
         if (!node.isLeaf() && node.count() == 1) {
-            Node child = node.readChild(0);
+            PageNode child = node.readChild(0);
             node.becomeOnlyChild(child);
             drop(child, sink);
         }
     }
 
-    private void mergeWithSibling(Node parent, Node node) {
+    private void mergeWithSibling(PageNode parent, PageNode node) {
         int index = parent.indexOf(node);
         int leftIndex = index == 0 ? 0 : index - 1;
-        Node left = parent.readChild(leftIndex);
-        Node right = parent.readChild(leftIndex + 1);
+        PageNode left = parent.readChild(leftIndex);
+        PageNode right = parent.readChild(leftIndex + 1);
         if (left.isLeaf() != right.isLeaf()) {
             throw tree.pages.corrupted(right.page, "leaf and branch are siblings");
         }
@@ -80,14 +80,14 @@ final class Rebalance {
         removeFrom(parent, leftIndex + 1, right);
     }
 
-    private void removeFrom(Node parent, int index, Node child) {
+    private void removeFrom(PageNode parent, int index, PageNode child) {
         parent.remove(index);
         parent.unbalanced = true;
         drop(child, sink);
     }
 
     /** Discards a node that is empty or whose elements were moved to another node. */
-    static void drop(Node node, PageSink sink) {
+    static void drop(PageNode node, PageSink sink) {
         node.dropped = true;
         if (node.page != 0) {
             sink.free(node.page, node.pages);

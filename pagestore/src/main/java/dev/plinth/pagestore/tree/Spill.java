@@ -31,7 +31,7 @@ final class Spill {
         for (Map.Entry<byte[], BucketTree> child : tree.openChildren().entrySet()) {
             spillChild(tree, child.getKey(), child.getValue(), sink);
         }
-        Node root = tree.root();
+        PageNode root = tree.root();
         if (root != null) { // otherwise, this tree has not changed
             tree.setRoot(new Spill(tree, tree.space(), sink).spillRoot(root));
         }
@@ -58,7 +58,7 @@ final class Spill {
      * page.
      */
     private static boolean isInlineable(BucketTree tree) {
-        Node root = tree.root();
+        PageNode root = tree.root();
         if (root == null || !root.isLeaf()) {
             return false;
         }
@@ -74,7 +74,7 @@ final class Spill {
     }
 
     private static MemorySegment inlineValue(BucketTree tree) {
-        Node root = tree.rootNode();
+        PageNode root = tree.rootNode();
         long bytes = BucketHeader.SIZE + root.serializedBytes();
         ByteArena arena = tree.space().arena;
         long place = arena.reserve(bytes);
@@ -84,8 +84,8 @@ final class Spill {
         return value;
     }
 
-    private long spillRoot(Node root) {
-        Node top = root;
+    private long spillRoot(PageNode root) {
+        PageNode top = root;
         while (true) {
             spillChildren(top);
             int[] ends = split.pieces(top);
@@ -93,19 +93,19 @@ final class Spill {
                 release(top);
                 return write(top, 0, top.count());
             }
-            Node newRoot = Node.empty(space, false);
+            PageNode newRoot = PageNode.empty(space, false);
             newRoot.openGap(0, ends.length);
             writePieces(top, ends, newRoot, 0);
             top = newRoot;
         }
     }
 
-    private void spillChildren(Node node) {
+    private void spillChildren(PageNode node) {
         if (node.isLeaf()) {
             return;
         }
         for (int i = 0; i < node.count(); i++) {
-            Node child = node.childNode(i);
+            PageNode child = node.childNode(i);
             if (child != null) {
                 i += spillInto(node, i, child) - 1;
             }
@@ -117,7 +117,7 @@ final class Spill {
      *
      * @return number of pieces
      */
-    private int spillInto(Node parent, int index, Node child) {
+    private int spillInto(PageNode parent, int index, PageNode child) {
         spillChildren(child);
         int[] ends = split.pieces(child);
         if (ends.length > 1) {
@@ -127,7 +127,7 @@ final class Spill {
         return ends.length;
     }
 
-    private void writePieces(Node node, int[] ends, Node parent, int index) {
+    private void writePieces(PageNode node, int[] ends, PageNode parent, int index) {
         release(node);
         if (ends.length > 1) {
             space.counters.splits += ends.length - 1;
@@ -146,14 +146,14 @@ final class Spill {
         }
     }
 
-    private void release(Node node) {
+    private void release(PageNode node) {
         if (node.page != 0) {
             sink.free(node.page, node.pages);
             node.page = 0;
         }
     }
 
-    private long write(Node node, int from, int to) {
+    private long write(PageNode node, int from, int to) {
         long bytes = split.serializedBytes(node, from, to);
         if (to - from >= PageHeader.COUNT_MAX) {
             throw new IllegalStateException("inode overflow: " + (to - from));

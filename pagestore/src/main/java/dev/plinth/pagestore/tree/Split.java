@@ -24,7 +24,7 @@ final class Split {
     }
 
     /** The ends (exclusive) of the pieces, in order. The last one is the node's element count. */
-    int[] pieces(Node node) {
+    int[] pieces(PageNode node) {
         int count = node.count();
         int[] ends = new int[1];
         int pieces = 0;
@@ -58,7 +58,7 @@ final class Split {
     }
 
     /** Size of the elements {@code [from, to)} as one page. */
-    long serializedBytes(Node node, int from, int to) {
+    long serializedBytes(PageNode node, int from, int to) {
         if (from == 0 && to == node.count()) {
             return node.serializedBytes();
         }

@@ -26,7 +26,7 @@ public final class TreeCursor {
     private final Pages pages;
     private final MemorySegment map;
 
-    private @Nullable Node[] nodes = new @Nullable Node[6];
+    private @Nullable PageNode[] nodes = new @Nullable PageNode[6];
     private long[] offsets = new long[6];
     private int[] indexes = new int[6];
     private int depth;
@@ -85,7 +85,7 @@ public final class TreeCursor {
         pushRoot();
         while (!isLeaf(depth - 1)) {
             int top = depth - 1;
-            Node node = nodes[top];
+            PageNode node = nodes[top];
             indexes[top] =
                     node != null
                             ? node.searchChild(target, length)
@@ -93,7 +93,7 @@ public final class TreeCursor {
             pushChild();
         }
         int top = depth - 1;
-        Node node = nodes[top];
+        PageNode node = nodes[top];
         int index =
                 node != null
                         ? node.search(target, length)
@@ -230,11 +230,11 @@ public final class TreeCursor {
         depth = 0;
         stepsInLeaf = 0;
         onElement = false;
-        Node root = tree.root();
+        PageNode root = tree.root();
         push(root, root == null ? tree.rootOffset() : 0);
     }
 
-    private void push(@Nullable Node node, long offset) {
+    private void push(@Nullable PageNode node, long offset) {
         if (depth == offsets.length) {
             if (depth >= Pages.DEPTH_MAX) {
                 throw TreeSearch.tooDeep(pages, offset);
@@ -251,13 +251,13 @@ public final class TreeCursor {
 
     private void pushChild() {
         int top = depth - 1;
-        Node node = nodes[top];
+        PageNode node = nodes[top];
         if (node == null) {
             long element = BranchPage.element(offsets[top], indexes[top]);
             push(null, pages.locate(BranchPage.child(map, element)));
             return;
         }
-        Node child = node.childNode(indexes[top]);
+        PageNode child = node.childNode(indexes[top]);
         push(child, child != null ? 0 : pages.locate(node.child(indexes[top])));
     }
 
@@ -275,12 +275,12 @@ public final class TreeCursor {
     }
 
     private boolean isLeaf(int level) {
-        Node node = nodes[level];
+        PageNode node = nodes[level];
         return node != null ? node.isLeaf() : PageHeader.isLeaf(map, offsets[level]);
     }
 
     private int count(int level) {
-        Node node = nodes[level];
+        PageNode node = nodes[level];
         return node != null ? node.count() : PageHeader.count(map, offsets[level]);
     }
 
@@ -298,13 +298,13 @@ public final class TreeCursor {
 
     /** The memory that contains the key and the value. */
     public MemorySegment segment() {
-        Node node = nodes[depth - 1];
+        PageNode node = nodes[depth - 1];
         return node != null ? node.space.segment(node.place(indexes[depth - 1])) : map;
     }
 
     public long keyOffset() {
         int top = depth - 1;
-        Node node = nodes[top];
+        PageNode node = nodes[top];
         return node != null
                 ? NodeSpace.offset(node.place(indexes[top]))
                 : LeafPage.keyOffset(map, element);
@@ -312,7 +312,7 @@ public final class TreeCursor {
 
     public int keySize() {
         int top = depth - 1;
-        Node node = nodes[top];
+        PageNode node = nodes[top];
         return node != null ? node.keySize(indexes[top]) : LeafPage.keySize(map, element);
     }
 
@@ -322,13 +322,13 @@ public final class TreeCursor {
 
     public int valueSize() {
         int top = depth - 1;
-        Node node = nodes[top];
+        PageNode node = nodes[top];
         return node != null ? node.valueSize(indexes[top]) : LeafPage.valueSize(map, element);
     }
 
     public boolean isBucket() {
         int top = depth - 1;
-        Node node = nodes[top];
+        PageNode node = nodes[top];
         return node != null ? node.isBucket(indexes[top]) : LeafPage.isBucket(map, element);
     }
 

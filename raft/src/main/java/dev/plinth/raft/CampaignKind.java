@@ -1,7 +1,7 @@
 package dev.plinth.raft;
 
 /** Why a member asks for votes. */
-enum Campaign {
+enum CampaignKind {
     /** A pre-vote: find out whether we would win, before we disturb anyone with a higher term. */
     PRE_ELECTION,
     /** A real election. */

@@ -35,7 +35,7 @@ import java.nio.ByteOrder;
  *
  * <p>There are no gaps between entries, so an entry ends where the next one starts.
  */
-final class Node {
+final class IndexNode {
     static final int LEAF = 1;
     static final int BRANCH = 2;
     static final int HEADER_BYTES = 28;
@@ -53,7 +53,7 @@ final class Node {
     private static final VarHandle ARRAY_LONG_BIG_ENDIAN =
             MethodHandles.byteArrayViewVarHandle(long[].class, ByteOrder.BIG_ENDIAN);
 
-    private Node() {}
+    private IndexNode() {}
 
     static void writeHeader(
             MemorySegment s, long o, int kind, int slotShift, int count, int used, int prefix) {

@@ -1,33 +1,33 @@
-package dev.plinth.raft;
+package dev.plinth.raft.encoding;
 
 /**
  * Varint encoding of protobuf on plain arrays. Writers return the position after what they wrote.
  * Sizes are exact, so a caller needs only one allocation.
  */
-final class Wire {
-    static final int VARINT = 0;
-    static final int FIXED64 = 1;
-    static final int LENGTH_DELIMITED = 2;
-    static final int FIXED32 = 5;
+public final class Wire {
+    public static final int VARINT = 0;
+    public static final int FIXED64 = 1;
+    public static final int LENGTH_DELIMITED = 2;
+    public static final int FIXED32 = 5;
 
     private Wire() {}
 
     /** Each byte holds 7 bits: the number of significant bits (at least 1) / 7, rounded up. */
-    static int varintSize(long value) {
+    public static int varintSize(long value) {
         return (70 - Long.numberOfLeadingZeros(value | 1)) / 7;
     }
 
     /** Size of a field with a one-byte tag (field numbers up to 15) and a varint. */
-    static int fieldSize(long value) {
+    public static int fieldSize(long value) {
         return 1 + varintSize(value);
     }
 
     /** Size of a field with a one-byte tag, a length and that many bytes. */
-    static int lengthDelimitedSize(int length) {
+    public static int lengthDelimitedSize(int length) {
         return 1 + varintSize(length) + length;
     }
 
-    static int putVarint(byte[] dst, int pos, long value) {
+    public static int putVarint(byte[] dst, int pos, long value) {
         while ((value & ~0x7fL) != 0) {
             dst[pos++] = (byte) (value | 0x80);
             value >>>= 7;
@@ -36,20 +36,22 @@ final class Wire {
         return pos;
     }
 
-    static int putField(byte[] dst, int pos, int field, long value) {
+    public static int putField(byte[] dst, int pos, int field, long value) {
         dst[pos] = (byte) (field << 3);
         return putVarint(dst, pos + 1, value);
     }
 
     /** Writes the tag and length of a length-delimited field. The content must follow. */
-    static int putLength(byte[] dst, int pos, int field, int length) {
+    public static int putLength(byte[] dst, int pos, int field, int length) {
         dst[pos] = (byte) (field << 3 | LENGTH_DELIMITED);
         return putVarint(dst, pos + 1, length);
     }
 
-    static int putBytes(byte[] dst, int pos, int field, Bytes value) {
-        pos = putLength(dst, pos, field, value.length());
-        System.arraycopy(value.array(), value.offset(), dst, pos, value.length());
-        return pos + value.length();
+    /** Writes a length-delimited field with {@code length} bytes of {@code value}. */
+    public static int putBytes(
+            byte[] dst, int pos, int field, byte[] value, int offset, int length) {
+        pos = putLength(dst, pos, field, length);
+        System.arraycopy(value, offset, dst, pos, length);
+        return pos + length;
     }
 }

@@ -8,11 +8,11 @@ import org.jspecify.annotations.Nullable;
  * the TLA+ model of raft. The model has no pre-votes, so we do not report them. It treats
  * heartbeats as appends without entries.
  */
-final class Tracing {
+final class NodeTracing {
     private final Raft raft;
     private final @Nullable RaftTracer tracer;
 
-    Tracing(Raft raft, @Nullable RaftTracer tracer) {
+    NodeTracing(Raft raft, @Nullable RaftTracer tracer) {
         this.raft = raft;
         this.tracer = tracer;
     }

@@ -1,24 +1,21 @@
-package dev.plinth.raft;
+package dev.plinth.raft.encoding;
 
+import java.nio.charset.StandardCharsets;
 import java.util.Locale;
 
 /** Text in double quotes with Go's escape sequences, as etcd's raft logs show opaque bytes. */
-final class Quoted {
+public final class Quoted {
     private Quoted() {}
 
-    static String text(Bytes bytes) {
-        StringBuilder out = new StringBuilder(bytes.length() + 2).append('"');
-        for (int i = 0; i < bytes.length(); ) {
+    public static String text(byte[] bytes) {
+        StringBuilder out = new StringBuilder(bytes.length + 2).append('"');
+        for (int i = 0; i < bytes.length; ) {
             int length = sequenceLength(bytes, i);
             if (length == 0) {
-                out.append(String.format(Locale.ROOT, "\\x%02x", bytes.get(i) & 0xff));
+                out.append(String.format(Locale.ROOT, "\\x%02x", bytes[i] & 0xff));
                 i++;
             } else {
-                append(
-                        out,
-                        Bytes.wrap(bytes.array(), bytes.offset() + i, length)
-                                .toUtf8()
-                                .codePointAt(0));
+                append(out, new String(bytes, i, length, StandardCharsets.UTF_8).codePointAt(0));
                 i += length;
             }
         }
@@ -64,15 +61,15 @@ final class Quoted {
     }
 
     /** Length of the valid UTF-8 sequence at a position; 0 if there is none. */
-    private static int sequenceLength(Bytes bytes, int at) {
-        int first = bytes.get(at) & 0xff;
+    private static int sequenceLength(byte[] bytes, int at) {
+        int first = bytes[at] & 0xff;
         int length = first < 0x80 ? 1 : (first >= 0xf0 ? 4 : (first >= 0xe0 ? 3 : 2));
-        if ((first >= 0x80 && (first < 0xc2 || first > 0xf4)) || at + length > bytes.length()) {
+        if ((first >= 0x80 && (first < 0xc2 || first > 0xf4)) || at + length > bytes.length) {
             return 0;
         }
         int c = length == 1 ? first : first & (0x7f >> length);
         for (int i = 1; i < length; i++) {
-            int next = bytes.get(at + i) & 0xff;
+            int next = bytes[at + i] & 0xff;
             if ((next & 0xc0) != 0x80) {
                 return 0;
             }

@@ -21,22 +21,22 @@ import org.jspecify.annotations.Nullable;
  *  nodes[i]      -                                   the child's node, if it is loaded
  * </pre>
  */
-final class Node {
+final class PageNode {
     private static final int SIZE_BITS = 31;
     private static final long SIZE_MASK = (1L << SIZE_BITS) - 1;
     private static final long BUCKET_BIT = 1L << (2 * SIZE_BITS);
     private static final long[] NO_CHILDREN = new long[0];
-    private static final @Nullable Node[] NO_NODES = new @Nullable Node[0];
+    private static final @Nullable PageNode[] NO_NODES = new @Nullable PageNode[0];
     private static final int FIRST_CAPACITY = 8;
 
     final NodeSpace space;
-    @Nullable Node parent;
+    @Nullable PageNode parent;
     private boolean leaf;
     private int count;
     private long[] places;
     private long[] sizes;
     private long[] children;
-    private @Nullable Node[] nodes;
+    private @Nullable PageNode[] nodes;
     private long dataBytes;
 
     /** The committed page that this node replaces; 0 if there is none. */
@@ -56,17 +56,17 @@ final class Node {
     /** The node was merged into a sibling or removed from its parent. */
     boolean dropped;
 
-    private Node(NodeSpace space, boolean leaf, int capacity) {
+    private PageNode(NodeSpace space, boolean leaf, int capacity) {
         this.space = space;
         this.leaf = leaf;
         this.places = new long[capacity];
         this.sizes = new long[capacity];
         this.children = leaf ? NO_CHILDREN : new long[capacity];
-        this.nodes = leaf ? NO_NODES : new @Nullable Node[capacity];
+        this.nodes = leaf ? NO_NODES : new @Nullable PageNode[capacity];
     }
 
-    static Node empty(NodeSpace space, boolean leaf) {
-        return new Node(space, leaf, FIRST_CAPACITY);
+    static PageNode empty(NodeSpace space, boolean leaf) {
+        return new PageNode(space, leaf, FIRST_CAPACITY);
     }
 
     /**
@@ -74,11 +74,11 @@ final class Node {
      *
      * @param page its id; 0 for an inline bucket
      */
-    static Node read(NodeSpace space, long page, long offset, @Nullable Node parent) {
+    static PageNode read(NodeSpace space, long page, long offset, @Nullable PageNode parent) {
         MemorySegment map = space.pages.map();
         boolean leaf = PageHeader.isLeaf(map, offset);
         int count = PageHeader.count(map, offset);
-        Node node = new Node(space, leaf, count + 2);
+        PageNode node = new PageNode(space, leaf, count + 2);
         node.parent = parent;
         node.page = page;
         node.pages = page == 0 ? 0 : PageHeader.overflow(map, offset) + 1;
@@ -140,7 +140,7 @@ final class Node {
         return children[index];
     }
 
-    @Nullable Node childNode(int index) {
+    @Nullable PageNode childNode(int index) {
         return nodes[index];
     }
 
@@ -161,7 +161,7 @@ final class Node {
         long result = bytes < pageSize ? 1 : 1 + (long) (bytes / (pageSize * fillPercent));
         if (!leaf) {
             for (int i = 0; i < count; i++) {
-                Node child = nodes[i];
+                PageNode child = nodes[i];
                 if (child != null) {
                     result += child.estimatePages(fillPercent);
                 }
@@ -215,7 +215,7 @@ final class Node {
     }
 
     /** The position of a child node in this branch. */
-    int indexOf(Node child) {
+    int indexOf(PageNode child) {
         int low = 0;
         int high = count - 1;
         while (low <= high) {
@@ -240,7 +240,7 @@ final class Node {
     }
 
     /** Compares two nodes of the same level by their first keys when loaded. */
-    static int compareNames(Node left, Node right) {
+    static int compareNames(PageNode left, PageNode right) {
         return Bytes.compare(
                 left.space.segment(left.nameInParent),
                 NodeSpace.offset(left.nameInParent),
@@ -251,8 +251,8 @@ final class Node {
     }
 
     /** The child's node. Loads it on first use. */
-    Node readChild(int index) {
-        Node child = nodes[index];
+    PageNode readChild(int index) {
+        PageNode child = nodes[index];
         if (child == null) {
             long childPage = children[index];
             child = read(space, childPage, space.pages.locate(childPage), this);
@@ -325,7 +325,7 @@ final class Node {
     }
 
     /** Appends all elements of the right sibling, and adopts its children. */
-    void takeOver(Node right) {
+    void takeOver(PageNode right) {
         assert leaf == right.leaf;
         ensureCapacity(count + right.count);
         System.arraycopy(right.places, 0, places, count, right.count);
@@ -340,7 +340,7 @@ final class Node {
     }
 
     /** Replaces this node's content with that of its only child. */
-    void becomeOnlyChild(Node child) {
+    void becomeOnlyChild(PageNode child) {
         leaf = child.leaf;
         count = child.count;
         places = child.places;
@@ -355,7 +355,7 @@ final class Node {
 
     private void adopt(int from, int to) {
         for (int i = from; i < to; i++) {
-            Node child = nodes[i];
+            PageNode child = nodes[i];
             if (child != null) {
                 child.parent = this;
             }
