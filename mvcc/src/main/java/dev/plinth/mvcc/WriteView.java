@@ -243,14 +243,16 @@ public final class WriteView implements ReadView {
 
     /**
      * Ends a transaction without changes. Abandons one with changes, unless {@link #end} was called
-     * before.
+     * before. If the database was opened with the deprecated options of release 0.1.0, this always
+     * ends the transaction, as it did then.
      */
     @Override
+    @SuppressWarnings("deprecation")
     public void close() {
         if (!open) {
             return;
         }
-        if (!changed()) {
+        if (!changed() || backend.hasOldCaller()) {
             end();
             return;
         }

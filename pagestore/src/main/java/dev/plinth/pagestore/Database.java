@@ -41,7 +41,6 @@ import org.jspecify.annotations.Nullable;
  * DatabaseException.Failed}. Reading continues to work.
  */
 public final class Database implements AutoCloseable {
-
     private final Options options;
     private final PageFile pageFile;
     private final ReaderRegistry readers = new ReaderRegistry();
@@ -56,6 +55,7 @@ public final class Database implements AutoCloseable {
 
     private volatile CommittedState state;
     private volatile boolean open = true;
+    private volatile boolean hasOldCaller;
     private volatile @Nullable Throwable failure;
 
     Database(PageFile pageFile, Meta meta, Options options) {
@@ -90,9 +90,20 @@ public final class Database implements AutoCloseable {
      * @deprecated use {@link #open(Disk, Path, Options)}
      */
     @Deprecated(since = "0.2.0")
-    @SuppressWarnings("InlineMeSuggester")
     public static Database open(Disk disk, Path path, dev.plinth.pagestore.Options options) {
-        return open(disk, path, options.current());
+        Database database = open(disk, path, options.current());
+        database.hasOldCaller = true;
+        return database;
+    }
+
+    /**
+     * Whether this was opened with the options of release 0.1.0.
+     *
+     * @deprecated only lets mvcc behave as such a program expects
+     */
+    @Deprecated(since = "0.2.0")
+    public boolean hasOldCaller() {
+        return hasOldCaller;
     }
 
     /** Finishes the opening. */

@@ -320,6 +320,16 @@ public final class Backend implements AutoCloseable {
         return generations.newest();
     }
 
+    /**
+     * See {@link Database#hasOldCaller}.
+     *
+     * @deprecated only for the store
+     */
+    @Deprecated(since = "0.2.0")
+    public boolean hasOldCaller() {
+        return database.hasOldCaller();
+    }
+
     /** Call this after appending a revision to the buffer. */
     public void revisionAppended() {
         pendingOperations.incrementAndGet();
