@@ -10,10 +10,12 @@ import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Locale;
+import java.util.Map;
 import java.util.Set;
 import java.util.TreeSet;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
+import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Test;
@@ -21,6 +23,7 @@ import org.junit.jupiter.api.Test;
 /** Checks house rules that the compiler cannot check, in the sources of all modules. */
 class TidyTest {
     private static final long FILE_BYTES_MAX = 1 << 20;
+    private static final int PACKAGE_CLASSES_MAX = 35;
     private static final Pattern LINK = Pattern.compile("\\]\\(([^)#\\s]*)(#[^)\\s]+)?[^)]*\\)");
     private static final Pattern HEADING = Pattern.compile("(?m)^#+ (.*)$");
     private static final Pattern PUBLIC_TYPE =
@@ -107,6 +110,23 @@ class TidyTest {
             }
         }
         assertThat(missing).isEmpty();
+    }
+
+    /** The two exceptions export more classes than the limit, and exported classes never move. */
+    @Test
+    void packagesAreSmall() {
+        Set<Path> exceptions =
+                Set.of(
+                        top.resolve("raft/src/main/java/dev/plinth/raft"),
+                        top.resolve("server/client/src/main/java/dev/plinth/client"));
+        Map<Path, Long> classes =
+                java("/src/").stream()
+                        .filter(file -> !file.endsWith("package-info.java"))
+                        .map(Path::getParent)
+                        .filter(folder -> !exceptions.contains(folder))
+                        .collect(Collectors.groupingBy(folder -> folder, Collectors.counting()));
+        classes.values().removeIf(count -> count <= PACKAGE_CLASSES_MAX);
+        assertThat(classes).isEmpty();
     }
 
     @Test
