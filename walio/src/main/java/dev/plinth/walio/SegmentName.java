@@ -1,5 +1,6 @@
 package dev.plinth.walio;
 
+import java.util.HexFormat;
 import java.util.Optional;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
@@ -35,11 +36,9 @@ public record SegmentName(long sequence, long firstIndex) {
     }
 
     public String fileName() {
-        return hex(sequence) + "-" + hex(firstIndex) + SUFFIX;
-    }
-
-    private static String hex(long value) {
-        String digits = Long.toHexString(value);
-        return "0".repeat(16 - digits.length()) + digits;
+        return HexFormat.of().toHexDigits(sequence)
+                + "-"
+                + HexFormat.of().toHexDigits(firstIndex)
+                + SUFFIX;
     }
 }

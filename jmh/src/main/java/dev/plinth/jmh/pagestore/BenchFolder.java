@@ -7,7 +7,7 @@ import java.util.Comparator;
 import java.util.stream.Stream;
 
 /** Creates folders for a benchmark's files on the disk to measure. */
-final class BenchFolder {
+public final class BenchFolder {
     private BenchFolder() {}
 
     static Path create(String name) throws IOException {
@@ -17,7 +17,7 @@ final class BenchFolder {
     }
 
     /** Deletes a folder and its contents, if it exists. */
-    static void delete(Path folder) throws IOException {
+    public static void delete(Path folder) throws IOException {
         if (Files.exists(folder)) {
             try (Stream<Path> files = Files.walk(folder)) {
                 for (Path file : files.sorted(Comparator.reverseOrder()).toList()) {

@@ -1,5 +1,6 @@
 package dev.plinth.jmh.walio;
 
+import dev.plinth.jmh.pagestore.BenchFolder;
 import dev.plinth.walio.WalOptions;
 import dev.plinth.walio.WriteAheadLog;
 import dev.plinth.walio.io.LinuxDisk;
@@ -9,7 +10,6 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.Arrays;
 import java.util.concurrent.TimeUnit;
-import java.util.stream.Stream;
 import org.openjdk.jmh.annotations.Benchmark;
 import org.openjdk.jmh.annotations.BenchmarkMode;
 import org.openjdk.jmh.annotations.Fork;
@@ -67,13 +67,7 @@ public class AppendBenchmark {
     @TearDown
     public void removeLog() throws IOException {
         log.close();
-        try (Stream<Path> files = Files.list(directory.resolve("wal"))) {
-            for (Path file : files.toList()) {
-                Files.delete(file);
-            }
-        }
-        Files.delete(directory.resolve("wal"));
-        Files.delete(directory);
+        BenchFolder.delete(directory);
     }
 
     private void append() throws IOException {

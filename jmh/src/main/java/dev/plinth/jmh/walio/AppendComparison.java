@@ -1,5 +1,6 @@
 package dev.plinth.jmh.walio;
 
+import dev.plinth.jmh.pagestore.BenchFolder;
 import dev.plinth.jmh.walio.WriteMethod.Kind;
 import dev.plinth.walio.WalOptions;
 import dev.plinth.walio.WriteAheadLog;
@@ -11,7 +12,6 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.Collections;
-import java.util.Comparator;
 import java.util.List;
 import java.util.Random;
 import java.util.concurrent.atomic.AtomicBoolean;
@@ -46,7 +46,7 @@ public final class AppendComparison {
         try {
             new AppendComparison(seconds).run(directory);
         } finally {
-            delete(directory);
+            BenchFolder.delete(directory);
         }
     }
 
@@ -160,13 +160,5 @@ public final class AppendComparison {
             thread.join();
         }
         return rate;
-    }
-
-    private static void delete(Path directory) throws IOException {
-        try (var files = Files.walk(directory)) {
-            for (Path file : files.sorted(Comparator.reverseOrder()).toList()) {
-                Files.delete(file);
-            }
-        }
     }
 }

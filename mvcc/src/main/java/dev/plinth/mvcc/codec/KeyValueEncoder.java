@@ -102,7 +102,7 @@ public final class KeyValueEncoder {
         return position + bytes.length;
     }
 
-    private static int putNumber(byte[] target, int at, int tag, long value) {
+    static int putNumber(byte[] target, int at, int tag, long value) {
         if (value == 0) {
             return at;
         }

@@ -8,9 +8,9 @@ public record LeaseRecord(long id, long ttlSeconds, long remainingTtlSeconds) {
     /** Encodes the record in canonical proto3. */
     public byte[] encode() {
         byte[] buffer = new byte[3 * (1 + 10)]; // for each field, a tag and a varint
-        int at = put(buffer, 0, 0x08, id);
-        at = put(buffer, at, 0x10, ttlSeconds);
-        at = put(buffer, at, 0x18, remainingTtlSeconds);
+        int at = KeyValueEncoder.putNumber(buffer, 0, 0x08, id);
+        at = KeyValueEncoder.putNumber(buffer, at, 0x10, ttlSeconds);
+        at = KeyValueEncoder.putNumber(buffer, at, 0x18, remainingTtlSeconds);
         return java.util.Arrays.copyOf(buffer, at);
     }
 
@@ -37,13 +37,5 @@ public record LeaseRecord(long id, long ttlSeconds, long remainingTtlSeconds) {
             }
         }
         return new LeaseRecord(id, ttl, remaining);
-    }
-
-    private static int put(byte[] target, int at, int tag, long value) {
-        if (value == 0) {
-            return at;
-        }
-        target[at] = (byte) tag;
-        return Bytes.putVarint(target, at + 1, value);
     }
 }

@@ -1,5 +1,7 @@
 package dev.plinth.nativebench.report;
 
+import static dev.plinth.report.HtmlPage.escape;
+
 import dev.plinth.nativebench.measure.BenchResult;
 import dev.plinth.nativebench.measure.Cell;
 import dev.plinth.nativebench.measure.DiskLoad;
@@ -80,10 +82,6 @@ public final class HtmlReport {
         } catch (IOException e) {
             throw new UncheckedIOException(e);
         }
-    }
-
-    private static String escape(String plain) {
-        return HtmlPage.escape(plain);
     }
 
     private void verdict() {

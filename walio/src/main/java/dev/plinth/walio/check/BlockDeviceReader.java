@@ -118,7 +118,7 @@ final class BlockDeviceReader {
         return system.text(path).map(String::strip).orElse("");
     }
 
-    private static String lastName(String path) {
+    static String lastName(String path) {
         return path.substring(path.lastIndexOf('/') + 1);
     }
 }

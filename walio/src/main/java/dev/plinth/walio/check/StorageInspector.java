@@ -52,7 +52,9 @@ public final class StorageInspector {
         Optional<BlockDevice> device = mount.flatMap(devices::below);
         Optional<Ext4Facts> ext4 = Optional.empty();
         if (kind == FileSystemKind.EXT4 && mount.isPresent()) {
-            String name = device.map(BlockDevice::name).orElse(lastName(mount.get().source()));
+            String name =
+                    device.map(BlockDevice::name)
+                            .orElse(BlockDeviceReader.lastName(mount.get().source()));
             ext4 = Optional.of(new Ext4Reader(system).read(path, mount.get(), name, kernel));
         }
         return new StorageFacts(
@@ -120,9 +122,5 @@ public final class StorageInspector {
             }
         }
         return kibibytes << 10;
-    }
-
-    private static String lastName(String path) {
-        return path.substring(path.lastIndexOf('/') + 1);
     }
 }

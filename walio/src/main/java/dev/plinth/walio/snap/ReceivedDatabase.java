@@ -6,6 +6,7 @@ import dev.plinth.walio.io.OpenFlag;
 import java.io.IOException;
 import java.lang.foreign.MemorySegment;
 import java.nio.file.Path;
+import java.util.HexFormat;
 
 /**
  * A database that is being received from the leader. It has a temporary name until it is complete,
@@ -51,7 +52,7 @@ public final class ReceivedDatabase implements AutoCloseable {
      */
     public void keep(long index) throws IOException {
         file.fsync();
-        Path target = directory.resolve(SnapshotDirectory.hex(index) + ".snap.db");
+        Path target = directory.resolve(HexFormat.of().toHexDigits(index) + ".snap.db");
         if (disk.exists(target)) {
             return;
         }

@@ -11,6 +11,7 @@ import java.lang.foreign.ValueLayout;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.Collections;
+import java.util.HexFormat;
 import java.util.List;
 import java.util.Optional;
 import java.util.function.Predicate;
@@ -23,6 +24,7 @@ import java.util.random.RandomGenerator;
  * loop: every call waits for the disk.
  */
 public final class SnapshotDirectory {
+    private static final HexFormat HEX = HexFormat.of();
     private static final System.Logger LOG = System.getLogger("dev.plinth.walio.snap");
     private static final String SNAP = ".snap";
     private static final String SNAP_DATABASE = ".snap.db";
@@ -99,7 +101,9 @@ public final class SnapshotDirectory {
             discard(temporary, e);
             throw e;
         }
-        disk.rename(temporary, directory.resolve(hex(term) + "-" + hex(index) + SNAP));
+        disk.rename(
+                temporary,
+                directory.resolve(HEX.toHexDigits(term) + "-" + HEX.toHexDigits(index) + SNAP));
         disk.syncDirectory(directory);
     }
 
@@ -185,7 +189,7 @@ public final class SnapshotDirectory {
 
     /** Path of the received database for an index. */
     public Path databasePath(long index) {
-        return directory.resolve(hex(index) + SNAP_DATABASE);
+        return directory.resolve(HEX.toHexDigits(index) + SNAP_DATABASE);
     }
 
     /** Replaces the member's database with a received one. Durable on return. */
@@ -268,7 +272,7 @@ public final class SnapshotDirectory {
     // ---- names ----
 
     private Path temporary() {
-        return directory.resolve(RECEIVING + hex(random.nextLong()));
+        return directory.resolve(RECEIVING + HEX.toHexDigits(random.nextLong()));
     }
 
     private void discard(Path path, IOException reason) {
@@ -277,10 +281,5 @@ public final class SnapshotDirectory {
         } catch (IOException e) {
             reason.addSuppressed(e);
         }
-    }
-
-    static String hex(long value) {
-        String digits = Long.toHexString(value);
-        return "0".repeat(16 - digits.length()) + digits;
     }
 }

@@ -1,5 +1,6 @@
 package dev.plinth.server.storage;
 
+import dev.plinth.mvcc.codec.Bytes;
 import dev.plinth.raft.Snapshot;
 import dev.plinth.raft.WireForm;
 import dev.plinth.server.consensus.SnapshotKeeper;
@@ -81,9 +82,9 @@ public final class SnapFiles implements SnapshotKeeper.SnapshotFiles {
         crc.update(data);
         int at = 0;
         head[at++] = CRC_TAG;
-        at = putVarint(head, at, crc.getValue());
+        at = Bytes.putVarint(head, at, crc.getValue());
         head[at++] = DATA_TAG;
-        at = putVarint(head, at, data.length);
+        at = Bytes.putVarint(head, at, data.length);
         String name = name(snapshot.term(), snapshot.index());
         Path temporary = folder.resolve("tmp-" + name);
         try (DiskFile file =
@@ -154,15 +155,5 @@ public final class SnapFiles implements SnapshotKeeper.SnapshotFiles {
 
     private static String name(long term, long index) {
         return "%016x-%016x".formatted(term, index);
-    }
-
-    private static int putVarint(byte[] out, int at, long value) {
-        long rest = value;
-        while ((rest & ~0x7FL) != 0) {
-            out[at++] = (byte) (rest | 0x80);
-            rest >>>= 7;
-        }
-        out[at++] = (byte) rest;
-        return at;
     }
 }

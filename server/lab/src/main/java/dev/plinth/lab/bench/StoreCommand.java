@@ -12,6 +12,7 @@ import dev.plinth.tools.cli.Command;
 import dev.plinth.tools.cli.Flag;
 import dev.plinth.tools.cli.ParsedFlags;
 import dev.plinth.tools.cli.ToolFailure;
+import dev.plinth.tools.cluster.Folders;
 import dev.plinth.tools.load.Latencies;
 import dev.plinth.walio.io.Clock;
 import dev.plinth.walio.io.Disk;
@@ -21,7 +22,6 @@ import java.nio.file.Path;
 import java.util.List;
 import java.util.SplittableRandom;
 import java.util.concurrent.TimeUnit;
-import java.util.stream.Stream;
 
 /**
  * {@code bench mvcc put}: measures the store alone, in this process, without a server, a log or a
@@ -93,7 +93,7 @@ final class StoreCommand {
                 report.writeFiles();
             }
         } finally {
-            delete(folder);
+            Folders.delete(folder);
         }
     }
 
@@ -128,14 +128,5 @@ final class StoreCommand {
             latencies.record(begin, clock.monotonicNanos());
         }
         return new Section("mvcc put", latencies, clock.monotonicNanos() - start);
-    }
-
-    private static void delete(Path folder) throws IOException {
-        try (Stream<Path> files = Files.list(folder)) {
-            for (Path file : files.toList()) {
-                Files.delete(file);
-            }
-        }
-        Files.delete(folder);
     }
 }

@@ -1,9 +1,7 @@
 package dev.plinth.tools.cli;
 
 import dev.plinth.pagestore.format.KeyText;
-import java.nio.ByteBuffer;
-import java.nio.CharBuffer;
-import java.nio.charset.CharsetDecoder;
+import dev.plinth.tools.text.RawText;
 import java.nio.charset.StandardCharsets;
 import java.util.Locale;
 
@@ -23,7 +21,7 @@ public final class GoText {
         StringBuilder quoted = new StringBuilder(bytes.length + 2).append('"');
         int at = 0;
         while (at < bytes.length) {
-            int length = sequenceLength(bytes, at);
+            int length = RawText.sequenceLength(bytes, at, bytes.length);
             if (length == 0) {
                 quoted.append(String.format(Locale.ROOT, "\\x%02x", bytes[at]));
                 at++;
@@ -62,26 +60,12 @@ public final class GoText {
         }
     }
 
-    /** Length of the UTF-8 sequence that starts here; 0 if it is invalid. */
-    private static int sequenceLength(byte[] bytes, int at) {
-        int first = bytes[at] & 0xFF;
-        int length = first < 0x80 ? 1 : first < 0xC2 ? 0 : first < 0xE0 ? 2 : first < 0xF0 ? 3 : 4;
-        if (length <= 1 || at + length > bytes.length || first > 0xF4) {
-            return length == 1 ? 1 : 0;
-        }
-        CharsetDecoder decoder = StandardCharsets.UTF_8.newDecoder();
-        boolean isSound =
-                !decoder.decode(ByteBuffer.wrap(bytes, at, length), CharBuffer.allocate(2), true)
-                        .isError();
-        return isSound ? length : 0;
-    }
-
     /** Formats a JSON string like Go's {@code encoding/json}, which also escapes HTML. */
     public static String json(byte[] bytes) {
         StringBuilder json = new StringBuilder(bytes.length + 2).append('"');
         int at = 0;
         while (at < bytes.length) {
-            int length = sequenceLength(bytes, at);
+            int length = RawText.sequenceLength(bytes, at, bytes.length);
             if (length == 0) {
                 json.append("\\ufffd");
                 at++;

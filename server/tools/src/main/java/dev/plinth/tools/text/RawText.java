@@ -72,7 +72,7 @@ public final class RawText {
     /**
      * Length of the valid UTF-8 sequence that starts here, or 0. Overlong sequences are invalid.
      */
-    private static int sequenceLength(byte[] bytes, int at, int to) {
+    public static int sequenceLength(byte[] bytes, int at, int to) {
         int first = bytes[at] & 0xFF;
         if (first < 0x80) {
             return 1;
