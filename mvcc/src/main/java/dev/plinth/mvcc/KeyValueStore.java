@@ -370,8 +370,4 @@ public final class KeyValueStore implements PreviousPairs, AutoCloseable {
         closeReplaced();
         published.index().close();
     }
-
-    StoreOptions options() {
-        return options;
-    }
 }

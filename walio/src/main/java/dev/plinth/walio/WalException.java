@@ -74,11 +74,6 @@ public final class WalException extends IOException {
         this.offset = offset;
     }
 
-    /** Creates an exception about the log as a whole. */
-    static WalException of(Kind kind, String message) {
-        return new WalException(kind, null, -1, message);
-    }
-
     /** Creates an exception about a file. */
     static WalException in(Kind kind, Path file, String message) {
         return new WalException(kind, file, -1, message);

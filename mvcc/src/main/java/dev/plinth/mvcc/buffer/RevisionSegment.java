@@ -126,14 +126,6 @@ public final class RevisionSegment {
         return entry - entryOfMain[index] + (index == 0 ? firstSub : 0);
     }
 
-    public long firstMain() {
-        return firstMain;
-    }
-
-    int entries() {
-        return entries;
-    }
-
     int bytes() {
         return offsets[entries];
     }

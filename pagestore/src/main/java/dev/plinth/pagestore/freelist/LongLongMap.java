@@ -17,11 +17,6 @@ final class LongLongMap {
         return size;
     }
 
-    long get(long key) {
-        int slot = find(key);
-        return keys[slot] == key ? values[slot] : 0;
-    }
-
     void put(long key, long value) {
         assert key > 0;
         int slot = find(key);
