@@ -15,7 +15,6 @@ import dev.plinth.client.Txn;
 import dev.plinth.client.TxnResult;
 import dev.plinth.client.WatchCursor;
 import dev.plinth.client.WatchSpec;
-import java.util.ArrayList;
 import java.util.List;
 import java.util.Objects;
 import java.util.Optional;
@@ -57,11 +56,6 @@ public final class ObjectStorage {
     /** Creates an object; fails if it exists. */
     public Outcome create(Bytes key, Bytes value, long lease) {
         return write(key, 0, Put.of(key, value).lease(lease));
-    }
-
-    /** Updates an object as it was read. */
-    public Outcome update(KeyValue before, Bytes value) {
-        return write(before.key(), before.modRevision(), Put.of(before.key(), value));
     }
 
     /** Updates an object that was last changed at {@code modRevision}. */
@@ -113,22 +107,6 @@ public final class ObjectStorage {
                 result.more()
                         ? Optional.of(result.items().getLast().key().concat("\0"))
                         : Optional.empty());
-    }
-
-    /** Reads all pages of the current list. */
-    public Page listAll(Bytes prefix, int limit) {
-        Page page = list(prefix, limit);
-        List<KeyValue> items = new ArrayList<>(page.items());
-        while (page.next().isPresent()) {
-            page = list(prefix, page.next().get(), page.revision(), limit);
-            items.addAll(page.items());
-        }
-        return new Page(items, page.revision(), Optional.empty());
-    }
-
-    /** Counts objects, as API servers do for their metrics. */
-    public long count(Bytes prefix) {
-        return client.kv().range(Range.prefix(prefix).countOnly()).count();
     }
 
     /**

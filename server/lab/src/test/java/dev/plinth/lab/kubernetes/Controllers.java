@@ -71,7 +71,9 @@ final class Controllers {
                         seen.isEmpty()
                                 ? storage.create(key, Bytes.of("1"), 0)
                                 : storage.update(
-                                        seen.get(), Bytes.of("" + (number(seen.get()) + 1)));
+                                        key,
+                                        seen.get().modRevision(),
+                                        Bytes.of("" + (number(seen.get()) + 1)));
             } catch (EtcdException.OutcomeUnknown _) {
                 unknown.incrementAndGet();
                 return;

@@ -125,8 +125,8 @@ abstract class StorageContract {
         KeyValue found = second.found().orElseThrow();
         assertThat(found.value()).isEqualTo(VALUE);
 
-        assertThat(storage.update(found, Bytes.of("newer")).isDone()).isTrue();
-        assertThat(storage.update(found, Bytes.of("late")).found())
+        assertThat(update(found, Bytes.of("newer")).isDone()).isTrue();
+        assertThat(update(found, Bytes.of("late")).found())
                 .isEqualTo(storage.get(key))
                 .hasValueSatisfying(now -> assertThat(now.value()).isEqualTo(Bytes.of("newer")));
         assertThat(storage.delete(key, found.modRevision()).isDone()).isFalse();
@@ -146,7 +146,7 @@ abstract class StorageContract {
 
         ObjectStorage.Page second = storage.list(prefix, from, first.revision(), 100);
         assertThat(second.items()).hasSize(100).contains(changed);
-        assertThat(storage.count(prefix)).isEqualTo(249);
+        assertThat(client.kv().range(Range.prefix(prefix).countOnly()).count()).isEqualTo(249);
 
         removeHistory();
         assertThatThrownBy(() -> storage.list(prefix, from, first.revision(), 100))
@@ -160,7 +160,8 @@ abstract class StorageContract {
         Bytes prefix = kind("endpointslices");
         createMany(prefix, 300);
         try (Stream<KeyValue> streamed = client.kv().stream(Range.prefix(prefix))) {
-            assertThat(streamed.toList()).isEqualTo(storage.listAll(prefix, 77).items());
+            assertThat(streamed.toList())
+                    .isEqualTo(WatchCache.listAll(storage, prefix, 77).items());
         }
     }
 
@@ -189,7 +190,7 @@ abstract class StorageContract {
         one.compact();
         other.compact();
         KeyValue seen = storage.get(prefix.concat("0000")).orElseThrow();
-        long now = storage.update(seen, VALUE).revision();
+        long now = update(seen, VALUE).revision();
         assertThat(other.compact()).isTrue();
         assertThat(one.compact()).as("it was the other's turn").isFalse();
         assertThat(one.compact()).isTrue();
@@ -218,7 +219,7 @@ abstract class StorageContract {
         long before = createMany(prefix, 1);
         createMany(kind("services"), 50);
         KeyValue seen = storage.get(prefix.concat("0000")).orElseThrow();
-        storage.update(seen, Bytes.of("newer"));
+        update(seen, Bytes.of("newer"));
         storage.create(prefix.concat("0001"), VALUE, 0);
         List<WatchItem> told = new ArrayList<>();
         try (WatchCursor watch = storage.watch(prefix, before)) {
@@ -241,7 +242,7 @@ abstract class StorageContract {
         long lease = leases.next();
         assertThat(leases.next()).as("an hour is not over").isEqualTo(lease);
         long revision = createMany(prefix, 200, lease);
-        List<Bytes> written = keys(storage.listAll(prefix, 500).items());
+        List<Bytes> written = keys(WatchCache.listAll(storage, prefix, 500).items());
         assertThat(client.leases().info(lease, true).keys())
                 .hasSize(200)
                 .containsExactlyInAnyOrderElementsOf(written);
@@ -269,8 +270,7 @@ abstract class StorageContract {
         for (WatchCursor watcher : watchers) {
             assertThat(watcher.next()).isInstanceOf(WatchSignal.Created.class);
         }
-        long now =
-                storage.update(storage.get(prefix.concat("0000")).orElseThrow(), VALUE).revision();
+        long now = update(storage.get(prefix.concat("0000")).orElseThrow(), VALUE).revision();
         assertThat(storage.list(prefix, 10).items()).hasSize(1);
         for (WatchCursor watcher : watchers) {
             assertThat(nextChanges(watcher)).singleElement().returns(now, WatchItem::revision);
@@ -292,7 +292,7 @@ abstract class StorageContract {
                 controllers.count(COUNTS, () -> leader.process().kill());
                 controllers.count(COUNTS, () -> leader.startAgain().process().awaitReady());
             }
-            List<KeyValue> stored = storage.listAll(prefix, 7).items();
+            List<KeyValue> stored = WatchCache.listAll(storage, prefix, 7).items();
             assertThat(here.list()).isEqualTo(stored);
             assertThat(there.list()).isEqualTo(stored);
             assertThat(Controllers.sum(stored))
@@ -301,5 +301,10 @@ abstract class StorageContract {
                             controllers.acknowledged() + controllers.withoutResponse());
             assertThat(stored).hasSize(10);
         }
+    }
+
+    /** Updates an object as it was read. */
+    private ObjectStorage.Outcome update(KeyValue before, Bytes value) {
+        return storage.update(before.key(), before.modRevision(), value);
     }
 }

@@ -6,6 +6,7 @@ import dev.plinth.client.KeyValue;
 import dev.plinth.client.WatchCursor;
 import dev.plinth.client.WatchItem;
 import dev.plinth.client.WatchSignal;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
 import java.util.SortedMap;
@@ -46,12 +47,23 @@ final class WatchCache implements AutoCloseable {
         this.reader = Thread.ofVirtual().name("watch-cache-" + prefix).start(this::read);
     }
 
+    /** Reads all pages of the current list. */
+    static ObjectStorage.Page listAll(ObjectStorage storage, Bytes prefix, int limit) {
+        ObjectStorage.Page page = storage.list(prefix, limit);
+        List<KeyValue> items = new ArrayList<>(page.items());
+        while (page.next().isPresent()) {
+            page = storage.list(prefix, page.next().get(), page.revision(), limit);
+            items.addAll(page.items());
+        }
+        return new ObjectStorage.Page(items, page.revision(), Optional.empty());
+    }
+
     private void read() {
         try {
             while (!isClosed()) {
                 try {
                     if (revision() == 0) {
-                        take(storage.listAll(prefix, PAGE));
+                        take(listAll(storage, prefix, PAGE));
                     }
                     follow();
                 } catch (EtcdException.Compacted _) {
