@@ -127,9 +127,9 @@ final class BenchSession implements AutoCloseable {
     }
 
     /** Makes calls of one kind and prints their report. */
-    void measure(String name, long total, LoadPace pace, GrpcCaller.Requests requests)
-            throws InterruptedException {
-        report.add("", new Section(name, start(total, pace, requests).await(waiting())));
+    void measure(String name, long total, GrpcCaller.Requests requests)
+            throws ToolFailure, InterruptedException {
+        report.add("", new Section(name, start(total, pace(), requests).await(waiting())));
     }
 
     /** Likewise, for clients that need several requests for a call. */

@@ -51,7 +51,6 @@ final class LeaseCommand {
         session.measure(
                 "lease-keepalive",
                 BenchFlags.count(session.flags(), "total", 1),
-                session.pace(),
                 (client, _, _) -> renewals.get(client));
     }
 }

@@ -84,7 +84,6 @@ final class PutCommand {
             session.measure(
                     "put",
                     total,
-                    session.pace(),
                     (_, number, random) -> {
                         long key = isSequential ? number % keySpace : random.nextInt(keySpace);
                         return put(Keys.key(key, keyBytes), value);

@@ -93,7 +93,7 @@ final class RangeCommand {
         }
         BenchCall<RangeRequest> call =
                 new BenchCall<>(flags.isOn("stream") ? STREAM : RANGE, request, 0);
-        session.measure("range", total, session.pace(), (_, _, _) -> call);
+        session.measure("range", total, (_, _, _) -> call);
     }
 
     private static RangeRequest request(

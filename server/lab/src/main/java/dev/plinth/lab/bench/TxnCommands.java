@@ -63,15 +63,9 @@ final class TxnCommands {
         BenchCall<TxnRequest> call(long firstKey, int kind) {
             TxnRequest.Builder txn = TxnRequest.newBuilder();
             for (int i = 0; i < operations; i++) {
-                txn.addSuccess(
-                        RequestOp.newBuilder()
-                                .setRequestPut(
-                                        PutRequest.newBuilder()
-                                                .setKey(
-                                                        Keys.key(
-                                                                (firstKey + i) % keySpace,
-                                                                keyBytes))
-                                                .setValue(value)));
+                ByteString key = Keys.key((firstKey + i) % keySpace, keyBytes);
+                PutRequest.Builder put = PutRequest.newBuilder().setKey(key).setValue(value);
+                txn.addSuccess(RequestOp.newBuilder().setRequestPut(put));
             }
             return new BenchCall<>(TXN, txn.build(), kind);
         }
@@ -99,7 +93,6 @@ final class TxnCommands {
         session.measure(
                 "txn-put",
                 BenchFlags.count(session.flags(), "total", 1),
-                session.pace(),
                 (_, number, _) -> writes.call(number * writes.operations(), 0));
     }
 

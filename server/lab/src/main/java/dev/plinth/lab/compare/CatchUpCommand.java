@@ -43,37 +43,27 @@ final class CatchUpCommand extends PeerMeasurement {
 
     static Command command(Console console) {
         Command command =
-                new Command(
-                                "catch-up",
-                                "Measures what a follower costs the others after an absence")
-                        .describe(
-                                """
-                                Stops one of two followers, writes to the others, and starts it again, with puts at a
-                                steady rate. Prints the latency of the puts and the memory of leader and follower. For
-                                comparison, it also measures with all members up, with the follower away, and after an
-                                absence without missed writes.
+                withPeers(
+                        "catch-up",
+                        "Measures what a follower costs the others after an absence",
+                        """
+                        Stops one of two followers, writes to the others, and starts it again, with puts at a
+                        steady rate. Prints the latency of the puts and the memory of leader and follower. For
+                        comparison, it also measures with all members up, with the follower away, and after an
+                        absence without missed writes.
 
-                                With --pause the follower is suspended instead of stopped, which leaves out the cost of
-                                its start. The latency of a put counts from when it was due. Memory is the peak of
-                                RssAnon + RssShmem.
-
-                                Example:
-                                  plinth bench catch-up --peer etcd=/usr/bin/etcd --peer 'plinth=./plinth server'\
-                                """)
-                        .flags(
-                                Contest.PEER.required(),
-                                Contest.DIR,
-                                Flag.count(
-                                        "behind", 1024, "MiB written while the follower is away"),
-                                Flag.count(
-                                        "val-size", 16_384, "Value size of those writes in bytes"),
-                                Flag.count("rate", 300, "Timed puts per second"),
-                                Flag.count("seconds", 10, "How long the undisturbed phases last"),
-                                Flag.count("warm-up", 50_000, "Puts to warm up"),
-                                Flag.bool(
-                                        "pause",
-                                        "Suspend the follower with SIGSTOP instead of stopping it"),
-                                Flag.count("rounds", 1, "Number of rounds"));
+                        With --pause the follower is suspended instead of stopped, which leaves out the cost of
+                        its start. The latency of a put counts from when it was due. Memory is the peak of
+                        RssAnon + RssShmem.
+                        """);
+        command.flags(
+                Flag.count("behind", 1024, "MiB written while the follower is away"),
+                Flag.count("val-size", 16_384, "Value size of those writes in bytes"),
+                Flag.count("rate", 300, "Timed puts per second"),
+                Flag.count("seconds", 10, "How long the undisturbed phases last"),
+                Flag.count("warm-up", 50_000, "Puts to warm up"),
+                Flag.bool("pause", "Suspend the follower with SIGSTOP instead of stopping it"),
+                Flag.count("rounds", 1, "Number of rounds"));
         return runs(command, console, CatchUpCommand::new);
     }
 
@@ -90,17 +80,16 @@ final class CatchUpCommand extends PeerMeasurement {
             }
         }
         print(
-                new ComparisonTable<>(
-                        String.format(
-                                Locale.ROOT,
-                                "Three members, one follower %s during %d MiB of writes with values of %d bytes; %d puts/s of %d bytes",
-                                isPaused ? "paused" : "stopped",
-                                behind,
-                                missed.value().size(),
-                                rate,
-                                PacedPuts.VALUE_BYTES),
-                        CatchUp.FIGURES,
-                        results));
+                String.format(
+                        Locale.ROOT,
+                        "Three members, one follower %s during %d MiB of writes with values of %d bytes; %d puts/s of %d bytes",
+                        isPaused ? "paused" : "stopped",
+                        behind,
+                        missed.value().size(),
+                        rate,
+                        PacedPuts.VALUE_BYTES),
+                CatchUp.FIGURES,
+                results);
     }
 
     private CatchUp measure(PeerCluster cluster) throws IOException, InterruptedException {

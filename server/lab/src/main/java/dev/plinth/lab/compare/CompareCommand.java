@@ -134,9 +134,9 @@ final class CompareCommand extends PeerMeasurement {
         List<ComparisonTable<ThroughputRound>> tables = new ArrayList<>();
         if (isCold) {
             firstRequests.add(measureFirstRequests());
-            measureAll(tables, this::measureCold);
-        } else if (isFresh) {
-            measureAll(tables, this::measureFresh);
+        }
+        if (isCold || isFresh) {
+            measureAll(tables, this::measureAlone);
         } else {
             try (Contest.Running running = contest.start(members)) {
                 measureAll(tables, runner -> measureSideBySide(running.peers(), runner));
@@ -175,13 +175,11 @@ final class CompareCommand extends PeerMeasurement {
                 ThroughputRunner runner =
                         new ThroughputRunner(
                                 workload, requests, count, connections, seconds, warmUp);
-                ComparisonTable<ThroughputRound> table =
-                        new ComparisonTable<>(
+                tables.add(
+                        print(
                                 title(workload, count),
                                 ThroughputRound.FIGURES,
-                                measurement.of(runner));
-                tables.add(table);
-                print(table);
+                                measurement.of(runner)));
             }
         }
     }
@@ -201,7 +199,7 @@ final class CompareCommand extends PeerMeasurement {
     private Map<String, List<ThroughputRound>> measureSideBySide(
             List<PeerCluster> running, ThroughputRunner runner)
             throws IOException, InterruptedException {
-        Map<String, List<ThroughputRound>> results = noRounds();
+        Map<String, List<ThroughputRound>> results = new LinkedHashMap<>();
         Map<PeerCluster, Long> calls = new LinkedHashMap<>();
         for (PeerCluster peer : running) {
             progress(runner, peer.name() + " warms up");
@@ -215,15 +213,19 @@ final class CompareCommand extends PeerMeasurement {
         return results;
     }
 
-    private Map<String, List<ThroughputRound>> measureFresh(ThroughputRunner runner)
+    /** Starts only the measured server, anew for each round. */
+    private Map<String, List<ThroughputRound>> measureAlone(ThroughputRunner runner)
             throws IOException, InterruptedException {
-        Map<String, List<ThroughputRound>> results = noRounds();
+        Map<String, List<ThroughputRound>> results = new LinkedHashMap<>();
         for (int round = 1; round <= rounds; round++) {
             for (String name : contest.names()) {
-                progress(runner, name + " starts and warms up");
+                if (!isCold) {
+                    progress(runner, name + " starts and warms up");
+                }
                 try (Contest.Running alone = contest.start(List.of(name), members)) {
                     PeerCluster peer = alone.peers().getFirst();
-                    measure(runner, round, peer, runner.warmUp(peer), results);
+                    long calls = isCold ? prepareCold(runner, peer) : runner.warmUp(peer);
+                    measure(runner, round, peer, calls, results);
                 }
             }
         }
@@ -232,8 +234,8 @@ final class CompareCommand extends PeerMeasurement {
 
     private ComparisonTable<FirstRequests> measureFirstRequests()
             throws IOException, InterruptedException {
-        Map<String, List<FirstRequests>> results = noRounds();
-        // ThroughputRound 0 is not counted: this process makes its own first requests then.
+        Map<String, List<FirstRequests>> results = new LinkedHashMap<>();
+        // Round 0 is not counted: this process makes its own first requests then.
         for (int round = 0; round <= rounds; round++) {
             for (String name : contest.names()) {
                 progress("first requests, round " + round + " of " + rounds + ", " + name);
@@ -248,40 +250,21 @@ final class CompareCommand extends PeerMeasurement {
                 }
             }
         }
-        ComparisonTable<FirstRequests> table =
-                new ComparisonTable<>(
-                        "first requests of a new server, " + rounds + " rounds",
-                        FirstRequests.FIGURES,
-                        results);
-        print(table);
-        return table;
+        String title = "first requests of a new server, " + rounds + " rounds";
+        return print(title, FirstRequests.FIGURES, results);
     }
 
-    private Map<String, List<ThroughputRound>> measureCold(ThroughputRunner runner)
+    /** Returns the number of calls to measure. */
+    private long prepareCold(ThroughputRunner runner, PeerCluster peer)
             throws IOException, InterruptedException {
-        Map<String, List<ThroughputRound>> results = noRounds();
-        for (int round = 1; round <= rounds; round++) {
-            for (String name : contest.names()) {
-                try (Contest.Running alone = contest.start(List.of(name), members)) {
-                    PeerCluster peer = alone.peers().getFirst();
-                    // Reads need data. Writing it warms the server up, so restart it.
-                    if (runner.workload().reads()) {
-                        runner.fill(peer);
-                        for (PeerProcess member : peer.members()) {
-                            var _ = member.restart();
-                        }
-                    }
-                    measure(runner, round, peer, coldCalls, results);
-                }
+        // Reads need data. Writing it warms the server up, so restart it.
+        if (runner.workload().reads()) {
+            runner.fill(peer);
+            for (PeerProcess member : peer.members()) {
+                var _ = member.restart();
             }
         }
-        return results;
-    }
-
-    private <T> Map<String, List<T>> noRounds() {
-        Map<String, List<T>> results = new LinkedHashMap<>();
-        contest.names().forEach(name -> results.put(name, new ArrayList<>()));
-        return results;
+        return coldCalls;
     }
 
     private void measure(
@@ -291,20 +274,12 @@ final class CompareCommand extends PeerMeasurement {
             long calls,
             Map<String, List<ThroughputRound>> results)
             throws IOException, InterruptedException {
-        progress(
-                runner,
-                String.format(Locale.ROOT, "round %d of %d, %s", round, rounds, peer.name()));
+        progress(runner, "round " + round + " of " + rounds + ", " + peer.name());
         ThroughputRound measured = runner.round(peer, calls, this::progress);
         results.computeIfAbsent(peer.name(), _ -> new ArrayList<>()).add(measured);
     }
 
     private void progress(ThroughputRunner runner, String text) {
-        progress(
-                String.format(
-                        Locale.ROOT,
-                        "%s, %d clients: %s",
-                        runner.workload(),
-                        runner.clients(),
-                        text));
+        progress(runner.workload() + ", " + runner.clients() + " clients: " + text);
     }
 }

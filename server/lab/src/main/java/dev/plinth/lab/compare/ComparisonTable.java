@@ -1,7 +1,6 @@
 package dev.plinth.lab.compare;
 
 import java.util.ArrayList;
-import java.util.Arrays;
 import java.util.List;
 import java.util.Locale;
 import java.util.Map;
@@ -108,13 +107,11 @@ record ComparisonTable<T>(String title, List<Figure<T>> figures, Map<String, Lis
     }
 
     private static <T> double[] sorted(Figure<T> figure, List<T> rounds) {
-        double[] values =
-                rounds.stream()
-                        .mapToDouble(figure.of())
-                        .filter(value -> !Double.isNaN(value))
-                        .toArray();
-        Arrays.sort(values);
-        return values;
+        return rounds.stream()
+                .mapToDouble(figure.of())
+                .filter(value -> !Double.isNaN(value))
+                .sorted()
+                .toArray();
     }
 
     private static String number(double value) {

@@ -63,55 +63,40 @@ final class DisturbanceCommand extends PeerMeasurement {
 
     static Command command(Console console) {
         Command command =
-                new Command("disturbance", "Measures how much maintenance delays puts")
-                        .describe(
-                                """
-                                Sends puts at a steady rate, and compares their latency without and with other work:
-                                  snapshot         a client reads snapshots, one after the other, and drops them
-                                  compaction       a physical compaction removes --history old values
-                                  defragmentation  the file shrinks after that compaction
-                                  catch-up         one of three members returns after it has missed --behind MiB
-                                The latency of a put counts from when it was due. Measures the servers in turn, round
-                                by round. Prints medians, (lowest-highest), and ratios to the first peer. A p99 needs
-                                some hundred puts: if there are fewer, raise the rate or the amount of data.
-
-                                Example:
-                                  plinth bench disturbance --peer etcd=/usr/bin/etcd --peer 'plinth=./plinth server'\
-                                """)
-                        .flags(
-                                Contest.PEER.required(),
-                                Contest.DIR,
-                                Flag.texts(
-                                        "case",
-                                        "snapshot,compaction,defragmentation,catch-up",
-                                        "What to measure"),
-                                Flag.count("keys", 100_000, "Number of keys"),
-                                Flag.count("val-size", 512, "Bytes of their values"),
-                                Flag.count("history", 100_000, "Overwrites of them in each round"),
-                                Flag.count("behind", 48, "MiB written while the follower is away"),
-                                Flag.count(
-                                        "behind-val-size",
-                                        8192,
-                                        "Value size of those writes in bytes"),
-                                Flag.bool(
-                                        "pause",
-                                        true,
-                                        "Suspend the follower with SIGSTOP; false stops it"),
-                                Flag.count("rate", 1000, "Timed puts per second"),
-                                Flag.count(
-                                        "catch-up-rate",
-                                        300,
-                                        "The same for catch-up, where three members share the machine"),
-                                Flag.duration(
-                                        "phase",
-                                        "2s",
-                                        "Length of the undisturbed phase, and minimum for snapshots"),
-                                Flag.duration(
-                                        "settle",
-                                        "700ms",
-                                        "Time before each phase for earlier work to end"),
-                                Flag.count("warm-up", 50_000, "Puts to warm up"),
-                                Flag.count("rounds", 5, "Measured rounds"));
+                withPeers(
+                        "disturbance",
+                        "Measures how much maintenance delays puts",
+                        """
+                        Sends puts at a steady rate, and compares their latency without and with other work:
+                          snapshot         a client reads snapshots, one after the other, and drops them
+                          compaction       a physical compaction removes --history old values
+                          defragmentation  the file shrinks after that compaction
+                          catch-up         one of three members returns after it has missed --behind MiB
+                        The latency of a put counts from when it was due. Measures the servers in turn, round
+                        by round. Prints medians, (lowest-highest), and ratios to the first peer. A p99 needs
+                        some hundred puts: if there are fewer, raise the rate or the amount of data.
+                        """);
+        command.flags(
+                Flag.texts(
+                        "case", "snapshot,compaction,defragmentation,catch-up", "What to measure"),
+                Flag.count("keys", 100_000, "Number of keys"),
+                Flag.count("val-size", 512, "Bytes of their values"),
+                Flag.count("history", 100_000, "Overwrites of them in each round"),
+                Flag.count("behind", 48, "MiB written while the follower is away"),
+                Flag.count("behind-val-size", 8192, "Value size of those writes in bytes"),
+                Flag.bool("pause", true, "Suspend the follower with SIGSTOP; false stops it"),
+                Flag.count("rate", 1000, "Timed puts per second"),
+                Flag.count(
+                        "catch-up-rate",
+                        300,
+                        "The same for catch-up, where three members share the machine"),
+                Flag.duration(
+                        "phase",
+                        "2s",
+                        "Length of the undisturbed phase, and minimum for snapshots"),
+                Flag.duration("settle", "700ms", "Time before each phase for earlier work to end"),
+                Flag.count("warm-up", 50_000, "Puts to warm up"),
+                Flag.count("rounds", 5, "Measured rounds"));
         return runs(command, console, DisturbanceCommand::new);
     }
 
@@ -268,6 +253,6 @@ final class DisturbanceCommand extends PeerMeasurement {
                         cause.when(),
                         load,
                         rounds);
-        print(new ComparisonTable<>(title, cause.figures(), results));
+        print(title, cause.figures(), results);
     }
 }

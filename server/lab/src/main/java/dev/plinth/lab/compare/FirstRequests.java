@@ -30,6 +30,7 @@ import io.grpc.stub.MetadataUtils;
 import io.grpc.stub.StreamObserver;
 import java.io.IOException;
 import java.io.InputStream;
+import java.io.OutputStream;
 import java.net.HttpURLConnection;
 import java.net.URI;
 import java.net.URL;
@@ -79,21 +80,12 @@ public record FirstRequests(
         ManagedChannel channel = NettyChannelBuilder.forTarget(endpoint).usePlaintext().build();
         try {
             double txn = millis(() -> createKey(channel));
-            double lease =
-                    millis(() -> {
-                        var _ =
-                                LeaseGrpc.newBlockingStub(channel)
-                                        .withDeadlineAfter(LIMIT_SECONDS, TimeUnit.SECONDS)
-                                        .leaseGrant(
-                                                LeaseGrantRequest.newBuilder().setTTL(60).build());
-                    });
+            double lease = millis(() -> grantLease(channel));
             double watch = millis(() -> watchOnePut(channel));
-            double json = millis(() -> readAsJson(endpoint));
+            // The key "first" in Base64.
+            double json = millis(() -> readAsJson(endpoint, "{\"key\":\"Zmlyc3Q=\"}"));
             enableAuth(channel);
-            double login =
-                    millis(() -> {
-                        var _ = logIn(channel);
-                    });
+            double login = millis(() -> logIn(channel));
             cleanUp(channel);
             return new FirstRequests(startMillis, txn, lease, watch, json, login);
         } finally {
@@ -116,13 +108,19 @@ public record FirstRequests(
                         .setModRevision(0)
                         .build();
         var _ =
-                KVGrpc.newBlockingStub(channel)
-                        .withDeadlineAfter(LIMIT_SECONDS, TimeUnit.SECONDS)
+                kv(channel)
                         .txn(
                                 TxnRequest.newBuilder()
                                         .addCompare(isAbsent)
                                         .addSuccess(RequestOp.newBuilder().setRequestPut(put()))
                                         .build());
+    }
+
+    private static void grantLease(ManagedChannel channel) {
+        var leases =
+                LeaseGrpc.newBlockingStub(channel)
+                        .withDeadlineAfter(LIMIT_SECONDS, TimeUnit.SECONDS);
+        var _ = leases.leaseGrant(LeaseGrantRequest.newBuilder().setTTL(60).build());
     }
 
     private static PutRequest put() {
@@ -163,10 +161,7 @@ public record FirstRequests(
                         .setCreateRequest(WatchCreateRequest.newBuilder().setKey(KEY))
                         .build());
         await(created);
-        var _ =
-                KVGrpc.newBlockingStub(channel)
-                        .withDeadlineAfter(LIMIT_SECONDS, TimeUnit.SECONDS)
-                        .put(put());
+        var _ = kv(channel).put(put());
         await(notified);
         requests.onCompleted();
     }
@@ -181,19 +176,16 @@ public record FirstRequests(
     }
 
     /** Uses {@link HttpURLConnection}, the only HTTP client in a release's Java runtime. */
-    private static void readAsJson(String endpoint) throws IOException {
+    static void readAsJson(String endpoint, String request) throws IOException {
         URL url = URI.create("http://" + endpoint + "/v3/kv/range").toURL();
         HttpURLConnection connection = (HttpURLConnection) url.openConnection();
         connection.setRequestMethod("POST");
         connection.setDoOutput(true);
         connection.setReadTimeout(LIMIT_SECONDS * 1000);
-        // The key "first" in Base64.
-        connection
-                .getOutputStream()
-                .write("{\"key\":\"Zmlyc3Q=\"}".getBytes(StandardCharsets.US_ASCII));
+        connection.getOutputStream().write(request.getBytes(StandardCharsets.US_ASCII));
         // This throws an exception if the server returned an error.
-        try (InputStream answer = connection.getInputStream()) {
-            var _ = answer.readAllBytes();
+        try (InputStream response = connection.getInputStream()) {
+            response.transferTo(OutputStream.nullOutputStream());
         }
     }
 
@@ -225,10 +217,11 @@ public record FirstRequests(
                         .authDisable(AuthDisableRequest.getDefaultInstance());
         var _ = auth(channel).userDelete(AuthUserDeleteRequest.newBuilder().setName(ROOT).build());
         var _ = auth(channel).roleDelete(AuthRoleDeleteRequest.newBuilder().setRole(ROOT).build());
-        var _ =
-                KVGrpc.newBlockingStub(channel)
-                        .withDeadlineAfter(LIMIT_SECONDS, TimeUnit.SECONDS)
-                        .deleteRange(DeleteRangeRequest.newBuilder().setKey(KEY).build());
+        var _ = kv(channel).deleteRange(DeleteRangeRequest.newBuilder().setKey(KEY).build());
+    }
+
+    private static KVGrpc.KVBlockingStub kv(ManagedChannel channel) {
+        return KVGrpc.newBlockingStub(channel).withDeadlineAfter(LIMIT_SECONDS, TimeUnit.SECONDS);
     }
 
     private static AuthGrpc.AuthBlockingStub auth(ManagedChannel channel) {

@@ -13,7 +13,6 @@ import dev.plinth.tools.cli.Flag;
 import dev.plinth.tools.cli.ParsedFlags;
 import dev.plinth.tools.text.Console;
 import io.grpc.ManagedChannel;
-import io.grpc.netty.NettyChannelBuilder;
 import java.io.IOException;
 import java.util.ArrayList;
 import java.util.LinkedHashMap;
@@ -54,38 +53,28 @@ final class FootprintCommand extends PeerMeasurement {
 
     static Command command(Console console) {
         Command command =
-                new Command(
-                                "footprint",
-                                "Measures memory, restarts, long lists and watches with many keys")
-                        .describe(
-                                """
-                                Loads a large key space into each server. Prints, with ratios to the first peer, the
-                                memory after the load, after overwriting each key and after a restart; the time of a
-                                restart; the extra memory for a long list; and how many events per second reach many
-                                watchers of one key. Anonymous memory is RssAnon + RssShmem: resident memory without
-                                mapped files.
-
-                                Example:
-                                  plinth bench footprint --peer etcd=/usr/bin/etcd --peer 'plinth=./plinth server'\
-                                """)
-                        .flags(
-                                Contest.PEER.required(),
-                                Contest.DIR,
-                                Flag.count("keys", 1_000_000, "Number of keys"),
-                                Flag.count("val-size", 256, "Bytes of a value"),
-                                Flag.count(
-                                        "clients",
-                                        256,
-                                        "Number of concurrent clients that load the keys"),
-                                Flag.count("conns", 32, "Connections of those clients"),
-                                Flag.count("restarts", 3, "Number of timed restarts"),
-                                Flag.count("list", 100_000, "Number of keys in the long list"),
-                                Flag.count(
-                                        "watchers",
-                                        10_000,
-                                        "Watchers of one key, on 100 streams over 10 connections"),
-                                Flag.count(
-                                        "watch-puts", 100, "Puts per round that the watchers see"));
+                withPeers(
+                        "footprint",
+                        "Measures memory, restarts, long lists and watches with many keys",
+                        """
+                        Loads a large key space into each server. Prints, with ratios to the first peer, the
+                        memory after the load, after overwriting each key and after a restart; the time of a
+                        restart; the extra memory for a long list; and how many events per second reach many
+                        watchers of one key. Anonymous memory is RssAnon + RssShmem: resident memory without
+                        mapped files.
+                        """);
+        command.flags(
+                Flag.count("keys", 1_000_000, "Number of keys"),
+                Flag.count("val-size", 256, "Bytes of a value"),
+                Flag.count("clients", 256, "Number of concurrent clients that load the keys"),
+                Flag.count("conns", 32, "Connections of those clients"),
+                Flag.count("restarts", 3, "Number of timed restarts"),
+                Flag.count("list", 100_000, "Number of keys in the long list"),
+                Flag.count(
+                        "watchers",
+                        10_000,
+                        "Watchers of one key, on 100 streams over 10 connections"),
+                Flag.count("watch-puts", 100, "Puts per round that the watchers see"));
         return runs(command, console, FootprintCommand::new);
     }
 
@@ -94,7 +83,7 @@ final class FootprintCommand extends PeerMeasurement {
      */
     private record Measured(PeerProcess peer, List<Footprint> rounds) {
         Footprint first() {
-            return rounds.getFirst();
+            return round(0);
         }
 
         Footprint round(int number) {
@@ -115,10 +104,7 @@ final class FootprintCommand extends PeerMeasurement {
         try (Contest.Running running = contest.start(1)) {
             List<Measured> all = new ArrayList<>();
             for (PeerCluster peer : running.peers()) {
-                all.add(
-                        new Measured(
-                                peer.members().getFirst(),
-                                new ArrayList<>(List.of(new Footprint()))));
+                all.add(new Measured(peer.members().getFirst(), new ArrayList<>()));
             }
             step("load", all, this::load);
             step("overwrite", all, this::overwrite);
@@ -135,16 +121,15 @@ final class FootprintCommand extends PeerMeasurement {
             Map<String, List<Footprint>> results = new LinkedHashMap<>();
             all.forEach(each -> results.put(each.peer().name(), each.rounds()));
             print(
-                    new ComparisonTable<>(
-                            String.format(
-                                    Locale.ROOT,
-                                    "%,d keys, values of %d bytes; lists of %,d keys; %,d watchers",
-                                    keys,
-                                    valueSize,
-                                    listed,
-                                    watchers),
-                            Footprint.FIGURES,
-                            results));
+                    String.format(
+                            Locale.ROOT,
+                            "%,d keys, values of %d bytes; lists of %,d keys; %,d watchers",
+                            keys,
+                            valueSize,
+                            listed,
+                            watchers),
+                    Footprint.FIGURES,
+                    results);
         }
     }
 
@@ -260,11 +245,7 @@ final class FootprintCommand extends PeerMeasurement {
     private record Reader(ManagedChannel channel, KVGrpc.KVBlockingStub stub)
             implements AutoCloseable {
         Reader(PeerProcess peer) {
-            this(
-                    NettyChannelBuilder.forTarget(peer.endpoint())
-                            .usePlaintext()
-                            .maxInboundMessageSize(Integer.MAX_VALUE)
-                            .build());
+            this(WatchUnderLists.channel(peer.endpoint()));
         }
 
         private Reader(ManagedChannel channel) {

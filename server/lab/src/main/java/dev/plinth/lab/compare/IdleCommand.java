@@ -35,21 +35,17 @@ final class IdleCommand extends PeerMeasurement {
 
     static Command command(Console console) {
         Command command =
-                new Command("idle", "Measures the memory of a member that has just started")
-                        .describe(
-                                """
-                                Starts the servers without data in each round, waits, and reads their memory. Prints
-                                medians, (lowest-highest), and ratios to the first peer. Anonymous memory is
-                                RssAnon + RssShmem: resident memory without mapped files.
-
-                                Example:
-                                  plinth bench idle --peer etcd=/usr/bin/etcd --peer 'plinth=./plinth server'\
-                                """)
-                        .flags(
-                                Contest.PEER.required(),
-                                Contest.DIR,
-                                Flag.count("rounds", 5, "Measured rounds"),
-                                Flag.count("seconds", 5, "How long to wait once all are ready"));
+                withPeers(
+                        "idle",
+                        "Measures the memory of a member that has just started",
+                        """
+                        Starts the servers without data in each round, waits, and reads their memory. Prints
+                        medians, (lowest-highest), and ratios to the first peer. Anonymous memory is
+                        RssAnon + RssShmem: resident memory without mapped files.
+                        """);
+        command.flags(
+                Flag.count("rounds", 5, "Measured rounds"),
+                Flag.count("seconds", 5, "How long to wait once all are ready"));
         return runs(command, console, IdleCommand::new);
     }
 
@@ -69,6 +65,6 @@ final class IdleCommand extends PeerMeasurement {
         String title =
                 String.format(
                         Locale.ROOT, "a new member, idle for %d s, %d rounds", seconds, rounds);
-        print(new ComparisonTable<>(title, FIGURES, results));
+        print(title, FIGURES, results);
     }
 }

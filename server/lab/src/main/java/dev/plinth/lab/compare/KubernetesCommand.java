@@ -201,10 +201,9 @@ final class KubernetesCommand extends PeerMeasurement {
         String title =
                 String.format(Locale.ROOT, "%,d nodes, %d rounds of %d s", nodes, rounds, seconds);
         print(
-                new ComparisonTable<>(
-                        members == 1 ? title : title + ", " + members + " members",
-                        KubernetesRound.FIGURES,
-                        results));
+                members == 1 ? title : title + ", " + members + " members",
+                KubernetesRound.FIGURES,
+                results);
         results.forEach((name, measured) -> print(name + ": " + verdict(measured)));
     }
 

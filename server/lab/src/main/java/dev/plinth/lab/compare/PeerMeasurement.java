@@ -1,5 +1,6 @@
 package dev.plinth.lab.compare;
 
+import dev.plinth.lab.compare.ComparisonTable.Figure;
 import dev.plinth.tools.cli.ArgumentCount;
 import dev.plinth.tools.cli.Command;
 import dev.plinth.tools.cli.CommandFailure;
@@ -32,6 +33,14 @@ abstract class PeerMeasurement {
     @FunctionalInterface
     interface Kind {
         PeerMeasurement of(Console console, ParsedFlags flags) throws CommandFailure;
+    }
+
+    /** A command that starts its peers itself. Its help ends with an example. */
+    static Command withPeers(String name, String summary, String help) {
+        String peers = " --peer etcd=/usr/bin/etcd --peer 'plinth=./plinth server'";
+        return new Command(name, summary)
+                .describe(help + "\nExample:\n  plinth bench " + name + peers)
+                .flags(Contest.PEER.required(), Contest.DIR);
     }
 
     /** Lets a command run a measurement. The exit code is 1 after an I/O error. */
@@ -79,8 +88,12 @@ abstract class PeerMeasurement {
         return choice.name().toLowerCase(Locale.ROOT).replace('_', '-');
     }
 
-    final void print(ComparisonTable<?> table) {
+    /** Prints the rounds of the peers as a table, and returns it. */
+    final <T> ComparisonTable<T> print(
+            String title, List<Figure<T>> figures, Map<String, List<T>> rounds) {
+        ComparisonTable<T> table = new ComparisonTable<>(title, figures, rounds);
         print(table.text());
+        return table;
     }
 
     final void print(String text) {

@@ -76,34 +76,30 @@ final class ScaleCommand extends PeerMeasurement {
 
     static Command command(Console console) {
         Command command =
-                new Command("scale", "Compares the speed with many keys and with few")
-                        .describe(
-                                """
-                                Starts each server twice, and loads few keys into one and many into the other, with
-                                large transactions. Measures gets and puts of scattered keys in interleaved rounds, and
-                                then restarts with many keys. Prints medians, (lowest-highest), and ratios to the first
-                                peer. A command without --quota-backend-bytes gets a quota that is large enough.
-
-                                Example:
-                                  plinth bench scale --peer etcd=/usr/bin/etcd --peer 'plinth=./plinth server'\
-                                """)
-                        .flags(
-                                Contest.PEER.required(),
-                                Contest.DIR,
-                                Flag.count("keys", 10_000_000, "Number of many keys"),
-                                Flag.count("few-keys", 100_000, "Number of few keys"),
-                                Flag.count("val-size", 64, "Bytes of a value"),
-                                Flag.bool(
-                                        "scattered",
-                                        "Load the keys in a scattered order instead of ascending; slower"),
-                                Flag.count("clients", 64, "Number of concurrent clients"),
-                                Flag.count("rounds", 5, "Measured rounds"),
-                                Flag.duration("round", "1s", "Length of a round for each server"),
-                                Flag.duration(
-                                        "warm-up-time",
-                                        "5s",
-                                        "Length of each server's warm-up for gets, and for puts"),
-                                Flag.count("restarts", 1, "Number of timed restarts"));
+                withPeers(
+                        "scale",
+                        "Compares the speed with many keys and with few",
+                        """
+                        Starts each server twice, and loads few keys into one and many into the other, with
+                        large transactions. Measures gets and puts of scattered keys in interleaved rounds, and
+                        then restarts with many keys. Prints medians, (lowest-highest), and ratios to the first
+                        peer. A command without --quota-backend-bytes gets a quota that is large enough.
+                        """);
+        command.flags(
+                Flag.count("keys", 10_000_000, "Number of many keys"),
+                Flag.count("few-keys", 100_000, "Number of few keys"),
+                Flag.count("val-size", 64, "Bytes of a value"),
+                Flag.bool(
+                        "scattered",
+                        "Load the keys in a scattered order instead of ascending; slower"),
+                Flag.count("clients", 64, "Number of concurrent clients"),
+                Flag.count("rounds", 5, "Measured rounds"),
+                Flag.duration("round", "1s", "Length of a round for each server"),
+                Flag.duration(
+                        "warm-up-time",
+                        "5s",
+                        "Length of each server's warm-up for gets, and for puts"),
+                Flag.count("restarts", 1, "Number of timed restarts"));
         return runs(command, console, ScaleCommand::new);
     }
 
@@ -121,15 +117,14 @@ final class ScaleCommand extends PeerMeasurement {
             }
             if (restarts > 0) {
                 print(
-                        new ComparisonTable<>(
-                                String.format(
-                                        Locale.ROOT,
-                                        "restart with %,d keys, values of %d bytes, %d rounds",
-                                        many.keySpace(),
-                                        many.value().size(),
-                                        restarts),
-                                Restart.FIGURES,
-                                inRounds("restart", restarts, large.peers(), this::restart)));
+                        String.format(
+                                Locale.ROOT,
+                                "restart with %,d keys, values of %d bytes, %d rounds",
+                                many.keySpace(),
+                                many.value().size(),
+                                restarts),
+                        Restart.FIGURES,
+                        inRounds("restart", restarts, large.peers(), this::restart));
             }
         }
     }
@@ -149,22 +144,21 @@ final class ScaleCommand extends PeerMeasurement {
             var _ = rates(workload, small.peer(peer.name()), peer, warmUp);
         }
         print(
-                new ComparisonTable<>(
-                        String.format(
-                                Locale.ROOT,
-                                "%s, %d clients, %,d and %,d keys, values of %d bytes, %d rounds",
-                                workload,
-                                clients,
-                                few.keySpace(),
-                                many.keySpace(),
-                                many.value().size(),
-                                rounds),
-                        Rates.FIGURES,
-                        inRounds(
-                                workload.name(),
-                                rounds,
-                                large.peers(),
-                                peer -> rates(workload, small.peer(peer.name()), peer, round))));
+                String.format(
+                        Locale.ROOT,
+                        "%s, %d clients, %,d and %,d keys, values of %d bytes, %d rounds",
+                        workload,
+                        clients,
+                        few.keySpace(),
+                        many.keySpace(),
+                        many.value().size(),
+                        rounds),
+                Rates.FIGURES,
+                inRounds(
+                        workload.name(),
+                        rounds,
+                        large.peers(),
+                        peer -> rates(workload, small.peer(peer.name()), peer, round)));
     }
 
     private Rates rates(Workload workload, PeerCluster small, PeerCluster large, Duration each)

@@ -39,30 +39,23 @@ final class StarvationCommand extends PeerMeasurement {
 
     static Command command(Console console) {
         Command command =
-                new Command(
-                                "starvation",
-                                "Measures how late watch events arrive while others list all keys")
-                        .describe(
-                                """
-                                Measures how late watch events arrive while other clients list all keys over and over,
-                                through gRPC on the watcher's connection, and through HTTP with JSON on the same port.
-                                Measures the servers in turn, round by round. Prints medians, (lowest-highest), and
-                                ratios to the first peer.
-
-                                Example:
-                                  plinth bench starvation --peer etcd=/usr/bin/etcd --peer 'plinth=./plinth server'\
-                                """)
-                        .flags(
-                                Contest.PEER.required(),
-                                Contest.DIR,
-                                Flag.count("keys", 10_000, "Number of keys in a list"),
-                                Flag.count("val-size", 1024, "Bytes of a value"),
-                                Flag.count(
-                                        "lists", 4, "Concurrent lists on the watcher's connection"),
-                                Flag.count("http-lists", 2, "Concurrent lists through HTTP"),
-                                Flag.count("rate", 100, "Puts of the watched key per second"),
-                                Flag.count("rounds", 3, "Measured rounds; one more warms up"),
-                                Flag.count("seconds", 8, "How long a round takes"));
+                withPeers(
+                        "starvation",
+                        "Measures how late watch events arrive while others list all keys",
+                        """
+                        Measures how late watch events arrive while other clients list all keys over and over,
+                        through gRPC on the watcher's connection, and through HTTP with JSON on the same port.
+                        Measures the servers in turn, round by round. Prints medians, (lowest-highest), and
+                        ratios to the first peer.
+                        """);
+        command.flags(
+                Flag.count("keys", 10_000, "Number of keys in a list"),
+                Flag.count("val-size", 1024, "Bytes of a value"),
+                Flag.count("lists", 4, "Concurrent lists on the watcher's connection"),
+                Flag.count("http-lists", 2, "Concurrent lists through HTTP"),
+                Flag.count("rate", 100, "Puts of the watched key per second"),
+                Flag.count("rounds", 3, "Measured rounds; one more warms up"),
+                Flag.count("seconds", 8, "How long a round takes"));
         return runs(command, console, StarvationCommand::new);
     }
 
@@ -88,17 +81,16 @@ final class StarvationCommand extends PeerMeasurement {
             }
         }
         print(
-                new ComparisonTable<>(
-                        String.format(
-                                Locale.ROOT,
-                                "%,d keys of %d bytes; %d lists by gRPC and %d by HTTP at once; %d puts/s",
-                                keys,
-                                valueSize,
-                                lists,
-                                httpLists,
-                                rate),
-                        Starvation.FIGURES,
-                        results));
+                String.format(
+                        Locale.ROOT,
+                        "%,d keys of %d bytes; %d lists by gRPC and %d by HTTP at once; %d puts/s",
+                        keys,
+                        valueSize,
+                        lists,
+                        httpLists,
+                        rate),
+                Starvation.FIGURES,
+                results);
     }
 
     private Starvation measure(PeerCluster peer) throws IOException, InterruptedException {

@@ -3,7 +3,6 @@ package dev.plinth.lab.compare;
 import com.google.protobuf.ByteString;
 import dev.plinth.api.etcdserverpb.KVGrpc;
 import dev.plinth.api.etcdserverpb.PutRequest;
-import dev.plinth.api.etcdserverpb.PutResponse;
 import dev.plinth.api.etcdserverpb.RangeRequest;
 import dev.plinth.api.etcdserverpb.WatchCreateRequest;
 import dev.plinth.api.etcdserverpb.WatchGrpc;
@@ -22,12 +21,7 @@ import io.grpc.netty.NettyChannelBuilder;
 import io.grpc.stub.ClientCalls;
 import io.grpc.stub.StreamObserver;
 import java.io.IOException;
-import java.io.InputStream;
-import java.io.OutputStream;
-import java.net.HttpURLConnection;
-import java.net.URI;
 import java.nio.ByteBuffer;
-import java.nio.charset.StandardCharsets;
 import java.util.Base64;
 import java.util.Locale;
 import java.util.concurrent.CompletableFuture;
@@ -63,7 +57,7 @@ final class WatchUnderLists implements AutoCloseable {
     private final ManagedChannel watching;
     private final ManagedChannel writing;
     private final ScheduledExecutorService pace = Executors.newSingleThreadScheduledExecutor();
-    private final URI httpList;
+    private final String httpEndpoint;
     private final Latencies latencies = new Latencies();
     private final AtomicLong lists = new AtomicLong();
     private final AtomicLong httpLists = new AtomicLong();
@@ -95,10 +89,11 @@ final class WatchUnderLists implements AutoCloseable {
     WatchUnderLists(String endpoint, String httpEndpoint) {
         watching = channel(endpoint);
         writing = channel(endpoint);
-        httpList = URI.create("http://" + httpEndpoint + "/v3/kv/range");
+        this.httpEndpoint = httpEndpoint;
     }
 
-    private static ManagedChannel channel(String endpoint) {
+    /** A connection that accepts responses of any size. */
+    static ManagedChannel channel(String endpoint) {
         return NettyChannelBuilder.forTarget(endpoint)
                 .usePlaintext()
                 .maxInboundMessageSize(Integer.MAX_VALUE)
@@ -209,10 +204,7 @@ final class WatchUnderLists implements AutoCloseable {
                                 .setKey(WATCHED)
                                 .setValue(ByteString.copyFrom(now))
                                 .build(),
-                        new Responses<PutResponse>() {
-                            @Override
-                            public void onNext(PutResponse answer) {}
-                        });
+                        new Responses<>());
     }
 
     private void list() {
@@ -241,20 +233,10 @@ final class WatchUnderLists implements AutoCloseable {
     }
 
     private void listByHttp() {
-        byte[] all =
-                "{\"key\":\"%s\",\"range_end\":\"%s\"}"
-                        .formatted(base64(FROM), base64(TO))
-                        .getBytes(StandardCharsets.US_ASCII);
+        String all = "{\"key\":\"%s\",\"range_end\":\"%s\"}".formatted(base64(FROM), base64(TO));
         try {
             while (isListing) {
-                HttpURLConnection list = (HttpURLConnection) httpList.toURL().openConnection();
-                list.setReadTimeout(LIMIT_SECONDS * 1000);
-                list.setDoOutput(true);
-                list.getOutputStream().write(all);
-                // This throws an exception if the server returned an error.
-                try (InputStream answer = list.getInputStream()) {
-                    answer.transferTo(OutputStream.nullOutputStream());
-                }
+                FirstRequests.readAsJson(httpEndpoint, all);
                 if (isListing) {
                     httpLists.incrementAndGet();
                     listedByHttp.complete(null);
@@ -265,8 +247,11 @@ final class WatchUnderLists implements AutoCloseable {
         }
     }
 
-    /** Receives answers. An error ends the round. */
-    private abstract class Responses<T> implements StreamObserver<T> {
+    /** Receives responses. An error ends the round. */
+    private class Responses<T> implements StreamObserver<T> {
+        @Override
+        public void onNext(T response) {}
+
         @Override
         public void onError(Throwable cause) {
             failed(cause);

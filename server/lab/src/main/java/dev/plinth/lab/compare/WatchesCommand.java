@@ -78,36 +78,29 @@ final class WatchesCommand extends PeerMeasurement {
 
     static Command command(Console console) {
         Command command =
-                new Command("watches", "Measures how many events per second reach many watchers")
-                        .describe(
-                                """
-                                Measures events per second and the server's CPU time, in interleaved rounds. A round
-                                repeats a burst until --seconds have passed. A burst ends with its last event:
-                                  one-key    all watchers watch the same key, and one client puts it --puts times
-                                  many-keys  each watcher has its own key, and --clients clients put each key once
-                                  catch-up   new watchers of a prefix start --history revisions in the past
-                                The watchers share 100 streams on 10 connections. Prints medians, (lowest-highest),
-                                and ratios to the first peer.
-
-                                Example:
-                                  plinth bench watches --peer etcd=/usr/bin/etcd --peer 'plinth=./plinth server'\
-                                """)
-                        .flags(
-                                Contest.PEER.required(),
-                                Contest.DIR,
-                                Flag.texts("case", "one-key,many-keys,catch-up", "What to measure"),
-                                Flag.count("watchers", 10_000, "Watchers of one-key and many-keys"),
-                                Flag.count("puts", 50, "Puts in a burst of one-key"),
-                                Flag.count("clients", 256, "Concurrent clients of many-keys"),
-                                Flag.count("late-watchers", 1000, "Watchers of catch-up"),
-                                Flag.count("history", 1000, "Revisions that they have missed"),
-                                Flag.count("val-size", 256, "Bytes of a value"),
-                                Flag.count("rounds", 5, "Measured rounds"),
-                                Flag.count("seconds", 1, "Minimum length of a round"),
-                                Flag.count(
-                                        "warm-up-seconds",
-                                        4,
-                                        "Minimum length of the warm-up of each case"));
+                withPeers(
+                        "watches",
+                        "Measures how many events per second reach many watchers",
+                        """
+                        Measures events per second and the server's CPU time, in interleaved rounds. A round
+                        repeats a burst until --seconds have passed. A burst ends with its last event:
+                          one-key    all watchers watch the same key, and one client puts it --puts times
+                          many-keys  each watcher has its own key, and --clients clients put each key once
+                          catch-up   new watchers of a prefix start --history revisions in the past
+                        The watchers share 100 streams on 10 connections. Prints medians, (lowest-highest),
+                        and ratios to the first peer.
+                        """);
+        command.flags(
+                Flag.texts("case", "one-key,many-keys,catch-up", "What to measure"),
+                Flag.count("watchers", 10_000, "Watchers of one-key and many-keys"),
+                Flag.count("puts", 50, "Puts in a burst of one-key"),
+                Flag.count("clients", 256, "Concurrent clients of many-keys"),
+                Flag.count("late-watchers", 1000, "Watchers of catch-up"),
+                Flag.count("history", 1000, "Revisions that they have missed"),
+                Flag.count("val-size", 256, "Bytes of a value"),
+                Flag.count("rounds", 5, "Measured rounds"),
+                Flag.count("seconds", 1, "Minimum length of a round"),
+                Flag.count("warm-up-seconds", 4, "Minimum length of the warm-up of each case"));
         return runs(command, console, WatchesCommand::new);
     }
 
@@ -159,9 +152,14 @@ final class WatchesCommand extends PeerMeasurement {
             throws IOException, InterruptedException {
         IntFunction<WatchCreateRequest> watch =
                 number -> WatchCreateRequest.newBuilder().setKey(keys.key(number)).build();
-        try (PerPeer<WatchFanOut> open =
-                PerPeer.open(peers, peer -> open(peer, watch, watchers), WatchFanOut::close)) {
-            measure(title, peers, peer -> burst.deliver(open.of(peer)));
+        Map<PeerCluster, WatchFanOut> open = new HashMap<>();
+        try {
+            for (PeerCluster peer : peers) {
+                open.put(peer, open(peer, watch, watchers));
+            }
+            measure(title, peers, peer -> burst.deliver(Objects.requireNonNull(open.get(peer))));
+        } finally {
+            open.values().forEach(WatchFanOut::close);
         }
     }
 
@@ -207,15 +205,10 @@ final class WatchesCommand extends PeerMeasurement {
             var _ = round(peer, burst, warmUpSeconds);
         }
         print(
-                new ComparisonTable<>(
-                        String.format(
-                                Locale.ROOT,
-                                "%s, values of %d bytes, %d rounds",
-                                load,
-                                valueSize,
-                                rounds),
-                        Delivery.FIGURES,
-                        inRounds(load, rounds, peers, peer -> round(peer, burst, seconds))));
+                String.format(
+                        Locale.ROOT, "%s, values of %d bytes, %d rounds", load, valueSize, rounds),
+                Delivery.FIGURES,
+                inRounds(load, rounds, peers, peer -> round(peer, burst, seconds)));
     }
 
     private static Delivery round(PeerCluster peer, Burst burst, int seconds)
