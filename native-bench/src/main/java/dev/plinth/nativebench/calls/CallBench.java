@@ -17,6 +17,7 @@ import java.util.Collections;
 import java.util.Comparator;
 import java.util.List;
 import java.util.Random;
+import java.util.function.BiConsumer;
 
 /**
  * Measures system calls with each method, in batches that take turns, so that disturbances affect
@@ -37,7 +38,18 @@ public final class CallBench {
     private static final int SYS_PWRITE64 = 18;
 
     private static final String NATIVE = "machine code";
-    private static final String FOREIGN = "FFM";
+    private static final String GETPPID = "getppid";
+    private static final String READ = "pread 4 KiB";
+    private static final String WRITE = "pwrite 4 KiB";
+
+    /** How a call gets to the kernel, in the words of the report. */
+    private record Route(String label, String remark) {}
+
+    private static final Route FOREIGN = new Route("FFM, errno captured", "what Plinth uses");
+    private static final Route JNA =
+            new Route("JNA, direct mapping", "native methods bound by JNA");
+    private static final Route DIRECT = new Route("FileChannel, direct buffer", "");
+    private static final Route HEAP = new Route("FileChannel, heap buffer", "copies once more");
 
     /** Called after each round. */
     public interface Listener {
@@ -75,8 +87,8 @@ public final class CallBench {
                 if (loop != null) {
                     addNative(ways, loop, arena, descriptor.descriptor());
                 }
-                addCallsOnly(ways, new ForeignCalls(arena));
-                addTransfers(ways, arena, descriptor.descriptor(), channel);
+                ways.addAll(callsOnly(new ForeignCalls(arena)));
+                ways.addAll(transfers(arena, descriptor.descriptor(), channel));
                 return measure(ways, listener);
             } finally {
                 if (loop != null) {
@@ -130,140 +142,65 @@ public final class CallBench {
     private void addNative(List<CallWay> ways, NativeLoop loop, Arena arena, int descriptor) {
         MemorySegment block = arena.allocate(BLOCK_BYTES, BLOCK_BYTES);
         String remark = "minimum; reads the time-stamp counter twice per call";
-        ways.add(
-                new CallWay(
-                        "getppid",
-                        NATIVE,
-                        remark,
-                        count -> loop.runTotal(NativeLoop.Call.plain(SYS_GETPPID), count, file)));
-        ways.add(
-                new CallWay(
-                        "pread 4 KiB",
-                        NATIVE,
-                        remark,
-                        count ->
-                                loop.runTotal(
-                                        transfer(SYS_PREAD64, descriptor, block), count, file)));
-        ways.add(
-                new CallWay(
-                        "pwrite 4 KiB",
-                        NATIVE,
-                        remark,
-                        count ->
-                                loop.runTotal(
-                                        transfer(SYS_PWRITE64, descriptor, block), count, file)));
+        BiConsumer<String, NativeLoop.Call> add =
+                (operation, call) ->
+                        ways.add(
+                                new CallWay(
+                                        operation,
+                                        NATIVE,
+                                        remark,
+                                        count -> loop.runTotal(call, count, file)));
+        add.accept(GETPPID, NativeLoop.Call.plain(SYS_GETPPID));
+        add.accept(READ, transfer(SYS_PREAD64, descriptor, block));
+        add.accept(WRITE, transfer(SYS_PWRITE64, descriptor, block));
     }
 
     private static NativeLoop.Call transfer(int number, int descriptor, MemorySegment block) {
         return new NativeLoop.Call(number, descriptor, block.address(), BLOCK_BYTES, 0, 0, 0, 0);
     }
 
-    private void addCallsOnly(List<CallWay> ways, ForeignCalls foreign) {
+    private List<CallWay> callsOnly(ForeignCalls foreign) {
         JnaCalls.CLibrary library = JnaCalls.byInterface();
-        ways.add(way("getppid", FOREIGN, "plain downcall", n -> repeat(n, foreign::getppid)));
-        ways.add(
-                way(
-                        "getppid",
-                        "FFM, errno captured",
-                        "what Plinth uses",
-                        n -> repeat(n, foreign::getppidWithErrno)));
-        ways.add(
-                way(
-                        "getppid",
-                        "FFM, critical",
-                        "delays safepoints: never use it for calls that block",
-                        n -> repeat(n, foreign::getppidCritical)));
-        ways.add(
-                way(
-                        "getppid",
-                        "JNA, direct mapping",
-                        "native methods bound by JNA",
-                        n -> repeat(n, JnaCalls::getppid)));
-        ways.add(
-                way(
-                        "getppid",
-                        "JNA, interface",
-                        "through a proxy",
-                        n -> repeat(n, library::getppid)));
-        ways.add(
+        return List.of(
+                getppid(new Route("FFM", "plain downcall"), foreign::getppid),
+                getppid(FOREIGN, foreign::getppidWithErrno),
+                getppid(
+                        new Route(
+                                "FFM, critical",
+                                "delays safepoints: never use it for calls that block"),
+                        foreign::getppidCritical),
+                getppid(JNA, JnaCalls::getppid),
+                getppid(new Route("JNA, interface", "through a proxy"), library::getppid),
                 way(
                         "clock",
-                        "System.nanoTime",
-                        "does not enter the kernel",
-                        n -> repeatLong(n, System::nanoTime)));
+                        new Route("System.nanoTime", "does not enter the kernel"),
+                        System::nanoTime));
     }
 
-    private void addTransfers(
-            List<CallWay> ways, Arena arena, int descriptor, FileChannel channel) {
+    private List<CallWay> transfers(Arena arena, int descriptor, FileChannel channel) {
         ForeignCalls foreign = new ForeignCalls(arena);
         MemorySegment block = arena.allocate(BLOCK_BYTES, BLOCK_BYTES);
         Pointer pointer = new Pointer(block.address());
         ByteBuffer direct = block.asByteBuffer();
         ByteBuffer heap = ByteBuffer.allocate(BLOCK_BYTES);
-        String read = "pread 4 KiB";
-        String write = "pwrite 4 KiB";
-        ways.add(
-                way(
-                        read,
-                        "FFM, errno captured",
-                        "what Plinth uses",
-                        n -> repeatLong(n, () -> foreign.pread(descriptor, block, 0))));
-        ways.add(
-                way(
-                        read,
-                        "JNA, direct mapping",
-                        "native methods bound by JNA",
-                        n ->
-                                repeatLong(
-                                        n,
-                                        () ->
-                                                JnaCalls.pread(
-                                                        descriptor, pointer, BLOCK_BYTES, 0))));
-        ways.add(
-                way(
-                        read,
-                        "FileChannel, direct buffer",
-                        "",
-                        n -> repeatLong(n, () -> channel.read(direct.clear(), 0))));
-        ways.add(
-                way(
-                        read,
-                        "FileChannel, heap buffer",
-                        "copies once more",
-                        n -> repeatLong(n, () -> channel.read(heap.clear(), 0))));
-        ways.add(
-                way(
-                        write,
-                        "FFM, errno captured",
-                        "what Plinth uses",
-                        n -> repeatLong(n, () -> foreign.pwrite(descriptor, block, 0))));
-        ways.add(
-                way(
-                        write,
-                        "JNA, direct mapping",
-                        "native methods bound by JNA",
-                        n ->
-                                repeatLong(
-                                        n,
-                                        () ->
-                                                JnaCalls.pwrite(
-                                                        descriptor, pointer, BLOCK_BYTES, 0))));
-        ways.add(
-                way(
-                        write,
-                        "FileChannel, direct buffer",
-                        "",
-                        n -> repeatLong(n, () -> channel.write(direct.clear(), 0))));
-        ways.add(
-                way(
-                        write,
-                        "FileChannel, heap buffer",
-                        "copies once more",
-                        n -> repeatLong(n, () -> channel.write(heap.clear(), 0))));
+        return List.of(
+                way(READ, FOREIGN, () -> foreign.pread(descriptor, block, 0)),
+                way(READ, JNA, () -> JnaCalls.pread(descriptor, pointer, BLOCK_BYTES, 0)),
+                way(READ, DIRECT, () -> channel.read(direct.clear(), 0)),
+                way(READ, HEAP, () -> channel.read(heap.clear(), 0)),
+                way(WRITE, FOREIGN, () -> foreign.pwrite(descriptor, block, 0)),
+                way(WRITE, JNA, () -> JnaCalls.pwrite(descriptor, pointer, BLOCK_BYTES, 0)),
+                way(WRITE, DIRECT, () -> channel.write(direct.clear(), 0)),
+                way(WRITE, HEAP, () -> channel.write(heap.clear(), 0)));
     }
 
-    private static CallWay way(String operation, String label, String remark, CallWay.Batch batch) {
-        return new CallWay(operation, label, remark, batch);
+    private CallWay getppid(Route route, IntCall call) {
+        return new CallWay(GETPPID, route.label(), route.remark(), count -> repeat(count, call));
+    }
+
+    private CallWay way(String operation, Route route, LongCall call) {
+        return new CallWay(
+                operation, route.label(), route.remark(), count -> repeatLong(count, call));
     }
 
     private interface IntCall {
