@@ -140,9 +140,7 @@ final class FieldsPrinter extends Printer {
 
     @Override
     public void leaseGrant(LeaseGrantResponse response) {
-        header(response.getHeader());
-        lease("ID", response.getID());
-        line("TTL", response.getTTL());
+        leaseLines(response.getHeader(), response.getID(), response.getTTL());
     }
 
     @Override

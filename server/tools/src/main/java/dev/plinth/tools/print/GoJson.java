@@ -24,7 +24,7 @@ final class GoJson {
         return json.toString();
     }
 
-    static void append(StringBuilder json, Message message) {
+    private static void append(StringBuilder json, Message message) {
         // In Go's struct, the oneof of this message is a field with its own object.
         boolean isOperation = message instanceof ResponseOp;
         json.append(isOperation ? "{\"Response\":{" : "{");
@@ -64,7 +64,7 @@ final class GoJson {
     private static void appendValue(StringBuilder json, FieldDescriptor field, Object value) {
         switch (value) {
             case Message message -> append(json, message);
-            case ByteString bytes -> appendBytes(json, bytes);
+            case ByteString bytes -> json.append(bytes(bytes));
             case String text -> json.append(string(text));
             case EnumValueDescriptor name -> json.append(name.getNumber());
             case Long number ->
@@ -81,10 +81,8 @@ final class GoJson {
         }
     }
 
-    static void appendBytes(StringBuilder json, ByteString bytes) {
-        json.append('"')
-                .append(Base64.getEncoder().encodeToString(bytes.toByteArray()))
-                .append('"');
+    static String bytes(ByteString bytes) {
+        return '"' + Base64.getEncoder().encodeToString(bytes.toByteArray()) + '"';
     }
 
     static String string(String text) {

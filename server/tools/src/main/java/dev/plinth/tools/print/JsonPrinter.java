@@ -1,11 +1,9 @@
 package dev.plinth.tools.print;
 
-import com.google.protobuf.ByteString;
 import com.google.protobuf.Message;
 import dev.plinth.api.etcdserverpb.LeaseGrantResponse;
 import dev.plinth.api.etcdserverpb.LeaseKeepAliveResponse;
 import dev.plinth.api.etcdserverpb.LeaseLeasesResponse;
-import dev.plinth.api.etcdserverpb.LeaseStatus;
 import dev.plinth.api.etcdserverpb.LeaseTimeToLiveResponse;
 import dev.plinth.api.etcdserverpb.Member;
 import dev.plinth.api.etcdserverpb.MemberAddResponse;
@@ -15,11 +13,12 @@ import dev.plinth.api.etcdserverpb.MemberRemoveResponse;
 import dev.plinth.api.etcdserverpb.MemberUpdateResponse;
 import dev.plinth.api.etcdserverpb.ResponseHeader;
 import dev.plinth.api.etcdserverpb.WatchResponse;
-import dev.plinth.api.mvccpb.Event;
 import dev.plinth.server.config.GoDuration;
 import dev.plinth.tools.text.Console;
 import java.util.List;
 import java.util.Locale;
+import java.util.function.Function;
+import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 
 /** Prints each response as one line of JSON, structured like the types of etcd's client library. */
@@ -42,24 +41,16 @@ final class JsonPrinter extends Printer {
 
     @Override
     public void watch(WatchResponse response) {
-        StringBuilder json = new StringBuilder("{\"Header\":");
-        GoJson.append(json, response.getHeader());
-        json.append(",\"Events\":[");
-        String separator = "";
-        for (Event event : response.getEventsList()) {
-            json.append(separator);
-            GoJson.append(json, event);
-            separator = ",";
-        }
-        json.append("],\"CompactRevision\":")
-                .append(response.getCompactRevision())
-                .append(",\"Canceled\":")
-                .append(response.getCanceled())
-                .append(",\"Created\":")
-                .append(response.getCreated())
-                .append(",\"CancelReason\":")
-                .append(GoJson.string(response.getCancelReason()));
-        console.println(json.append('}').toString());
+        console.println(
+                String.format(
+                        Locale.ROOT,
+                        "{\"Header\":%s,\"Events\":%s,\"CompactRevision\":%d,\"Canceled\":%b,\"Created\":%b,\"CancelReason\":%s}",
+                        GoJson.of(response.getHeader()),
+                        array(response.getEventsList(), GoJson::of),
+                        response.getCompactRevision(),
+                        response.getCanceled(),
+                        response.getCreated(),
+                        GoJson.string(response.getCancelReason())));
     }
 
     // ---------------------------------------------------------------- leases
@@ -89,11 +80,6 @@ final class JsonPrinter extends Printer {
 
     @Override
     public void leaseTimeToLive(LeaseTimeToLiveResponse response, boolean withKeys) {
-        StringBuilder keys = new StringBuilder();
-        for (ByteString key : response.getKeysList()) {
-            keys.append(keys.isEmpty() ? "[" : ",");
-            GoJson.appendBytes(keys, key);
-        }
         console.println(
                 flattened(response.getHeader())
                         + String.format(
@@ -102,19 +88,13 @@ final class JsonPrinter extends Printer {
                                 response.getID(),
                                 response.getTTL(),
                                 response.getGrantedTTL(),
-                                keys.isEmpty() ? "null" : keys.append(']')));
+                                slice(response.getKeysList(), GoJson::bytes)));
     }
 
     @Override
     public void leaseList(LeaseLeasesResponse response) {
-        StringBuilder leases = new StringBuilder();
-        for (LeaseStatus lease : response.getLeasesList()) {
-            leases.append(leases.isEmpty() ? "" : ",")
-                    .append("{\"id\":")
-                    .append(lease.getID())
-                    .append('}');
-        }
-        console.println(flattened(response.getHeader()) + "\"leases\":[" + leases + "]}");
+        String leases = array(response.getLeasesList(), lease -> "{\"id\":" + lease.getID() + "}");
+        console.println(flattened(response.getHeader()) + "\"leases\":" + leases + "}");
     }
 
     /** Starts an object with the fields of the header, and a comma if there are any. */
@@ -174,77 +154,57 @@ final class JsonPrinter extends Printer {
         }
         json.append('}');
         if (added != null) {
-            appendMember(json.append(",\"member\":"), added);
+            json.append(",\"member\":").append(member(added));
         }
-        json.append(",\"members\":[");
-        String separator = "";
-        for (Member member : all) {
-            appendMember(json.append(separator), member);
-            separator = ",";
-        }
-        console.println(json.append("]}").toString());
+        console.println(json + ",\"members\":" + array(all, JsonPrinter::member) + "}");
     }
 
-    private static void appendMember(StringBuilder json, Member member) {
-        json.append("{\"ID\":\"").append(Long.toHexString(member.getID())).append('"');
+    private static String member(Member member) {
+        String id = "{\"ID\":\"" + Long.toHexString(member.getID()) + '"';
         String rest = GoJson.of(member.toBuilder().clearID().build());
-        json.append(rest.length() > 2 ? "," : "").append(rest, 1, rest.length());
+        return id + (rest.length() > 2 ? "," : "") + rest.substring(1);
     }
 
     // ---------------------------------------------------------------- endpoints
 
     @Override
     public void endpointHealth(List<EndpointHealth> responses) {
-        StringBuilder json = new StringBuilder();
-        for (EndpointHealth health : responses) {
-            json.append(json.isEmpty() ? "[" : ",")
-                    .append("{\"endpoint\":")
-                    .append(GoJson.string(health.endpoint()))
-                    .append(",\"health\":")
-                    .append(health.isHealthy())
-                    .append(",\"took\":\"")
-                    .append(GoDuration.format(health.tookNanos()))
-                    .append('"');
-            if (!health.error().isEmpty()) {
-                json.append(",\"error\":").append(GoJson.string(health.error()));
-            }
-            json.append('}');
-        }
-        list(json);
+        console.println(slice(responses, JsonPrinter::health));
+    }
+
+    private static String health(EndpointHealth health) {
+        return "{\"endpoint\":%s,\"health\":%b,\"took\":\"%s\"%s}"
+                .formatted(
+                        GoJson.string(health.endpoint()),
+                        health.isHealthy(),
+                        GoDuration.format(health.tookNanos()),
+                        health.error().isEmpty()
+                                ? ""
+                                : ",\"error\":" + GoJson.string(health.error()));
     }
 
     @Override
     public void endpointStatus(List<EndpointStatus> responses) {
-        StringBuilder json = new StringBuilder();
-        for (EndpointStatus status : responses) {
-            endpoint(json, status.endpoint(), "Status", status.status());
-        }
-        list(json);
+        console.println(
+                slice(responses, each -> endpoint(each.endpoint(), "Status", each.status())));
     }
 
     @Override
     public void endpointHash(List<EndpointHash> responses) {
-        StringBuilder json = new StringBuilder();
-        for (EndpointHash hash : responses) {
-            endpoint(json, hash.endpoint(), "HashKV", hash.hash());
-        }
-        list(json);
+        console.println(slice(responses, each -> endpoint(each.endpoint(), "HashKV", each.hash())));
     }
 
-    private static void endpoint(
-            StringBuilder json, String endpoint, String name, Message response) {
-        json.append(json.isEmpty() ? "[" : ",")
-                .append("{\"Endpoint\":")
-                .append(GoJson.string(endpoint))
-                .append(",\"")
-                .append(name)
-                .append("\":");
-        GoJson.append(json, response);
-        json.append('}');
+    private static String endpoint(String endpoint, String name, Message response) {
+        return "{\"Endpoint\":%s,\"%s\":%s}"
+                .formatted(GoJson.string(endpoint), name, GoJson.of(response));
     }
 
-    /** Prints {@code null} for a list without elements, like Go for a nil slice. */
-    private void list(StringBuilder elements) {
-        console.println(elements.isEmpty() ? "null" : elements.append(']').toString());
+    /** Returns {@code null} for a list without elements, like Go for a nil slice. */
+    private static <T> String slice(List<T> elements, Function<T, String> json) {
+        return elements.isEmpty() ? "null" : array(elements, json);
+    }
+
+    private static <T> String array(List<T> elements, Function<T, String> json) {
+        return elements.stream().map(json).collect(Collectors.joining(",", "[", "]"));
     }
 }
