@@ -177,30 +177,24 @@ final class BoltBenchCommand extends BoltCommand {
     }
 
     private void print(String name, Result result) {
-        out().println(
-                        String.format(
-                                Locale.ROOT,
-                                "%s\t%d(ops)\t%s\t(%s/op)\t(%d op/sec)",
-                                name,
-                                result.operations,
-                                GoDuration.format(result.nanos),
-                                GoDuration.format(result.nanosEach()),
-                                result.perSecond()));
+        out().printf(
+                        Locale.ROOT,
+                        "%s\t%d(ops)\t%s\t(%s/op)\t(%d op/sec)%n",
+                        name,
+                        result.operations,
+                        GoDuration.format(result.nanos),
+                        GoDuration.format(result.nanosEach()),
+                        result.perSecond());
     }
 
     private void printGoBench(String name, Result result) {
         double each = result.operations == 0 ? 0 : (double) result.nanos / result.operations;
         // Go's benchmarks print fewer decimals the longer one operation takes.
-        String number =
+        String format =
                 each >= 999.95 || each == 0
-                        ? String.format(Locale.ROOT, "%10.0f", each)
-                        : each >= 99.995
-                                ? String.format(Locale.ROOT, "%12.1f", each)
-                                : each >= 9.9995
-                                        ? String.format(Locale.ROOT, "%13.2f", each)
-                                        : String.format(Locale.ROOT, "%14.3f", each);
-        out().println(
-                        String.format(
-                                Locale.ROOT, "%s\t%8d\t%s ns/op", name, result.operations, number));
+                        ? "%10.0f"
+                        : each >= 99.995 ? "%12.1f" : each >= 9.9995 ? "%13.2f" : "%14.3f";
+        String number = String.format(Locale.ROOT, format, each);
+        out().printf(Locale.ROOT, "%s\t%8d\t%s ns/op%n", name, result.operations, number);
     }
 }

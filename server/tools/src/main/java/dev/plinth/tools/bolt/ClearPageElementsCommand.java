@@ -47,13 +47,12 @@ final class ClearPageElementsCommand extends SurgeryCommand {
                         warnOfLostPages();
                     }
                 });
-        out().println(
-                        String.format(
-                                Locale.ROOT,
-                                "All elements in [%d, %d) in page %s were cleared",
-                                from,
-                                to,
-                                Long.toUnsignedString(page)));
+        out().printf(
+                        Locale.ROOT,
+                        "All elements in [%d, %d) in page %s were cleared%n",
+                        from,
+                        to,
+                        Long.toUnsignedString(page));
     }
 
     /**

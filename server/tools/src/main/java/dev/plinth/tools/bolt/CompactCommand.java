@@ -65,12 +65,11 @@ final class CompactCommand extends BoltCommand {
         if (after == 0) {
             throw new CommandFailure("zero db size");
         }
-        out().println(
-                        String.format(
-                                Locale.ROOT,
-                                "%d -> %d bytes (gain=%.2fx)",
-                                before,
-                                after,
-                                (double) before / after));
+        out().printf(
+                        Locale.ROOT,
+                        "%d -> %d bytes (gain=%.2fx)%n",
+                        before,
+                        after,
+                        (double) before / after);
     }
 }

@@ -9,13 +9,9 @@ import dev.plinth.tools.cli.GoText;
 import java.lang.foreign.MemorySegment;
 import java.lang.foreign.ValueLayout;
 import java.util.HexFormat;
-import java.util.List;
 
 /** {@code get}: prints one value. */
 final class GetCommand extends ReadingCommand {
-    /** The key to look up, parsed before the bucket is opened. */
-    private byte[] key = new byte[0];
-
     GetCommand(BoltContext context) {
         super(
                 context,
@@ -37,24 +33,18 @@ final class GetCommand extends ReadingCommand {
     }
 
     @Override
-    List<String> bucketPath() {
-        return arguments().subList(1, arguments().size() - 1);
-    }
-
-    @Override
     void execute() throws CommandFailure {
         if (argument(0).isEmpty()) {
             throw new CommandFailure("path required");
         }
-        key = ByteFormat.parse(arguments().getLast(), flags().text("parse-format"));
+        byte[] key = ByteFormat.parse(arguments().getLast(), flags().text("parse-format"));
         if (key.length == 0) {
             throw new CommandFailure("key is required: key required");
         }
-        readBucket();
+        readBucket(arguments().subList(1, arguments().size() - 1), bucket -> print(bucket, key));
     }
 
-    @Override
-    void read(Bucket bucket) throws CommandFailure {
+    private void print(Bucket bucket, byte[] key) throws CommandFailure {
         MemorySegment value = bucket.get(key);
         if (value == null) {
             throw new CommandFailure(

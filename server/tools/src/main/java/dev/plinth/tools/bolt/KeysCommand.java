@@ -6,7 +6,6 @@ import dev.plinth.tools.cli.ArgumentCount;
 import dev.plinth.tools.cli.Command;
 import dev.plinth.tools.cli.CommandFailure;
 import dev.plinth.tools.cli.Flag;
-import java.util.List;
 
 /** {@code keys}: prints the keys of a bucket, including the names of nested buckets. */
 final class KeysCommand extends ReadingCommand {
@@ -26,17 +25,11 @@ final class KeysCommand extends ReadingCommand {
     }
 
     @Override
-    List<String> bucketPath() {
-        return arguments().subList(1, arguments().size());
-    }
-
-    @Override
     void execute() throws CommandFailure {
-        readBucket();
+        readBucket(arguments().subList(1, arguments().size()), this::print);
     }
 
-    @Override
-    void read(Bucket bucket) throws CommandFailure {
+    private void print(Bucket bucket) throws CommandFailure {
         Cursor cursor = bucket.cursor();
         for (boolean found = cursor.first(); found; found = cursor.next()) {
             ByteFormat.printLine(out(), cursor.keyBytes(), flags().text("format"));

@@ -15,25 +15,25 @@ abstract class ReadingCommand extends BoltCommand {
         super(context, description);
     }
 
-    /** Names of the buckets that lead to the one to read, from the top-level one down. */
-    abstract List<String> bucketPath();
+    /** Reads and prints a bucket. */
+    @FunctionalInterface
+    interface Reading {
+        void read(Bucket bucket) throws CommandFailure;
+    }
 
-    /** Reads and prints the bucket. */
-    abstract void read(Bucket bucket) throws CommandFailure;
-
-    /** Opens the database, finds the bucket and passes it to {@link #read}. */
-    final void readBucket() throws CommandFailure {
+    /** Reads the bucket to which these names lead, from the top-level one down. */
+    final void readBucket(List<String> names, Reading reading) throws CommandFailure {
         Options options = Options.defaults().withReadOnly(true).withLockWait(context().lockWait());
         try (Database database = Database.open(disk(), source(), options);
                 ReadTransaction transaction = database.beginRead()) {
             Bucket bucket = transaction.root();
-            for (String name : bucketPath()) {
+            for (String name : names) {
                 bucket = bucket.bucket(name.getBytes(StandardCharsets.UTF_8));
                 if (bucket == null) {
                     throw new CommandFailure("bucket not found");
                 }
             }
-            read(bucket);
+            reading.read(bucket);
         }
     }
 }

@@ -9,9 +9,6 @@ import com.google.protobuf.CodedInputStream;
 import com.google.protobuf.InvalidProtocolBufferException;
 import com.google.protobuf.WireFormat;
 import java.io.IOException;
-import java.nio.ByteBuffer;
-import java.nio.charset.CharacterCodingException;
-import java.nio.charset.StandardCharsets;
 import java.util.ArrayList;
 import java.util.Base64;
 import java.util.List;
@@ -83,16 +80,10 @@ final class ProtoTree {
 
     /** Decodes the bytes if they are UTF-8 without control characters, except white space. */
     private static @Nullable String text(ByteString bytes) {
-        String text;
-        try {
-            text =
-                    StandardCharsets.UTF_8
-                            .newDecoder()
-                            .decode(ByteBuffer.wrap(bytes.toByteArray()))
-                            .toString();
-        } catch (CharacterCodingException _) {
+        if (!bytes.isValidUtf8()) {
             return null;
         }
+        String text = bytes.toStringUtf8();
         boolean isReadable =
                 text.codePoints()
                         .allMatch(c ->

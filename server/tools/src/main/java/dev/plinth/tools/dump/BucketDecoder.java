@@ -11,11 +11,11 @@ import dev.plinth.tools.cli.GoText;
 import dev.plinth.tools.decode.KubernetesValue;
 import dev.plinth.tools.decode.UndecodableException;
 import java.nio.ByteBuffer;
-import java.util.Arrays;
 import java.util.Locale;
 import java.util.Set;
 import java.util.regex.Pattern;
 import java.util.stream.Collectors;
+import java.util.stream.IntStream;
 
 /** Formats the entries of etcd's buckets as text. */
 final class BucketDecoder {
@@ -154,10 +154,8 @@ final class BucketDecoder {
 
     /** The bytes as decimal numbers, as Go prints them: {@code [1 2 3]}. */
     private static String list(byte[] value) {
-        int[] numbers = new int[value.length];
-        Arrays.setAll(numbers, i -> value[i] & 0xFF);
-        return Arrays.stream(numbers)
-                .mapToObj(Integer::toString)
+        return IntStream.range(0, value.length)
+                .mapToObj(i -> Integer.toString(value[i] & 0xFF))
                 .collect(Collectors.joining(" ", "[", "]"));
     }
 }

@@ -6,6 +6,7 @@ import dev.plinth.pagestore.error.DatabaseException;
 import dev.plinth.pagestore.options.LockWait;
 import dev.plinth.pagestore.options.Options;
 import dev.plinth.tools.cli.Command;
+import dev.plinth.tools.cli.CommandFailure;
 import dev.plinth.tools.cli.Flag;
 import dev.plinth.tools.cli.GoText;
 import dev.plinth.tools.cli.ToolCommand;
@@ -35,16 +36,7 @@ abstract class DumpDbCommand extends ToolCommand {
         this.argumentsMin = argumentsMin;
     }
 
-    /** Thrown if the dump is not possible. The message gives the reason. */
-    static final class Refusal extends Exception {
-        private static final long serialVersionUID = 1L;
-
-        Refusal(String message) {
-            super(message);
-        }
-    }
-
-    abstract void dump() throws Refusal, IOException;
+    abstract void dump() throws CommandFailure, IOException;
 
     final DumpContext context() {
         return context;
@@ -54,7 +46,7 @@ abstract class DumpDbCommand extends ToolCommand {
     protected final void run() throws ToolFailure {
         try {
             if (arguments().size() < argumentsMin) {
-                throw new Refusal(
+                throw new CommandFailure(
                         String.format(
                                 Locale.ROOT,
                                 "Must provide at least %d argument%s (got [%s])",
@@ -63,7 +55,7 @@ abstract class DumpDbCommand extends ToolCommand {
                                 String.join(" ", arguments())));
             }
             dump();
-        } catch (Refusal | DatabaseException | IOException e) {
+        } catch (CommandFailure | DatabaseException | IOException e) {
             context.out().flush();
             context.log(String.valueOf(e.getMessage()));
             throw ToolFailure.silent(ToolFailure.ERROR);
@@ -74,7 +66,7 @@ abstract class DumpDbCommand extends ToolCommand {
      * The database file that the first argument refers to. As in etcd's tool, an argument that ends
      * in {@code db} is the file itself, and any other one is the data directory.
      */
-    final Path file() throws Refusal, IOException {
+    final Path file() throws CommandFailure, IOException {
         String named = argument(0);
         Path path =
                 named.endsWith(FILE_SUFFIX)
@@ -82,7 +74,7 @@ abstract class DumpDbCommand extends ToolCommand {
                         : Path.of(named, "member", "snap", FILE_SUFFIX);
         Path file = context.directory().resolve(path);
         if (!context.disk().exists(file)) {
-            throw new Refusal(GoText.quote(path.toString()) + " does not exist");
+            throw new CommandFailure(GoText.quote(path.toString()) + " does not exist");
         }
         return file;
     }
@@ -90,10 +82,10 @@ abstract class DumpDbCommand extends ToolCommand {
     /** Reads from a snapshot of the database. */
     @FunctionalInterface
     interface Reading {
-        void accept(ReadTransaction transaction) throws Refusal, IOException;
+        void accept(ReadTransaction transaction) throws CommandFailure, IOException;
     }
 
-    final void read(Reading reading) throws Refusal, IOException {
+    final void read(Reading reading) throws CommandFailure, IOException {
         Options options = Options.defaults().withReadOnly(true).withLockWait(lockWait());
         try (Database database = Database.open(context.disk(), file(), options);
                 ReadTransaction transaction = database.beginRead()) {

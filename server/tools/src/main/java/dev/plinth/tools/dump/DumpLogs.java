@@ -11,6 +11,7 @@ import dev.plinth.server.config.FlagSyntax;
 import dev.plinth.server.config.FlagTable;
 import dev.plinth.server.config.FlagValues;
 import dev.plinth.server.config.GoFlag;
+import dev.plinth.tools.cli.CommandFailure;
 import dev.plinth.tools.cli.GoText;
 import dev.plinth.walio.LogEntry;
 import dev.plinth.walio.LogState;
@@ -81,15 +82,6 @@ public final class DumpLogs {
         return new GoFlag(name, new FlagSyntax.Text(), "", help);
     }
 
-    /** Ends the dump early. The tool prints the message and exits with code 1. */
-    private static final class Refusal extends Exception {
-        private static final long serialVersionUID = 1L;
-
-        Refusal(String message) {
-            super(message);
-        }
-    }
-
     /**
      * Runs the command and ends the process. The exit code is 0, 1 if the log cannot be read, or 2
      * for invalid flags.
@@ -115,7 +107,7 @@ public final class DumpLogs {
             context.err().println(e.getMessage());
             printUsage(context.err());
             return 2;
-        } catch (Refusal e) {
+        } catch (CommandFailure e) {
             context.out().flush();
             context.log(String.valueOf(e.getMessage()));
             return 1;
@@ -144,13 +136,13 @@ public final class DumpLogs {
         return Long.parseUnsignedLong(flags.text(flag));
     }
 
-    private void dump(List<String> arguments) throws Refusal {
+    private void dump(List<String> arguments) throws CommandFailure {
         if (arguments.size() != 1) {
-            throw new Refusal(
+            throw new CommandFailure(
                     "Must provide data-dir argument (got [" + String.join(" ", arguments) + "])");
         }
         if (!flags.text(SNAP).isEmpty() && unsigned(START) != 0) {
-            throw new Refusal("start-snap and start-index flags cannot be used together.");
+            throw new CommandFailure("start-snap and start-index flags cannot be used together.");
         }
         Path member = context.directory().resolve(arguments.getFirst()).resolve("member");
         Path wal =
@@ -164,21 +156,21 @@ public final class DumpLogs {
         }
     }
 
-    private void dumpRaw(Path wal) throws Refusal {
+    private void dumpRaw(Path wal) throws CommandFailure {
         if (!flags.text(SNAP).isEmpty() || flags.isGiven(TYPE) || flags.isGiven(DECODER)) {
-            throw new Refusal(
+            throw new CommandFailure(
                     "flags --start-snap, --entry-type, --stream-decoder cannot be used in the RAW mode.");
         }
         try {
             new RawLog(context, unsigned(START)).print(wal);
         } catch (IOException e) {
-            throw new Refusal("Error: Failed to read directory content: " + e.getMessage());
+            throw new CommandFailure("Error: Failed to read directory content: " + e.getMessage());
         }
     }
 
     // ---- where to start ----
 
-    private void dumpEntries(Path wal, Path snap) throws Refusal {
+    private void dumpEntries(Path wal, Path snap) throws CommandFailure {
         SnapshotMark from =
                 flags.isGiven(START) ? markOfIndex(wal) : markOfSnapshot(snapshotFile(snap));
         Replay replay = replay(wal, from);
@@ -203,7 +195,7 @@ public final class DumpLogs {
         return end == 0 || Long.compareUnsigned(entry.index(), end) < 0;
     }
 
-    private SnapshotMark markOfIndex(Path wal) throws Refusal {
+    private SnapshotMark markOfIndex(Path wal) throws CommandFailure {
         long index = unsigned(START);
         out.println("Start dumping log entries from index " + Long.toUnsignedString(index) + ".");
         try {
@@ -212,18 +204,18 @@ public final class DumpLogs {
                     .findFirst()
                     .orElse(new SnapshotMark(index, 0, null));
         } catch (IOException e) {
-            throw new Refusal("Failed reading WAL: " + e.getMessage());
+            throw new CommandFailure("Failed reading WAL: " + e.getMessage());
         }
     }
 
-    private Optional<SnapshotFile> snapshotFile(Path snap) throws Refusal {
+    private Optional<SnapshotFile> snapshotFile(Path snap) throws CommandFailure {
         try {
             String chosen = flags.text(SNAP);
             return chosen.isEmpty()
                     ? newest(snap)
                     : Optional.of(SnapshotDirectory.read(context.disk(), snap.resolve(chosen)));
         } catch (IOException e) {
-            throw new Refusal("Failed loading snapshot: " + e.getMessage());
+            throw new CommandFailure("Failed loading snapshot: " + e.getMessage());
         }
     }
 
@@ -250,7 +242,7 @@ public final class DumpLogs {
         return Optional.empty();
     }
 
-    private SnapshotMark markOfSnapshot(Optional<SnapshotFile> found) throws Refusal {
+    private SnapshotMark markOfSnapshot(Optional<SnapshotFile> found) throws CommandFailure {
         out.println("Snapshot:");
         SnapshotMark mark = SnapshotMark.START;
         if (found.isEmpty()) {
@@ -274,31 +266,31 @@ public final class DumpLogs {
         return mark;
     }
 
-    private static ConfState confState(SnapshotFile file) throws Refusal {
+    private static ConfState confState(SnapshotFile file) throws CommandFailure {
         try {
             return ConfState.decode(file.confState(), 0, file.confState().length);
         } catch (RaftDecodeException e) {
-            throw new Refusal("Failed loading snapshot: " + e.getMessage());
+            throw new CommandFailure("Failed loading snapshot: " + e.getMessage());
         }
     }
 
-    private Replay replay(Path wal, SnapshotMark from) throws Refusal {
+    private Replay replay(Path wal, SnapshotMark from) throws CommandFailure {
         try {
             Replay replay = Replay.read(context.disk(), wal, from);
             if (!replay.isSnapshotFound() && !flags.isGiven(START)) {
-                throw new Refusal("Failed reading WAL: wal: snapshot not found");
+                throw new CommandFailure("Failed reading WAL: wal: snapshot not found");
             }
             return replay;
         } catch (PosixException e) {
-            throw new Refusal("Failed opening WAL: " + e.getMessage());
+            throw new CommandFailure("Failed opening WAL: " + e.getMessage());
         } catch (IOException e) {
-            throw new Refusal("Failed reading WAL: " + e.getMessage());
+            throw new CommandFailure("Failed reading WAL: " + e.getMessage());
         }
     }
 
     // ---- output ----
 
-    private void printMetadata(Replay replay) throws Refusal {
+    private void printMetadata(Replay replay) throws CommandFailure {
         long node = 0;
         long cluster = 0;
         try {
@@ -311,7 +303,7 @@ public final class DumpLogs {
                 }
             }
         } catch (IOException e) {
-            throw new Refusal("Failed reading WAL: metadata record: " + e.getMessage());
+            throw new CommandFailure("Failed reading WAL: metadata record: " + e.getMessage());
         }
         LogState state = replay.state().orElse(new LogState(0, 0, 0, new byte[0]));
         out.println("WAL metadata:");
@@ -328,7 +320,7 @@ public final class DumpLogs {
                         + Long.toHexString(state.vote()));
     }
 
-    private void printEntries(List<LogEntry> entries, String decoderCommand) throws Refusal {
+    private void printEntries(List<LogEntry> entries, String decoderCommand) throws CommandFailure {
         String types = flags.text(TYPE);
         EntryFilter filter =
                 new EntryFilter(
@@ -354,7 +346,7 @@ public final class DumpLogs {
                 }
             }
         } catch (IOException e) {
-            throw new Refusal("stream-decoder: " + e.getMessage());
+            throw new CommandFailure("stream-decoder: " + e.getMessage());
         }
         out.printf(Locale.ROOT, "%nEntry types (%s) count is : %d%n", types, printed);
     }

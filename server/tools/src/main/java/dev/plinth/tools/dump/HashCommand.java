@@ -2,6 +2,7 @@ package dev.plinth.tools.dump;
 
 import dev.plinth.mvcc.backend.BackendHash;
 import dev.plinth.tools.cli.Command;
+import dev.plinth.tools.cli.CommandFailure;
 import java.io.IOException;
 
 /** {@code hash}: prints the storage hash, which leaves out data that may differ between members. */
@@ -15,7 +16,7 @@ final class HashCommand extends DumpDbCommand {
     }
 
     @Override
-    void dump() throws Refusal, IOException {
+    void dump() throws CommandFailure, IOException {
         read(transaction -> {
             context().out().println("db path: " + file());
             context().out().println("Hash: " + BackendHash.of(transaction));

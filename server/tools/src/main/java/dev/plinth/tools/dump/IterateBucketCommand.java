@@ -6,6 +6,7 @@ import com.google.protobuf.InvalidProtocolBufferException;
 import dev.plinth.pagestore.Bucket;
 import dev.plinth.pagestore.Cursor;
 import dev.plinth.tools.cli.Command;
+import dev.plinth.tools.cli.CommandFailure;
 import dev.plinth.tools.cli.Flag;
 import java.io.IOException;
 import java.lang.foreign.ValueLayout;
@@ -29,18 +30,18 @@ final class IterateBucketCommand extends DumpDbCommand {
     }
 
     @Override
-    void dump() throws Refusal, IOException {
+    void dump() throws CommandFailure, IOException {
         long most = flags().number("limit");
         read(transaction -> {
             Bucket bucket = transaction.root().bucket(argument(1).getBytes(UTF_8));
             if (bucket == null) {
-                throw new Refusal("got nil bucket for " + argument(1));
+                throw new CommandFailure("got nil bucket for " + argument(1));
             }
             print(bucket.cursor(), most);
         });
     }
 
-    private void print(Cursor cursor, long most) throws Refusal {
+    private void print(Cursor cursor, long most) throws CommandFailure {
         long printed = 0;
         for (boolean more = cursor.last(); more; more = cursor.previous()) {
             if (most != 0 && printed++ == most) {
@@ -57,7 +58,8 @@ final class IterateBucketCommand extends DumpDbCommand {
                                         ? BucketDecoder.text(argument(1), key, value)
                                         : BucketDecoder.undecoded(key, value));
             } catch (InvalidProtocolBufferException e) {
-                throw new Refusal(BucketDecoder.undecoded(key, value) + ": " + e.getMessage());
+                throw new CommandFailure(
+                        BucketDecoder.undecoded(key, value) + ": " + e.getMessage());
             }
         }
     }

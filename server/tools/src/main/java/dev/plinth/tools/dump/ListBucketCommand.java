@@ -2,6 +2,7 @@ package dev.plinth.tools.dump;
 
 import dev.plinth.pagestore.Cursor;
 import dev.plinth.tools.cli.Command;
+import dev.plinth.tools.cli.CommandFailure;
 import java.io.IOException;
 
 /** {@code list-bucket}: prints the names of the buckets. */
@@ -14,7 +15,7 @@ final class ListBucketCommand extends DumpDbCommand {
     }
 
     @Override
-    void dump() throws Refusal, IOException {
+    void dump() throws CommandFailure, IOException {
         read(transaction -> {
             Cursor names = transaction.root().cursor();
             for (boolean more = names.first(); more; more = names.next()) {

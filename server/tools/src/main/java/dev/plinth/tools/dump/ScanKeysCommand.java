@@ -31,13 +31,8 @@ final class ScanKeysCommand extends DumpDbCommand {
     }
 
     @Override
-    void dump() throws Refusal, IOException {
-        long start;
-        try {
-            start = GoNumbers.parseInt(argument(1));
-        } catch (CommandFailure e) {
-            throw new Refusal(String.valueOf(e.getMessage()));
-        }
+    void dump() throws CommandFailure, IOException {
+        long start = GoNumbers.parseInt(argument(1));
         try (RawPages pages = RawPages.open(context().disk(), file())) {
             // The number of pages in use. It is unsigned, and may be damaged.
             long mark = pages.highWaterMark();
@@ -77,27 +72,14 @@ final class ScanKeysCommand extends DumpDbCommand {
                 if (revision.main() < start) {
                     continue;
                 }
+                String place = "pageID=" + page + ", index=" + i + "/" + (run.count() - 1);
                 context()
                         .out()
-                        .println(
-                                "pageID="
-                                        + page
-                                        + ", index="
-                                        + i
-                                        + "/"
-                                        + (run.count() - 1)
-                                        + ", "
-                                        + BucketDecoder.text("key", key, run.value(i)));
+                        .println(place + ", " + BucketDecoder.text("key", key, run.value(i)));
             } catch (InvalidProtocolBufferException e) {
                 // Probably a page of another bucket, where no key is a revision.
-                context()
-                        .log(
-                                "Decoding revision failed, pageID: "
-                                        + page
-                                        + ", index: "
-                                        + i
-                                        + ", "
-                                        + e.getMessage());
+                String place = "pageID: " + page + ", index: " + i;
+                context().log("Decoding revision failed, " + place + ", " + e.getMessage());
                 return;
             }
         }
