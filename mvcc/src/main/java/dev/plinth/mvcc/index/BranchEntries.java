@@ -5,7 +5,7 @@ import java.util.Arrays;
 
 /**
  * The children of one or two branches, unpacked for building new branches. Before each child but
- * the first, there is a separator, the lowest key that can be below that child.
+ * the first, there is a separator, the lowest key that can be below that child, in its stored form.
  */
 final class BranchEntries {
     private int[] refs = new int[64];
@@ -86,9 +86,7 @@ final class BranchEntries {
         for (int i = from + 1; i < to; i++) {
             bytes += separators[i].length - prefix;
         }
-        // Two bytes per child for its separator's offset, or four if the branch exceeds 64 KiB.
-        int narrow = bytes + 2 * (to - from);
-        return narrow <= 0xFFFF ? narrow : bytes + 4 * (to - from);
+        return bytes + 2 * (to - from);
     }
 
     /** Where to split so that both branches have about the same size. */
@@ -112,14 +110,14 @@ final class BranchEntries {
         int count = to - from;
         int prefix = prefix(from, to);
         int used = branchBytes(from, to);
-        int shift = used <= 0xFFFF ? 1 : 2;
+        assert used <= TreeNodes.NODE_MAX_BYTES : used;
         int ref = memory.allocate(used);
         MemorySegment s = memory.slab(ref);
         long o = IndexMemory.offset(ref);
-        IndexNode.writeHeader(s, o, IndexNode.BRANCH, shift, count, used, prefix);
+        IndexNode.writeHeader(s, o, IndexNode.BRANCH, count, used, prefix);
         IndexNode.stamp(s, o, stamp);
         long slots = o + IndexNode.slotsAt(false, count);
-        long at = slots + ((long) count << shift);
+        long at = slots + 2L * count;
         if (prefix > 0) {
             MemorySegment.copy(separators[from + 1], 0, s, IndexMemory.BYTE, at, prefix);
             at += prefix;
@@ -129,7 +127,7 @@ final class BranchEntries {
             IndexNode.child(s, o, i, refs[from + i]);
             IndexNode.childLive(s, o, i, lives[from + i]);
             live += lives[from + i];
-            IndexNode.slot(s, slots, shift, i, (int) (at - o));
+            IndexNode.slot(s, slots, i, (int) (at - o));
             if (i > 0) {
                 byte[] separator = separators[from + i];
                 int length = separator.length - prefix;
@@ -145,7 +143,6 @@ final class BranchEntries {
         if (to - from < 3) {
             return 0;
         }
-        int mismatch = Arrays.mismatch(separators[from + 1], separators[to - 1]);
-        return mismatch < 0 ? 0 : mismatch;
+        return LongKeys.commonPrefix(separators[from + 1], separators[to - 1]);
     }
 }

@@ -54,10 +54,10 @@ final class IndexCompaction {
         MemorySegment s = memory.slab(ref);
         long o = IndexMemory.offset(ref);
         if (IndexNode.isLeaf(s, o)) {
-            next = bound;
+            next = bound == null ? null : LongKeys.load(bound, memory);
             return compactLeaf(ref, s, o, at);
         }
-        int i = IndexNode.childIndex(s, o, from);
+        int i = IndexNode.childIndex(memory, s, o, from);
         byte[] childBound =
                 i + 1 < IndexNode.count(s, o) ? IndexNode.separatorOf(s, o, i + 1) : bound;
         int child = IndexNode.child(s, o, i);
@@ -71,6 +71,10 @@ final class IndexCompaction {
         branchEntries.clear();
         branchEntries.addAll(s, o, new byte[0]);
         if (compacted == 0) {
+            // A branch stores no separator before its first child.
+            if (branchEntries.count() > 1) {
+                LongKeys.release(branchEntries.separator(Math.max(1, i)), nodes);
+            }
             branchEntries.remove(i);
         } else {
             branchEntries.set(i, compacted, nodes.liveOf(compacted));
@@ -81,7 +85,10 @@ final class IndexCompaction {
         return count == 0 ? 0 : branchEntries.build(0, count, memory, nodes.stamp());
     }
 
-    /** Merges a small child with a neighbour if both fit into one node. */
+    /**
+     * Merges a small child with a neighbour if both fit into one node. Two small ones may not, if
+     * each has a long prefix of its own.
+     */
     private void mergeChild(MemorySegment s, long o, int i, int child) {
         int count = IndexNode.count(s, o);
         int left = i + 1 < count ? i : i - 1;
@@ -102,11 +109,18 @@ final class IndexCompaction {
             leafEntries.clear();
             leafEntries.addAll(a, p, 0, IndexNode.count(a, p));
             leafEntries.addAll(b, q, 0, IndexNode.count(b, q));
+            if (leafEntries.leafBytes(0, leafEntries.count()) > TreeNodes.NODE_MAX_BYTES) {
+                return;
+            }
+            LongKeys.release(branchEntries.separator(left + 1), nodes);
             merged = leafEntries.build(0, leafEntries.count(), memory, nodes.stamp());
         } else {
             BranchEntries both = new BranchEntries();
             both.addAll(a, p, new byte[0]);
             both.addAll(b, q, IndexNode.separatorOf(s, o, left + 1));
+            if (both.branchBytes(0, both.count()) > TreeNodes.NODE_MAX_BYTES) {
+                return;
+            }
             merged = both.build(0, both.count(), memory, nodes.stamp());
         }
         nodes.release(first);
@@ -134,6 +148,8 @@ final class IndexCompaction {
             changed = true;
             if (!single && cutter.length() > 0) {
                 leafEntries.add(IndexNode.keyOf(s, o, i), cutter.copy());
+            } else {
+                LongKeys.release(IndexNode.keyOf(s, o, i), nodes);
             }
         }
         if (!changed) {

@@ -182,8 +182,8 @@ public final class IndexLoader implements AutoCloseable {
 
         private void addNewKeys(byte @Nullable [] end) {
             while (isNextBefore(end)) {
-                byte[] key = key(records[next]);
-                long at = records[next++] + 4L + key.length;
+                byte[] key = LongKeys.store(key(records[next]), nodes);
+                long at = afterKey(records[next++]);
                 writer.first(
                         batch.get(LONG, at),
                         batch.get(INT, at + 8),
@@ -194,11 +194,21 @@ public final class IndexLoader implements AutoCloseable {
             }
         }
 
+        /** Compares a stored key with the key of a record in the batch. */
+        private int compare(byte[] stored, int record) {
+            int length = batch.get(INT, record);
+            if (LongKeys.isLong(stored.length) && LongKeys.isLong(length)) {
+                MemorySegment key = batch.asSlice(record + 4L, length);
+                return -LongKeys.compare(key, 0, MemorySegment.ofArray(stored), 0, nodes.memory);
+            }
+            return IndexNode.compare(stored, 0, batch, record + 4L, length);
+        }
+
         /** Adds the next revisions of the batch to a record, as far as they are of its key. */
         private byte[] withRevisions(byte[] key, byte[] record) {
             byte[] newest = record;
             while (next < count && compare(key, records[next]) == 0) {
-                long at = records[next++] + 4L + key.length;
+                long at = afterKey(records[next++]);
                 boolean tombstone = batch.get(BYTE, at + 12) != 0;
                 boolean isDead = (newest[0] & RecordCursor.TOMBSTONE) != 0;
                 if (!(tombstone && isDead)) { // a second tombstone in a row changes nothing
@@ -212,14 +222,14 @@ public final class IndexLoader implements AutoCloseable {
         }
     }
 
+    private long afterKey(int record) {
+        return record + 4L + batch.get(INT, record);
+    }
+
     private byte[] key(int record) {
         byte[] key = new byte[batch.get(INT, record)];
         MemorySegment.copy(batch, BYTE, record + 4L, key, 0, key.length);
         return key;
-    }
-
-    private int compare(byte[] key, int record) {
-        return IndexNode.compare(key, 0, batch, record + 4L, batch.get(INT, record));
     }
 
     /** Frees the memory. */

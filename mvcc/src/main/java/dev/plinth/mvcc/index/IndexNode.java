@@ -18,14 +18,13 @@ import java.nio.ByteOrder;
  * <pre>
  *   0  u32  block size                 (IndexMemory's)
  *   4  u8   kind       1 leaf, 2 branch
- *   5  u8   slot shift 1: 16-bit slots, 2: 32-bit slots (nodes with huge keys)
  *   6  u16  count      entries
  *   8  u32  used       bytes
  *  12  u32  live       number of live keys below this node
  *  16  u64  stamp      the writer's publication number when the node was created
  *  24  u32  prefix length
  *  28  branch only: u32 child reference [count], u32 live [count]
- *      slots  [count]  offset of each entry from the node's start
+ *      u16 slots [count]  offset of each entry from the node's start
  *      prefix          common prefix of all keys (in a branch: of all separators but the first)
  *      entries in key order:
  *        leaf    varint suffix length, suffix, record (RecordCursor)
@@ -33,7 +32,9 @@ import java.nio.ByteOrder;
  *                child has none (minus infinity)
  * </pre>
  *
- * <p>There are no gaps between entries, so an entry ends where the next one starts.
+ * <p>There are no gaps between entries, so an entry ends where the next one starts. Keys and
+ * separators are in their stored form ({@link LongKeys}), and the prefix never reaches beyond a
+ * head.
  */
 final class IndexNode {
     static final int LEAF = 1;
@@ -41,7 +42,6 @@ final class IndexNode {
     static final int HEADER_BYTES = 28;
 
     private static final int KIND = 4;
-    private static final int SLOT_SHIFT = 5;
     private static final int COUNT = 6;
     private static final int USED = 8;
     private static final int LIVE = 12;
@@ -55,10 +55,8 @@ final class IndexNode {
 
     private IndexNode() {}
 
-    static void writeHeader(
-            MemorySegment s, long o, int kind, int slotShift, int count, int used, int prefix) {
+    static void writeHeader(MemorySegment s, long o, int kind, int count, int used, int prefix) {
         s.set(BYTE, o + KIND, (byte) kind);
-        s.set(BYTE, o + SLOT_SHIFT, (byte) slotShift);
         s.set(SHORT, o + COUNT, (short) count);
         s.set(INT, o + USED, used);
         s.set(INT, o + PREFIX, prefix);
@@ -66,10 +64,6 @@ final class IndexNode {
 
     static boolean isLeaf(MemorySegment s, long o) {
         return s.get(BYTE, o + KIND) == LEAF;
-    }
-
-    static int slotShift(MemorySegment s, long o) {
-        return s.get(BYTE, o + SLOT_SHIFT);
     }
 
     static int count(MemorySegment s, long o) {
@@ -123,7 +117,7 @@ final class IndexNode {
 
     static long prefixAt(MemorySegment s, long o) {
         int count = count(s, o);
-        return o + slotsAt(isLeaf(s, o), count) + ((long) count << slotShift(s, o));
+        return o + slotsAt(isLeaf(s, o), count) + 2L * count;
     }
 
     /** Start of entry {@code i}. For {@code i == count}, the end of the last one. */
@@ -132,22 +126,16 @@ final class IndexNode {
         if (i == count) {
             return o + used(s, o);
         }
-        return o + slot(s, o + slotsAt(isLeaf(s, o), count), slotShift(s, o), i);
+        return o + slot(s, o + slotsAt(isLeaf(s, o), count), i);
     }
 
     /** For searches, which read the header only once, because every access checks its bounds. */
-    private static int slot(MemorySegment s, long slots, int shift, int i) {
-        return shift == 1
-                ? Short.toUnsignedInt(s.get(SHORT, slots + 2L * i))
-                : s.get(INT, slots + 4L * i);
+    private static int slot(MemorySegment s, long slots, int i) {
+        return Short.toUnsignedInt(s.get(SHORT, slots + 2L * i));
     }
 
-    static void slot(MemorySegment s, long slots, int shift, int i, int offset) {
-        if (shift == 1) {
-            s.set(SHORT, slots + 2L * i, (short) offset);
-        } else {
-            s.set(INT, slots + 4L * i, offset);
-        }
+    static void slot(MemorySegment s, long slots, int i, int offset) {
+        s.set(SHORT, slots + 2L * i, (short) offset);
     }
 
     /** Whether a key starts with the leaf's prefix. */
@@ -156,7 +144,7 @@ final class IndexNode {
     }
 
     /** Index of the leaf's first entry whose key is equal to or greater than {@code key}. */
-    static int lowerBound(MemorySegment s, long o, byte[] key) {
+    static int lowerBound(IndexMemory memory, MemorySegment s, long o, byte[] key) {
         int count = count(s, o);
         int prefix = prefixLength(s, o);
         int byPrefix = comparePrefix(s, o, prefix, key);
@@ -164,12 +152,11 @@ final class IndexNode {
             return byPrefix < 0 ? 0 : count;
         }
         long slots = o + slotsAt(true, count);
-        int shift = slotShift(s, o);
         int low = 0;
         int high = count;
         while (low < high) {
             int middle = (low + high) >>> 1;
-            if (compareSuffix(s, o + slot(s, slots, shift, middle), key, prefix) > 0) {
+            if (compareSuffix(memory, s, o + slot(s, slots, middle), key, prefix) > 0) {
                 low = middle + 1;
             } else {
                 high = middle;
@@ -179,15 +166,15 @@ final class IndexNode {
     }
 
     /** Whether entry {@code i} of a leaf has exactly this key. */
-    static boolean isKey(MemorySegment s, long o, int i, byte[] key) {
+    static boolean isKey(IndexMemory memory, MemorySegment s, long o, int i, byte[] key) {
         int prefix = prefixLength(s, o);
         return i < count(s, o)
                 && comparePrefix(s, o, prefix, key) == 0
-                && compareSuffix(s, entryAt(s, o, i), key, prefix) == 0;
+                && compareSuffix(memory, s, entryAt(s, o, i), key, prefix) == 0;
     }
 
     /** Index of the child that contains {@code key}. */
-    static int childIndex(MemorySegment s, long o, byte[] key) {
+    static int childIndex(IndexMemory memory, MemorySegment s, long o, byte[] key) {
         int count = count(s, o);
         if (count == 1) {
             return 0;
@@ -198,14 +185,13 @@ final class IndexNode {
             return byPrefix < 0 ? 0 : count - 1;
         }
         long slots = o + slotsAt(false, count);
-        int shift = slotShift(s, o);
         int low = 1;
         int high = count;
         while (low < high) {
             int middle = (low + high) >>> 1;
-            int from = slot(s, slots, shift, middle);
-            int to = middle + 1 == count ? used(s, o) : slot(s, slots, shift, middle + 1);
-            if (compare(key, prefix, s, o + from, to - from) >= 0) {
+            int from = slot(s, slots, middle);
+            int to = middle + 1 == count ? used(s, o) : slot(s, slots, middle + 1);
+            if (compareStored(memory, key, prefix, s, o + from, to - from) >= 0) {
                 low = middle + 1;
             } else {
                 high = middle;
@@ -264,14 +250,23 @@ final class IndexNode {
         return order != 0 ? order : -1;
     }
 
-    private static int compareSuffix(MemorySegment s, long entry, byte[] key, int prefix) {
+    private static int compareSuffix(
+            IndexMemory memory, MemorySegment s, long entry, byte[] key, int prefix) {
         long at = entry;
         int length = s.get(BYTE, at++);
         if (length < 0) { // a varint of several bytes
             length = (int) RecordCursor.varintAt(s, entry);
             at = entry + RecordBuffer.varintSize(length);
         }
-        return compare(key, prefix, s, at, length);
+        return compareStored(memory, key, prefix, s, at, length);
+    }
+
+    /** Compares key[from..] with the rest of a stored key. */
+    private static int compareStored(
+            IndexMemory memory, byte[] key, int from, MemorySegment s, long at, int length) {
+        return LongKeys.isLong(key.length) && LongKeys.isLong(from + length)
+                ? LongKeys.compare(MemorySegment.ofArray(key), from, s, at, memory)
+                : compare(key, from, s, at, length);
     }
 
     /** Start of the record in a leaf's entry. */
@@ -280,14 +275,14 @@ final class IndexNode {
         return entry + RecordBuffer.varintSize(length) + length;
     }
 
-    /** The complete key of a leaf's entry. */
+    /** The stored key of a leaf's entry, with the prefix. */
     static byte[] keyOf(MemorySegment s, long o, int i) {
         long entry = entryAt(s, o, i);
         int length = (int) RecordCursor.varintAt(s, entry);
         return join(s, o, entry + RecordBuffer.varintSize(length), length);
     }
 
-    /** The complete separator of a branch's entry; empty for the first. */
+    /** The stored separator of a branch's entry, with the prefix; empty for the first. */
     static byte[] separatorOf(MemorySegment s, long o, int i) {
         if (i == 0) {
             return new byte[0];

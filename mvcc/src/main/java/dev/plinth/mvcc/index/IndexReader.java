@@ -155,7 +155,7 @@ public final class IndexReader {
 
     /** A copy of the current key. */
     public byte[] currentKey() {
-        return IndexNode.keyOf(leaf, leafAt, entry);
+        return LongKeys.load(IndexNode.keyOf(leaf, leafAt, entry), memory);
     }
 
     private boolean seekKey(int root, byte[] key) {
@@ -169,14 +169,14 @@ public final class IndexReader {
             if (IndexNode.isLeaf(s, o)) {
                 leaf = s;
                 leafAt = o;
-                entry = IndexNode.lowerBound(s, o, key);
-                if (!IndexNode.isKey(s, o, entry, key)) {
+                entry = IndexNode.lowerBound(memory, s, o, key);
+                if (!IndexNode.isKey(memory, s, o, entry, key)) {
                     return false;
                 }
                 openEntry();
                 return true;
             }
-            ref = IndexNode.child(s, o, IndexNode.childIndex(s, o, key));
+            ref = IndexNode.child(s, o, IndexNode.childIndex(memory, s, o, key));
         }
     }
 
@@ -206,8 +206,11 @@ public final class IndexReader {
         MemorySegment s = memory.slab(ref);
         long o = IndexMemory.offset(ref);
         if (!IndexNode.isLeaf(s, o)) {
-            int first = low == null ? 0 : IndexNode.childIndex(s, o, low);
-            int last = high == null ? IndexNode.count(s, o) - 1 : IndexNode.childIndex(s, o, high);
+            int first = low == null ? 0 : IndexNode.childIndex(memory, s, o, low);
+            int last =
+                    high == null
+                            ? IndexNode.count(s, o) - 1
+                            : IndexNode.childIndex(memory, s, o, high);
             for (int i = first; i <= last; i++) {
                 if (!scanNode(
                         IndexNode.child(s, o, i),
@@ -220,8 +223,8 @@ public final class IndexReader {
             }
             return true;
         }
-        int from = low == null ? 0 : IndexNode.lowerBound(s, o, low);
-        int to = high == null ? IndexNode.count(s, o) : IndexNode.lowerBound(s, o, high);
+        int from = low == null ? 0 : IndexNode.lowerBound(memory, s, o, low);
+        int to = high == null ? IndexNode.count(s, o) : IndexNode.lowerBound(memory, s, o, high);
         for (int i = from; i < to; i++) {
             leaf = s;
             leafAt = o;
@@ -242,8 +245,9 @@ public final class IndexReader {
         }
         long count = 0;
         if (IndexNode.isLeaf(s, o)) {
-            int from = low == null ? 0 : IndexNode.lowerBound(s, o, low);
-            int to = high == null ? IndexNode.count(s, o) : IndexNode.lowerBound(s, o, high);
+            int from = low == null ? 0 : IndexNode.lowerBound(memory, s, o, low);
+            int to =
+                    high == null ? IndexNode.count(s, o) : IndexNode.lowerBound(memory, s, o, high);
             for (int i = from; i < to; i++) {
                 long record = IndexNode.recordAt(s, IndexNode.entryAt(s, o, i));
                 if ((s.get(IndexMemory.BYTE, record) & RecordCursor.TOMBSTONE) == 0) {
@@ -252,8 +256,9 @@ public final class IndexReader {
             }
             return count;
         }
-        int first = low == null ? 0 : IndexNode.childIndex(s, o, low);
-        int last = high == null ? IndexNode.count(s, o) - 1 : IndexNode.childIndex(s, o, high);
+        int first = low == null ? 0 : IndexNode.childIndex(memory, s, o, low);
+        int last =
+                high == null ? IndexNode.count(s, o) - 1 : IndexNode.childIndex(memory, s, o, high);
         for (int i = first; i <= last; i++) {
             boolean whole = (i != first || low == null) && (i != last || high == null);
             count +=

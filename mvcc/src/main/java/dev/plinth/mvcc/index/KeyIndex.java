@@ -2,20 +2,21 @@ package dev.plinth.mvcc.index;
 
 import dev.plinth.mvcc.reclaim.Epochs;
 import java.lang.foreign.MemorySegment;
+import java.util.function.IntBinaryOperator;
 import org.jspecify.annotations.Nullable;
 
 /**
  * Maps keys to their revisions. It is an ordered tree in native memory with one writer and any
  * number of readers, which never wait.
  *
- * <p><b>Structure.</b> A B+tree with nodes of up to {@value TreeNodes#NODE_MAX_BYTES} bytes, or
- * more for huge keys. A leaf stores its keys without their common prefix. Each key has a record of
- * its revisions, encoded as differences. The newest revision comes first and is complete, so
- * reading the current state only decodes five small numbers ({@link RecordCursor} shows the bytes).
- * Branches contain shortened separators and, for each child, the number of live keys below it;
- * {@link IndexReader#countNewest} adds these up along two paths. When a record exceeds {@value
- * RecordWriter#INLINE_MAX_BYTES} bytes, its older part moves to separate blocks, linked from newest
- * to oldest.
+ * <p><b>Structure.</b> A B+tree with nodes of up to {@value TreeNodes#NODE_MAX_BYTES} bytes. The
+ * ends of long keys are outside of them ({@link LongKeys}). A leaf stores its keys without their
+ * common prefix. Each key has a record of its revisions, encoded as differences. The newest
+ * revision comes first and is complete, so reading the current state only decodes five small
+ * numbers ({@link RecordCursor} shows the bytes). Branches contain shortened separators and, for
+ * each child, the number of live keys below it; {@link IndexReader#countNewest} adds these up along
+ * two paths. When a record exceeds {@value RecordWriter#INLINE_MAX_BYTES} bytes, its older part
+ * moves to separate blocks, linked from newest to oldest.
  *
  * <p><b>Versions.</b> The writer never changes anything that a published root can reach. It copies
  * the path from leaf to root, except for nodes that it created since the last publication, which it
@@ -34,14 +35,14 @@ import org.jspecify.annotations.Nullable;
 public final class KeyIndex implements AutoCloseable {
 
     private final Epochs epochs;
-    private final IndexMemory memory = new IndexMemory();
+    private final IndexMemory memory;
     private final RetiredBlocks retired = new RetiredBlocks();
-    private final TreeNodes nodes = new TreeNodes(memory, retired);
-    private final RecordWriter record = new RecordWriter(memory);
-    private final IndexReader reader = new IndexReader(memory);
+    private final TreeNodes nodes;
+    private final RecordWriter record;
+    private final IndexReader reader;
     private final LeafEntries leafEntries = new LeafEntries();
     private final BranchEntries branchEntries = new BranchEntries();
-    private final IndexCompaction compaction = new IndexCompaction(nodes, retired);
+    private final IndexCompaction compaction;
     private final Change change = new Change();
 
     private int root;
@@ -49,6 +50,8 @@ public final class KeyIndex implements AutoCloseable {
     /** A change to one key, and its result. */
     private static final class Change {
         private byte[] key = new byte[0];
+        // The key as its leaf stores it. Only set if it is new, or if the leaf is rebuilt.
+        private byte[] stored = key;
         private long main;
         private int sub;
         private boolean tombstone;
@@ -61,7 +64,16 @@ public final class KeyIndex implements AutoCloseable {
     }
 
     public KeyIndex(Epochs epochs) {
+        this(epochs, new IndexMemory());
+    }
+
+    KeyIndex(Epochs epochs, IndexMemory memory) {
         this.epochs = epochs;
+        this.memory = memory;
+        this.nodes = new TreeNodes(memory, retired);
+        this.record = new RecordWriter(memory);
+        this.reader = new IndexReader(memory);
+        this.compaction = new IndexCompaction(nodes, retired);
     }
 
     /** Creates a reader for any root of this index. One thread. */
@@ -186,8 +198,7 @@ public final class KeyIndex implements AutoCloseable {
 
     // --- changing a key ---
     //
-    // A node is at offset o of slab s, and its replacement at offset p of slab t. replaceRecord and
-    // insertEntry are only called for leaves of normal size, whose slots have 16 bits.
+    // A node is at offset o of slab s, and its replacement at offset p of slab t.
 
     private void apply(byte[] key, long main, int sub, boolean tombstone) {
         change.key = key;
@@ -198,7 +209,7 @@ public final class KeyIndex implements AutoCloseable {
         if (root == 0) {
             writeFirst();
             leafEntries.clear();
-            leafEntries.add(key, record.copy());
+            leafEntries.add(LongKeys.store(key, nodes), record.copy());
             root = leafEntries.build(0, 1, memory, nodes.stamp());
             return;
         }
@@ -219,7 +230,7 @@ public final class KeyIndex implements AutoCloseable {
         if (IndexNode.isLeaf(s, o)) {
             return changeLeaf(ref, s, o);
         }
-        int i = IndexNode.childIndex(s, o, change.key);
+        int i = IndexNode.childIndex(memory, s, o, change.key);
         int child = changeNode(IndexNode.child(s, o, i));
         if (change.splitRef == 0) {
             return nodes.patchBranch(ref, s, o, i, child);
@@ -235,20 +246,23 @@ public final class KeyIndex implements AutoCloseable {
 
     private int buildBranches(boolean grewAtTheEnd) {
         int count = branchEntries.count();
-        // With so few children, only huge separators make a node too large. It is not split then.
-        if (branchEntries.branchBytes(0, count) <= TreeNodes.NODE_MAX_BYTES || count < 4) {
+        if (branchEntries.branchBytes(0, count) <= TreeNodes.NODE_MAX_BYTES) {
             change.splitRef = 0;
             return branchEntries.build(0, count, memory, nodes.stamp());
         }
-        int cut = grewAtTheEnd ? count - 1 : branchEntries.middle();
+        int cut =
+                fittingCut(
+                        grewAtTheEnd ? count - 1 : branchEntries.middle(),
+                        count,
+                        branchEntries::branchBytes);
         change.splitRef = branchEntries.build(cut, count, memory, nodes.stamp());
         change.splitKey = branchEntries.separator(cut);
         return branchEntries.build(0, cut, memory, nodes.stamp());
     }
 
     private int changeLeaf(int ref, MemorySegment s, long o) {
-        int i = IndexNode.lowerBound(s, o, change.key);
-        boolean known = IndexNode.isKey(s, o, i, change.key);
+        int i = IndexNode.lowerBound(memory, s, o, change.key);
+        boolean known = IndexNode.isKey(memory, s, o, i, change.key);
         int used = IndexNode.used(s, o);
         if (known) {
             long from = IndexNode.recordAt(s, IndexNode.entryAt(s, o, i));
@@ -257,10 +271,12 @@ public final class KeyIndex implements AutoCloseable {
             if (used + record.length() - (to - from) <= TreeNodes.NODE_MAX_BYTES) {
                 return replaceRecord(ref, s, o, i, from, to);
             }
+            change.stored = IndexNode.keyOf(s, o, i);
         } else {
             writeFirst();
+            change.stored = LongKeys.store(change.key, nodes);
             int prefix = IndexNode.prefixLength(s, o);
-            int suffix = change.key.length - prefix;
+            int suffix = change.stored.length - prefix;
             if (IndexNode.hasPrefix(s, o, change.key)) {
                 int entry = RecordBuffer.varintSize(suffix) + suffix + record.length();
                 if (used + 2 + entry <= TreeNodes.NODE_MAX_BYTES) {
@@ -290,7 +306,7 @@ public final class KeyIndex implements AutoCloseable {
             t.set(IndexMemory.SHORT, p + slots + 2L * j, (short) (slot + delta));
         }
         int prefix = IndexNode.prefixLength(s, o);
-        IndexNode.writeHeader(t, p, IndexNode.LEAF, 1, count, used + delta, prefix);
+        IndexNode.writeHeader(t, p, IndexNode.LEAF, count, used + delta, prefix);
         IndexNode.stamp(t, p, nodes.stamp());
         int alive = (change.tombstone ? 0 : 1) - (wasAlive ? 1 : 0);
         IndexNode.live(t, p, IndexNode.live(s, o) + alive);
@@ -306,7 +322,7 @@ public final class KeyIndex implements AutoCloseable {
         int copy = memory.allocate(used + 2 + entryBytes);
         MemorySegment t = memory.slab(copy);
         long p = IndexMemory.offset(copy);
-        IndexNode.writeHeader(t, p, IndexNode.LEAF, 1, count + 1, used + 2 + entryBytes, prefix);
+        IndexNode.writeHeader(t, p, IndexNode.LEAF, count + 1, used + 2 + entryBytes, prefix);
         IndexNode.stamp(t, p, nodes.stamp());
         IndexNode.live(t, p, IndexNode.live(s, o) + (change.tombstone ? 0 : 1));
         long from = o + IndexNode.HEADER_BYTES;
@@ -323,9 +339,9 @@ public final class KeyIndex implements AutoCloseable {
         }
         long bodyAt = IndexNode.HEADER_BYTES + 2L * count;
         MemorySegment.copy(s, o + bodyAt, t, p + bodyAt + 2, entryAt - bodyAt);
-        int suffix = change.key.length - prefix;
+        int suffix = change.stored.length - prefix;
         long at = LeafEntries.putVarint(t, p + entryAt + 2, suffix);
-        MemorySegment.copy(change.key, prefix, t, IndexMemory.BYTE, at, suffix);
+        MemorySegment.copy(change.stored, prefix, t, IndexMemory.BYTE, at, suffix);
         at += suffix;
         MemorySegment.copy(record.array(), 0, t, IndexMemory.BYTE, at, record.length());
         at += record.length();
@@ -339,7 +355,7 @@ public final class KeyIndex implements AutoCloseable {
         int count = IndexNode.count(s, o);
         leafEntries.clear();
         leafEntries.addAll(s, o, 0, i);
-        leafEntries.add(change.key, record.copy());
+        leafEntries.add(change.stored, record.copy());
         leafEntries.addAll(s, o, known ? i + 1 : i, count);
         nodes.release(ref);
         int all = leafEntries.count();
@@ -348,10 +364,32 @@ public final class KeyIndex implements AutoCloseable {
             return leafEntries.build(0, all, memory, nodes.stamp());
         }
         // If keys arrive in order, leave full leaves behind.
-        int cut = !known && i == count ? all - 1 : leafEntries.middle();
+        int cut =
+                fittingCut(
+                        !known && i == count ? all - 1 : leafEntries.middle(),
+                        all,
+                        leafEntries::leafBytes);
         change.splitRef = leafEntries.build(cut, all, memory, nodes.stamp());
-        change.splitKey = leafEntries.separatorBefore(cut);
+        change.splitKey = LongKeys.separator(leafEntries.key(cut - 1), leafEntries.key(cut), nodes);
         return leafEntries.build(0, cut, memory, nodes.stamp());
+    }
+
+    /**
+     * Where to split a node: at {@code preferred} if both parts fit. They may not if the new entry
+     * lacks the long prefix of the others. Some cut always fits, because the others did, and a new
+     * entry takes little more than a third of a node.
+     *
+     * @param bytes the size of a node with a range of the entries
+     */
+    private static int fittingCut(int preferred, int count, IntBinaryOperator bytes) {
+        int cut = preferred;
+        while (bytes.applyAsInt(0, cut) > TreeNodes.NODE_MAX_BYTES) {
+            cut--;
+        }
+        while (bytes.applyAsInt(cut, count) > TreeNodes.NODE_MAX_BYTES) {
+            cut++;
+        }
+        return cut;
     }
 
     private void writeFirst() {

@@ -5,7 +5,8 @@ import java.util.Arrays;
 
 /**
  * The entries of one or two leaves, unpacked for building new leaves: for splits, merges and
- * compaction, and if a key does not have a leaf's prefix. Temporary storage for the writer.
+ * compaction, and if a key does not have a leaf's prefix. The keys are in their stored form.
+ * Temporary storage for the writer.
  */
 final class LeafEntries {
     private byte[][] keys = new byte[64][];
@@ -58,9 +59,7 @@ final class LeafEntries {
             int suffix = keys[i].length - prefix;
             bytes += RecordBuffer.varintSize(suffix) + suffix + records[i].length;
         }
-        // Two bytes per entry for its offset, or four if the leaf is larger than 64 KiB.
-        int narrow = bytes + 2 * (to - from);
-        return narrow <= 0xFFFF ? narrow : bytes + 4 * (to - from);
+        return bytes + 2 * (to - from);
     }
 
     /** Where to split so that both leaves have about the same size, and at least one entry each. */
@@ -82,19 +81,19 @@ final class LeafEntries {
     int build(int from, int to, IndexMemory memory, long stamp) {
         int prefix = prefix(from, to);
         int used = leafBytes(from, to);
-        int shift = used <= 0xFFFF ? 1 : 2;
+        assert used <= TreeNodes.NODE_MAX_BYTES : used;
         int ref = memory.allocate(used);
         MemorySegment s = memory.slab(ref);
         long o = IndexMemory.offset(ref);
-        IndexNode.writeHeader(s, o, IndexNode.LEAF, shift, to - from, used, prefix);
+        IndexNode.writeHeader(s, o, IndexNode.LEAF, to - from, used, prefix);
         IndexNode.stamp(s, o, stamp);
         long slots = o + IndexNode.HEADER_BYTES;
-        long at = slots + ((long) (to - from) << shift);
+        long at = slots + 2L * (to - from);
         MemorySegment.copy(keys[from], 0, s, IndexMemory.BYTE, at, prefix);
         at += prefix;
         int live = 0;
         for (int i = from; i < to; i++) {
-            IndexNode.slot(s, slots, shift, i - from, (int) (at - o));
+            IndexNode.slot(s, slots, i - from, (int) (at - o));
             byte[] key = keys[i];
             byte[] record = records[i];
             at = putVarint(s, at, key.length - prefix);
@@ -106,11 +105,6 @@ final class LeafEntries {
         }
         IndexNode.live(s, o, live);
         return ref;
-    }
-
-    /** The shortest key that sorts after entry {@code i - 1} and not after entry {@code i}. */
-    byte[] separatorBefore(int i) {
-        return Arrays.copyOf(keys[i], Arrays.mismatch(keys[i - 1], keys[i]) + 1);
     }
 
     static long putVarint(MemorySegment s, long at, int value) {
@@ -130,7 +124,6 @@ final class LeafEntries {
         if (to - from < 2) {
             return 0;
         }
-        int mismatch = Arrays.mismatch(keys[from], keys[to - 1]);
-        return mismatch < 0 ? 0 : mismatch;
+        return LongKeys.commonPrefix(keys[from], keys[to - 1]);
     }
 }

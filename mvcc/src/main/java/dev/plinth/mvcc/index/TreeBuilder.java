@@ -4,7 +4,8 @@ import java.util.Arrays;
 
 /**
  * Builds a tree from sorted keys, starting at the leaves and writing each node once. It fills
- * leaves to seven eighths, so that there is room for a first update of each key.
+ * leaves to seven eighths, so that there is room for a first update of each key. It takes over the
+ * keys and separators, which are in their stored form ({@link LongKeys}).
  */
 final class TreeBuilder {
     private static final int LEAF_FILL_BYTES = TreeNodes.NODE_MAX_BYTES * 7 / 8;
@@ -33,7 +34,7 @@ final class TreeBuilder {
         if (entries > 0 && bytesWith(key, record) > LEAF_FILL_BYTES) {
             byte[] last = leaf.key(entries - 1);
             finishLeaf();
-            separator = Arrays.copyOf(key, Arrays.mismatch(last, key) + 1);
+            separator = LongKeys.separator(last, key, nodes);
         }
         leaf.add(key, record);
         leafKeyBytes += key.length + RecordBuffer.varintSize(key.length);
@@ -60,6 +61,8 @@ final class TreeBuilder {
     void continueAt(byte[] before) {
         if (leaf.count() == 0) {
             separator = before;
+        } else {
+            LongKeys.release(before, nodes);
         }
     }
 
@@ -67,7 +70,7 @@ final class TreeBuilder {
     private long bytesWith(byte[] key, byte[] record) {
         int entries = leaf.count() + 1;
         byte[] first = leaf.key(0);
-        int prefix = Math.max(0, Arrays.mismatch(first, key));
+        int prefix = LongKeys.commonPrefix(first, key);
         long keys = leafKeyBytes + key.length + RecordBuffer.varintSize(key.length);
         return IndexNode.HEADER_BYTES
                 + prefix
@@ -116,11 +119,7 @@ final class TreeBuilder {
             byte[] own = separators[i];
             branch.add(own, ref, nodes.liveOf(ref));
             int entries = branch.count();
-            // A full branch has at least two children, even with huge separators, so that each
-            // level is smaller.
-            boolean isFull =
-                    entries > 2 && branch.branchBytes(0, entries) > TreeNodes.NODE_MAX_BYTES;
-            if (isFull) {
+            if (branch.branchBytes(0, entries) > TreeNodes.NODE_MAX_BYTES) {
                 addNode(before, branch.build(0, entries - 1, nodes.memory, nodes.stamp()));
                 branch.clear();
                 branch.add(own, ref, nodes.liveOf(ref));

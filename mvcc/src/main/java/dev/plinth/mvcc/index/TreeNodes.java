@@ -7,10 +7,7 @@ import java.lang.foreign.MemorySegment;
  * what happens to those that it replaces. Only the writer may use it.
  */
 final class TreeNodes {
-    /**
-     * A node that grows beyond this is split in two, unless it is a leaf with a single key or a
-     * branch with two or three children.
-     */
+    /** A node that would grow beyond this is split in two. */
     static final int NODE_MAX_BYTES = 1536;
 
     final IndexMemory memory;
@@ -32,7 +29,10 @@ final class TreeNodes {
         stamp++;
     }
 
-    /** Removes a node from the tree. If it was published, readers may still be using it. */
+    /**
+     * Removes a node or a block of a long key from the tree. If it was published, readers may still
+     * be using it.
+     */
     void release(int ref) {
         if (IndexNode.stamp(memory.slab(ref), IndexMemory.offset(ref)) == stamp) {
             memory.free(ref);

@@ -38,7 +38,7 @@ class IndexMemoryTest {
             List<Block> blocks = new ArrayList<>();
             for (int i = 0; i < 20_000; i++) {
                 if (random.nextInt(100) < (i / 2000 % 2 == 0 ? 55 : 45) || blocks.isEmpty()) {
-                    int bytes = 8 + random.nextInt(8 << random.nextInt(17));
+                    int bytes = 8 + random.nextInt(TreeNodes.NODE_MAX_BYTES - 7);
                     blocks.add(Block.allocate(memory, bytes, i));
                 } else {
                     blocks.remove(random.nextInt(blocks.size())).free(memory);
@@ -50,47 +50,20 @@ class IndexMemoryTest {
     }
 
     @Test
-    void longBlocksShareSlabs() {
-        try (IndexMemory memory = new IndexMemory(6)) {
-            for (int i = 0; i < 200; i++) {
-                assertThat(memory.allocate(20_000)).isNotZero();
-            }
-        }
-    }
-
-    @Test
-    void memoryOfLongBlocksServesShortOnes() {
-        try (IndexMemory memory = new IndexMemory()) {
-            List<Integer> blocks = new ArrayList<>();
-            for (int i = 0; i < 100; i++) {
-                blocks.add(memory.allocate(100_000));
-            }
-            long reserved = memory.reservedBytes();
-            blocks.forEach(memory::free);
-            for (int i = 0; i < 6000; i++) {
-                assertThat(memory.allocate(1500)).isNotZero();
-            }
-            assertThat(memory.reservedBytes()).isEqualTo(reserved);
-        }
-    }
-
-    @Test
     void fullMemoryStaysUsable() {
         try (IndexMemory memory = new IndexMemory(2)) {
             List<Block> blocks = new ArrayList<>();
-            for (int i = 0; i < 2 * SLAB_BYTES / 4096 - 1; i++) {
-                blocks.add(Block.allocate(memory, 4096, i));
+            for (int i = 0; i < 2 * SLAB_BYTES / 1024 - 1; i++) {
+                blocks.add(Block.allocate(memory, 1024, i));
             }
             for (int i = 0; i < 3; i++) {
                 assertThatExceptionOfType(OutOfMemoryError.class)
-                        .isThrownBy(() -> memory.allocate(200_000));
-                assertThatExceptionOfType(OutOfMemoryError.class)
-                        .isThrownBy(() -> memory.allocate(2 * SLAB_BYTES));
+                        .isThrownBy(() -> memory.allocate(1500));
             }
             assertThat(memory.reservedBytes()).isEqualTo(2 * SLAB_BYTES);
-            // The last slab still has room for this one.
-            blocks.add(Block.allocate(memory, 1500, 1));
-            blocks.add(Block.allocate(memory, 1500, 2));
+            // The end of the first slab still has room for these.
+            blocks.add(Block.allocate(memory, 500, 1));
+            blocks.add(Block.allocate(memory, 400, 2));
             blocks.forEach(block -> block.free(memory));
             assertThat(memory.usedBytes()).isZero();
         }

@@ -1,0 +1,149 @@
+package dev.plinth.mvcc.index;
+
+import static dev.plinth.mvcc.index.IndexMemory.BYTE;
+import static dev.plinth.mvcc.index.IndexMemory.INT;
+
+import java.lang.foreign.MemorySegment;
+import java.util.Arrays;
+
+/**
+ * Keeps long keys and separators out of the nodes, which every put copies.
+ *
+ * <p>Nodes contain <em>stored keys</em>. Up to {@value #HEAD_BYTES} bytes, that is the key itself.
+ * For a longer key, it is that many bytes (the head) and a reference to the rest (the tail). A
+ * plain comparison with a stored key gives the right order unless both keys are long, so a search
+ * for a short key never looks at a tail.
+ *
+ * <p>A tail is a chain of blocks of a node's size, so its memory can serve any other key later. It
+ * never changes and belongs to one stored key, which may move from node to node. Whoever drops that
+ * key from the tree must {@link #release} it. A block:
+ *
+ * <pre>
+ *   0  u32  block size   (IndexMemory's)
+ *   4  u32  next block   0 for none
+ *   8  u32  bytes of the tail in this and all further blocks
+ *  16  u64  stamp        as in a node
+ *  24       bytes
+ * </pre>
+ */
+final class LongKeys {
+    /** A node must have room for two stored keys. Kubernetes' keys are shorter than this. */
+    static final int HEAD_BYTES = 512;
+
+    private static final int NEXT = 4;
+    private static final int REST = 8;
+    private static final int DATA = 24;
+    private static final int PIECE_BYTES = TreeNodes.NODE_MAX_BYTES - DATA;
+
+    private LongKeys() {}
+
+    /** Whether a key, stored or not, has a tail. */
+    static boolean isLong(int keyLength) {
+        return keyLength > HEAD_BYTES;
+    }
+
+    /** Returns the stored form of a key, with a new tail if it is long. */
+    static byte[] store(byte[] key, TreeNodes nodes) {
+        if (!isLong(key.length)) {
+            return key;
+        }
+        int next = 0;
+        int lastPiece = (key.length - HEAD_BYTES - 1) / PIECE_BYTES * PIECE_BYTES;
+        for (int from = HEAD_BYTES + lastPiece; from >= HEAD_BYTES; from -= PIECE_BYTES) {
+            int length = Math.min(PIECE_BYTES, key.length - from);
+            int block = nodes.memory.allocate(DATA + length);
+            MemorySegment s = nodes.memory.slab(block);
+            long o = IndexMemory.offset(block);
+            s.set(INT, o + NEXT, next);
+            s.set(INT, o + REST, key.length - from);
+            IndexNode.stamp(s, o, nodes.stamp());
+            MemorySegment.copy(key, from, s, BYTE, o + DATA, length);
+            next = block;
+        }
+        byte[] stored = Arrays.copyOf(key, HEAD_BYTES + Integer.BYTES);
+        MemorySegment.ofArray(stored).set(INT, HEAD_BYTES, next);
+        return stored;
+    }
+
+    /** Returns the complete key. */
+    static byte[] load(byte[] stored, IndexMemory memory) {
+        int block = tailOf(stored);
+        if (block == 0) {
+            return stored;
+        }
+        int rest = memory.slab(block).get(INT, IndexMemory.offset(block) + REST);
+        byte[] key = Arrays.copyOf(stored, HEAD_BYTES + rest);
+        for (int at = HEAD_BYTES; block != 0; at += PIECE_BYTES) {
+            MemorySegment s = memory.slab(block);
+            long o = IndexMemory.offset(block);
+            MemorySegment.copy(s, BYTE, o + DATA, key, at, Math.min(PIECE_BYTES, key.length - at));
+            block = s.get(INT, o + NEXT);
+        }
+        return key;
+    }
+
+    /** Frees the tail of a stored key, if it has one, once no reader can reach it. */
+    static void release(byte[] stored, TreeNodes nodes) {
+        int block = tailOf(stored);
+        while (block != 0) {
+            int next = nodes.memory.slab(block).get(INT, IndexMemory.offset(block) + NEXT);
+            nodes.release(block);
+            block = next;
+        }
+    }
+
+    private static int tailOf(byte[] stored) {
+        return isLong(stored.length) ? MemorySegment.ofArray(stored).get(INT, HEAD_BYTES) : 0;
+    }
+
+    /** Length of the common prefix of two different stored keys, as far as it is in their heads. */
+    static int commonPrefix(byte[] first, byte[] second) {
+        return Math.min(HEAD_BYTES, Arrays.mismatch(first, second));
+    }
+
+    /** Stores the shortest key that sorts after {@code left} and not after {@code right}. */
+    static byte[] separator(byte[] left, byte[] right, TreeNodes nodes) {
+        int common = commonPrefix(left, right);
+        if (common < HEAD_BYTES) {
+            return Arrays.copyOf(right, common + 1);
+        }
+        byte[] whole = load(right, nodes.memory);
+        return store(
+                Arrays.copyOf(whole, Arrays.mismatch(load(left, nodes.memory), whole) + 1), nodes);
+    }
+
+    /**
+     * Compares a complete long key with a stored long key that has the same first {@code from}
+     * bytes.
+     *
+     * @param stored has the remaining bytes of the stored key at {@code at}
+     */
+    static int compare(
+            MemorySegment key, int from, MemorySegment stored, long at, IndexMemory memory) {
+        int headBytes = HEAD_BYTES - from;
+        int order = compare(key, from, stored, at, headBytes);
+        int block = stored.get(INT, at + headBytes);
+        long position = HEAD_BYTES;
+        while (order == 0 && block != 0) {
+            MemorySegment s = memory.slab(block);
+            long o = IndexMemory.offset(block);
+            int length = Math.min(PIECE_BYTES, s.get(INT, o + REST));
+            order = compare(key, position, s, o + DATA, length);
+            position += length;
+            block = s.get(INT, o + NEXT);
+        }
+        return order != 0 ? order : Long.compare(key.byteSize(), position);
+    }
+
+    /** Compares the next {@code length} bytes of a key. One that ends before is the lower one. */
+    private static int compare(MemorySegment key, long from, MemorySegment s, long at, int length) {
+        long to = Math.min(key.byteSize(), from + length);
+        long i = MemorySegment.mismatch(key, from, to, s, at, at + length);
+        if (i < 0) {
+            return 0;
+        }
+        return from + i == to
+                ? -1
+                : Byte.compareUnsigned(key.get(BYTE, from + i), s.get(BYTE, at + i));
+    }
+}
