@@ -13,6 +13,9 @@ import java.util.List;
  * <p>A call interrupted by a signal (EINTR) before it did anything is retried. A partial read or
  * write continues until it is complete or fails. After any failed write or sync, the file's state
  * is unknown; see {@link PosixException}.
+ *
+ * <p>{@link #startWriteback}, {@link #awaitWriteback} and {@link #dropCache} are hints. They do
+ * nothing if the kernel lacks their system call or a sandbox forbids it.
  */
 public interface DiskFile extends AutoCloseable {
     /** The path used to open the file. */
@@ -69,7 +72,7 @@ public interface DiskFile extends AutoCloseable {
 
     /**
      * Reserves, zeroes or frees a range. Fails with {@link Errno#EOPNOTSUPP} if the file system
-     * does not support the mode.
+     * does not support the mode, or a sandbox forbids the call.
      */
     void fallocate(AllocateMode mode, long position, long length) throws IOException;
 

@@ -91,6 +91,14 @@ final class LinuxCalls {
         return CFunction.errno();
     }
 
+    /** Whether an error may mean that the kernel lacks a call, or that a sandbox forbids it. */
+    static boolean isRefusal(int errno) {
+        return switch (Errno.of(errno)) {
+            case ENOSYS, EOPNOTSUPP, EPERM, EACCES -> true;
+            default -> false;
+        };
+    }
+
     static int open(MemorySegment path, int flags, int mode) {
         return (int) OPEN.callWith(path, path.address(), flags, mode, 0);
     }

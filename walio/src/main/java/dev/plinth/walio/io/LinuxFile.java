@@ -111,6 +111,10 @@ final class LinuxFile implements DiskFile {
             }
             long n;
             while ((n = LinuxCalls.pwritev(fd(), vectors, sources.size(), position)) < 0) {
+                if (LinuxCalls.isRefusal(LinuxCalls.errno())) {
+                    writeRest(sources, position, 0);
+                    return total;
+                }
                 failUnlessInterrupted("pwritev", total, position);
             }
             if (n < total) {
@@ -150,6 +154,7 @@ final class LinuxFile implements DiskFile {
             if (n >= 0) {
                 done += progress("pwritev2", n, length - done, position + done);
             } else {
+                failIfRefused("pwritev2");
                 failUnlessInterrupted("pwritev2", length - done, position + done);
             }
         }
@@ -162,6 +167,7 @@ final class LinuxFile implements DiskFile {
         try (Arena arena = Arena.ofConfined()) {
             MemorySegment status = arena.allocate(LinuxDisk.STATUS_BYTES_MAX, Long.BYTES);
             if (LinuxCalls.fstatfs(fd(), status) < 0) {
+                failIfRefused("fstatfs");
                 throw new PosixException("fstatfs", path, LinuxCalls.errno(), "");
             }
             long type = status.get(JAVA_LONG, 0) & 0xffff_ffffL;
@@ -204,8 +210,27 @@ final class LinuxFile implements DiskFile {
 
     private void syncRange(long position, long length, int flags) throws IOException {
         while (LinuxCalls.syncFileRange(fd(), position, length, flags) < 0) {
-            failUnlessInterrupted("sync_file_range", length, position);
+            int errno = LinuxCalls.errno();
+            if (isSyncRangeRefused(errno, flags)) {
+                return;
+            }
+            if (errno != Errno.EINTR.number()) {
+                throw failure("sync_file_range", errno, length, position);
+            }
         }
+    }
+
+    /**
+     * The call is only a hint, but it may report a failed write, which the next sync then does not
+     * report again. On a network file system, that can be a missing permission. A sandbox differs
+     * in that it gives the same error for a descriptor that does not exist.
+     */
+    private static boolean isSyncRangeRefused(int errno, int flags) {
+        return errno == Errno.ENOSYS.number()
+                || errno == Errno.EOPNOTSUPP.number()
+                || (LinuxCalls.isRefusal(errno)
+                        && LinuxCalls.syncFileRange(CLOSED, 0, 0, flags) < 0
+                        && LinuxCalls.errno() == errno);
     }
 
     @Override
@@ -225,6 +250,7 @@ final class LinuxFile implements DiskFile {
     @Override
     public void fallocate(AllocateMode mode, long position, long length) throws IOException {
         while (LinuxCalls.fallocate(fd(), mode.bits, position, length) < 0) {
+            failIfRefused("fallocate");
             failUnlessInterrupted("fallocate", length, position);
         }
     }
@@ -294,8 +320,16 @@ final class LinuxFile implements DiskFile {
         try (Arena arena = Arena.ofConfined()) {
             MemorySegment lock = arena.allocate(FLOCK_BYTES, Long.BYTES);
             lock.set(JAVA_SHORT, 0, type);
-            return LinuxCalls.fcntl(fd(), command, lock);
+            int result = LinuxCalls.fcntl(fd(), command, lock);
+            if (result == 0 || LinuxCalls.errno() != Errno.EINVAL.number()) {
+                return result;
+            }
         }
+        // Where these locks do not exist, etcd uses flock too, so the two still exclude each other.
+        int noWait = command == LinuxCalls.F_OFD_SETLK ? LinuxCalls.LOCK_NB : 0;
+        return LinuxCalls.flock(
+                fd(),
+                type == LinuxCalls.F_UNLCK ? LinuxCalls.LOCK_UN : LinuxCalls.LOCK_EX | noWait);
     }
 
     @Override
@@ -303,7 +337,7 @@ final class LinuxFile implements DiskFile {
         int flags = LinuxCalls.MAP_SHARED | (populate ? LinuxCalls.MAP_POPULATE : 0);
         long address = LinuxCalls.mmap(length, LinuxCalls.PROT_READ, flags, fd(), position);
         if (address == LinuxCalls.MAP_FAILED) {
-            throw failure("mmap", length, position);
+            throw failure("mmap", LinuxCalls.errno(), length, position);
         }
         return new LinuxMapping(path, address, length);
     }
@@ -311,7 +345,7 @@ final class LinuxFile implements DiskFile {
     @Override
     public void dropCache(long position, long length) throws IOException {
         int errno = LinuxCalls.fadvise(fd(), position, length, LinuxCalls.POSIX_FADV_DONTNEED);
-        if (errno != 0) {
+        if (errno != 0 && !LinuxCalls.isRefusal(errno)) {
             throw new PosixException("posix_fadvise", path, errno);
         }
     }
@@ -342,16 +376,24 @@ final class LinuxFile implements DiskFile {
         }
     }
 
-    private void failUnlessInterrupted(String call, long length, long position)
-            throws PosixException {
-        if (LinuxCalls.errno() != Errno.EINTR.number()) {
-            throw failure(call, length, position);
+    /** Reports every kind of refusal with the one error for which callers have a fallback. */
+    private void failIfRefused(String call) throws PosixException {
+        int errno = LinuxCalls.errno();
+        if (LinuxCalls.isRefusal(errno)) {
+            throw new PosixException(call, path, Errno.EOPNOTSUPP.number(), Errno.of(errno).text());
         }
     }
 
-    private PosixException failure(String call, long length, long position) {
+    private void failUnlessInterrupted(String call, long length, long position)
+            throws PosixException {
+        if (LinuxCalls.errno() != Errno.EINTR.number()) {
+            throw failure(call, LinuxCalls.errno(), length, position);
+        }
+    }
+
+    private PosixException failure(String call, int errno, long length, long position) {
         String detail = length + " bytes at offset " + position;
-        return new PosixException(call, path, LinuxCalls.errno(), detail);
+        return new PosixException(call, path, errno, detail);
     }
 
     @Override

@@ -36,7 +36,8 @@ final class LinuxMapping implements Mapping {
     public void advise(Advice advice, long offset, long length) throws IOException {
         long start = pageStart(offset, length);
         long bytes = offset + length - start;
-        if (LinuxCalls.madvise(address + start, bytes, advice.value) < 0) {
+        if (LinuxCalls.madvise(address + start, bytes, advice.value) < 0
+                && !LinuxCalls.isRefusal(LinuxCalls.errno())) {
             throw new PosixException("madvise", path, LinuxCalls.errno());
         }
     }
@@ -52,7 +53,8 @@ final class LinuxMapping implements Mapping {
     @Override
     public void unlock(long offset, long length) throws IOException {
         long start = pageStart(offset, length);
-        if (LinuxCalls.munlock(address + start, offset + length - start) < 0) {
+        if (LinuxCalls.munlock(address + start, offset + length - start) < 0
+                && !LinuxCalls.isRefusal(LinuxCalls.errno())) {
             throw new PosixException("munlock", path, LinuxCalls.errno());
         }
     }
