@@ -122,8 +122,8 @@ public final class Applier {
     /**
      * Applies an entry and completes its waiter.
      *
-     * @param data array with the entry's bytes: an {@code InternalRaftRequest} or one of the two V2
-     *     requests that old members write
+     * @param data array with the entry's bytes: an {@code InternalRaftRequest} or a V2 request of
+     *     an old member
      * @param offset start of the entry
      * @param length size of the entry
      * @param newer false if the database already contains the effects of this entry, because its
@@ -133,14 +133,9 @@ public final class Applier {
      *     stop
      */
     public void apply(byte[] data, int offset, int length, boolean newer) {
-        try {
-            entry.read(data, offset, length);
-        } catch (InvalidProtocolBufferException notInternal) {
-            applyV2(V2Request.parse(data, offset, length), newer);
-            return;
-        }
-        if (entry.field() == EntryReader.V2_FIELD) {
-            applyV2(V2Request.parse(entry.body()), newer);
+        V2Request old = V2Request.find(entry, data, offset, length);
+        if (old != null) {
+            applyV2(old, newer);
             return;
         }
         if (entry.requestId() == 0) {
@@ -237,6 +232,9 @@ public final class Applier {
                 cluster.setMemberAttributes(memberId, name, urls, newer);
                 waiters.complete(id, done(ResponseBody.EMPTY));
             }
+            case V2Request.WithoutEffect() -> {}
+            case V2Request.Creation(String path) ->
+                    throw new IllegalStateException("V2 request in the log creates " + path);
             case V2Request.ClusterVersion(long id, String version) -> {
                 cluster.setClusterVersion(version, newer);
                 waiters.complete(id, done(ResponseBody.EMPTY));

@@ -4,14 +4,15 @@ import com.google.gson.JsonElement;
 import com.google.gson.JsonObject;
 import com.google.gson.JsonParseException;
 import com.google.gson.JsonParser;
-import com.google.protobuf.ByteString;
 import com.google.protobuf.CodedInputStream;
+import com.google.protobuf.InvalidProtocolBufferException;
 import com.google.protobuf.WireFormat;
 import java.io.IOException;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
+import org.jspecify.annotations.Nullable;
 
 /**
  * A log entry in the format of etcd's old V2 API. Members up to version 3.5 use it to publish two
@@ -24,8 +25,9 @@ import java.util.regex.Pattern;
  * <tr><td>{@code /0/version}</td><td>{@code 3.5.0}</td></tr>
  * </table>
  *
- * <p>For any other V2 request, the methods throw {@link IllegalStateException}, which ends the
- * process: if only some members understood the entry, their data would differ.
+ * <p>With {@code --enable-v2}, they also write the requests of V2 clients, a read for each health
+ * probe ({@code QGET}), and the time for keys that expire ({@code SYNC}). Our V2 store is always
+ * empty, so only a request that creates a key would change it.
  */
 sealed interface V2Request {
     /** A member has published its attributes. */
@@ -35,14 +37,24 @@ sealed interface V2Request {
     /** The cluster has agreed on a version. */
     record ClusterVersion(long requestId, String version) implements V2Request {}
 
-    /** Reads a request that is the whole entry. */
-    static V2Request parse(byte[] data, int offset, int length) {
-        return parse(CodedInputStream.newInstance(data, offset, length));
-    }
+    /** A request that leaves an empty V2 store empty. */
+    record WithoutEffect() implements V2Request {}
 
-    /** Reads a request that is embedded in an {@code InternalRaftRequest}. */
-    static V2Request parse(ByteString bytes) {
-        return parse(bytes.newCodedInput());
+    /** A request that creates a key or directory in the V2 store. */
+    record Creation(String path) implements V2Request {}
+
+    /**
+     * Reads an entry into the reader. Returns null if it is not a V2 request.
+     *
+     * @throws IllegalStateException if no version of etcd could have written it
+     */
+    static @Nullable V2Request find(EntryReader entry, byte[] data, int offset, int length) {
+        try {
+            entry.read(data, offset, length);
+        } catch (InvalidProtocolBufferException notInternal) {
+            return parse(CodedInputStream.newInstance(data, offset, length));
+        }
+        return entry.field() == EntryReader.V2_FIELD ? parse(entry.body().newCodedInput()) : null;
     }
 
     private static V2Request parse(CodedInputStream in) {
@@ -50,6 +62,8 @@ sealed interface V2Request {
         String method = "";
         String path = "";
         String value = "";
+        boolean compares = false;
+        Boolean mustExist = null;
         try {
             for (int tag = in.readTag(); tag != 0; tag = in.readTag()) {
                 // The fields of etcd's protobuf message Request.
@@ -58,24 +72,34 @@ sealed interface V2Request {
                     case 2 -> method = in.readString();
                     case 3 -> path = in.readString();
                     case 4 -> value = in.readString();
+                    case 6 -> compares |= !in.readBytes().isEmpty();
+                    case 7 -> compares |= in.readUInt64() != 0;
+                    case 8 -> mustExist = in.readBool();
                     default -> in.skipField(tag);
                 }
             }
         } catch (IOException e) {
             throw new IllegalStateException("log entry is not a request of any known version", e);
         }
-        return of(id, method, path, value);
+        boolean needsKey = mustExist == null ? compares : mustExist;
+        return switch (method) {
+            case "QGET", "GET", "SYNC", "DELETE" -> new WithoutEffect();
+            case "POST" -> new Creation(path);
+            case "PUT" -> needsKey ? new WithoutEffect() : put(id, path, value);
+            default ->
+                    throw new IllegalStateException(
+                            "V2 request in the log: " + method + " " + path);
+        };
     }
 
-    private static V2Request of(long id, String method, String path, String value) {
-        if (method.equals("PUT") && path.equals("/0/version")) {
+    private static V2Request put(long id, String path, String value) {
+        if (path.equals("/0/version")) {
             return new ClusterVersion(id, value);
         }
         Matcher member = Pattern.compile("/0/members/([0-9a-f]{1,16})/attributes").matcher(path);
-        if (method.equals("PUT") && member.matches()) {
-            return attributes(id, Long.parseUnsignedLong(member.group(1), 16), value);
-        }
-        throw new IllegalStateException("V2 request in the log: " + method + " " + path);
+        return member.matches()
+                ? attributes(id, Long.parseUnsignedLong(member.group(1), 16), value)
+                : new Creation(path);
     }
 
     private static V2Request attributes(long id, long memberId, String value) {
