@@ -58,6 +58,7 @@ public final class Applier {
      * @param alarms the alarms
      * @param auth users and roles
      * @param cluster the cluster's attributes
+     * @param v2 decides about keys of the V2 API
      * @param consistentIndex index of the last entry whose effects are in the database: the one
      *     before the current entry. It becomes part of new auth tokens
      */
@@ -66,6 +67,7 @@ public final class Applier {
             AlarmStore alarms,
             AuthApplier auth,
             ClusterState cluster,
+            V2Data v2,
             LongSupplier consistentIndex) {}
 
     private final KeyValueStore store;
@@ -73,6 +75,7 @@ public final class Applier {
     private final AlarmStore alarms;
     private final BackendQuota quota;
     private final ClusterState cluster;
+    private final V2Data v2;
     private final Waiters waiters;
     private final Runnable raiseNoSpace;
     private final LongSupplier nanoClock;
@@ -107,6 +110,7 @@ public final class Applier {
         this.alarms = state.alarms();
         this.quota = quota;
         this.cluster = state.cluster();
+        this.v2 = state.v2();
         this.waiters = waiters;
         this.raiseNoSpace = raiseNoSpace;
         this.nanoClock = nanoClock;
@@ -234,7 +238,7 @@ public final class Applier {
             }
             case V2Request.WithoutEffect() -> {}
             case V2Request.Creation(String path) ->
-                    throw new IllegalStateException("V2 request in the log creates " + path);
+                    v2.found(path, "entry " + (consistentIndex.getAsLong() + 1) + " of the log");
             case V2Request.ClusterVersion(long id, String version) -> {
                 cluster.setClusterVersion(version, newer);
                 waiters.complete(id, done(ResponseBody.EMPTY));

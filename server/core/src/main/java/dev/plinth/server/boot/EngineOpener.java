@@ -6,6 +6,7 @@ import dev.plinth.mvcc.backend.Backend;
 import dev.plinth.mvcc.lease.Lessor;
 import dev.plinth.mvcc.lease.LessorOptions;
 import dev.plinth.server.apply.AlarmStore;
+import dev.plinth.server.apply.V2Data;
 import dev.plinth.server.cluster.MemberIds;
 import dev.plinth.server.cluster.Membership;
 import dev.plinth.server.config.GoDuration;
@@ -25,6 +26,7 @@ import dev.plinth.server.storage.FoundLog;
 import dev.plinth.server.storage.LogChecks;
 import dev.plinth.server.storage.LostLog;
 import dev.plinth.server.storage.ReceivedSnapshots;
+import dev.plinth.server.storage.V2Check;
 import dev.plinth.server.storage.WalFiles;
 import dev.plinth.server.storage.WalMetadata;
 import dev.plinth.server.threads.RunningParts;
@@ -96,6 +98,11 @@ final class EngineOpener {
             found = files.open(backend.consistentIndex());
             parts.onClose("log", found.log());
             checks.requireReach(found, hadDatabase, config.storage().allowsLostLog());
+            V2Check.run(
+                    new V2Data(config.flags().text("v2-deprecation"), log),
+                    disk,
+                    dir.snap(),
+                    found);
         } else {
             checks.requireNoEntries(dir.wal());
             found =

@@ -1,5 +1,6 @@
 package dev.plinth.server.boot;
 
+import dev.plinth.server.apply.V2Data;
 import dev.plinth.server.config.FlagValues;
 import dev.plinth.server.config.GoFlag;
 import dev.plinth.server.config.ServerConfig;
@@ -36,7 +37,9 @@ final class FlagWarnings {
             log.warn("ignoring deprecated flag", "flag", name);
         }
         for (GoFlag flag : flags.table().all()) {
-            if (flags.isGiven(flag.name())) {
+            boolean dropsV2 =
+                    flag.name().equals("v2-deprecation") && V2Data.mayDrop(flags.text(flag.name()));
+            if (flags.isGiven(flag.name()) && !dropsV2) {
                 tellOf(flag, log);
             }
         }

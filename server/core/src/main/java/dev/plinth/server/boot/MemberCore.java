@@ -1,10 +1,12 @@
 package dev.plinth.server.boot;
 
+import dev.plinth.raft.Bytes;
 import dev.plinth.raft.RaftException;
 import dev.plinth.server.api.SpaceCheck;
 import dev.plinth.server.apply.Applier;
 import dev.plinth.server.apply.ApplyRecorder;
 import dev.plinth.server.apply.BackendQuota;
+import dev.plinth.server.apply.V2Data;
 import dev.plinth.server.auth.AuthApplier;
 import dev.plinth.server.auth.AuthStore;
 import dev.plinth.server.auth.Passwords;
@@ -102,8 +104,9 @@ record MemberCore(
                         clock::monotonicNanos,
                         config.requests().warningApplyNanos(),
                         log);
+        V2Data v2 = new V2Data(config.flags().text("v2-deprecation"), log);
         SnapshotInstaller installer =
-                counted(
+                checkedAndCounted(
                         new StateReplacement(
                                 backend,
                                 engine.opener(),
@@ -118,6 +121,7 @@ record MemberCore(
                                         storageVersion),
                                 transfers,
                                 log),
+                        v2,
                         around.metrics());
         Consensus.Parts parts =
                 new Consensus.Parts(
@@ -149,6 +153,7 @@ record MemberCore(
                                 engine.alarms(),
                                 new AuthApplier(auth, isRootRightShown),
                                 engine.membership(),
+                                v2,
                                 () -> backend.get().consistentIndex()),
                         quota,
                         consensus.waiters(),
@@ -203,12 +208,17 @@ record MemberCore(
                 random);
     }
 
-    private static SnapshotInstaller counted(SnapshotInstaller installer, Metrics metrics) {
+    private static SnapshotInstaller checkedAndCounted(
+            SnapshotInstaller installer, V2Data v2, Metrics metrics) {
         Gauge running =
                 metrics.gauge(
                         "etcd_server_snapshot_apply_in_progress_total",
                         "1 if the server is applying the incoming snapshot. 0 if none.");
         return snapshot -> {
+            Bytes store = snapshot.data();
+            if (store != null) {
+                v2.checkSnapshot(store.toArray(), "the leader's snapshot");
+            }
             running.set(1);
             try {
                 return installer.install(snapshot);

@@ -202,7 +202,7 @@ public final class FlagTable {
         bool("pre-vote", "true", "Before an election, check whether this member could win it.");
         text("auto-compaction-retention", "0", "How much history to keep; 0 keeps all.");
         text("auto-compaction-mode", "periodic", "Unit of the retention: periodic or revision.");
-        inert(
+        add(
                 "v2-deprecation",
                 new Choice(
                         List.of(
@@ -211,8 +211,8 @@ public final class FlagTable {
                                 "write-only-drop-data",
                                 "gone")),
                 "write-only",
-                "Phase of the end of the v2 store.",
-                "there is no v2 store to keep or drop");
+                "With write-only-drop-data, drop data of etcd's v2 API instead of stopping at it.",
+                ACTIVE);
     }
 
     private void addSecurity() {

@@ -12,6 +12,7 @@ import dev.plinth.pagestore.options.Options;
 import dev.plinth.raft.Bytes;
 import dev.plinth.raft.Snapshot;
 import dev.plinth.raft.SnapshotMetadata;
+import dev.plinth.server.apply.V2Data;
 import dev.plinth.server.cluster.ClusterView;
 import dev.plinth.server.cluster.Membership;
 import dev.plinth.server.cluster.V2Store;
@@ -199,7 +200,10 @@ public final class ReceivedSnapshots implements SnapshotSink {
             if (newer == null) {
                 throw new IOException("its consistent index is " + index);
             }
-            return newer;
+            // The installer must still see that the cluster has V2 data.
+            Bytes store = announced.data();
+            boolean hasV2Data = store != null && V2Data.firstPath(store.toArray()) != null;
+            return hasV2Data ? new Snapshot(store, newer.metadata()) : newer;
         }
 
         private long consistentIndex() throws IOException {

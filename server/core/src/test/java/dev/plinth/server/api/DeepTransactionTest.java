@@ -13,6 +13,7 @@ import dev.plinth.server.apply.AlarmStore;
 import dev.plinth.server.apply.Applier;
 import dev.plinth.server.apply.EntryWriter;
 import dev.plinth.server.apply.RequestValidator;
+import dev.plinth.server.apply.V2Data;
 import dev.plinth.server.apply.Waiters;
 import dev.plinth.server.auth.AuthApplier;
 import dev.plinth.server.auth.Caller;
@@ -24,6 +25,7 @@ import dev.plinth.server.call.ServiceLimits;
 import dev.plinth.server.call.UnaryCall;
 import dev.plinth.server.member.ApplyResult;
 import dev.plinth.server.member.Proposal;
+import dev.plinth.server.testing.QuietLog;
 import java.io.ByteArrayInputStream;
 import java.nio.file.Path;
 import java.util.ArrayList;
@@ -89,6 +91,7 @@ final class DeepTransactionTest {
                                 new AlarmStore(around.backend),
                                 new AuthApplier(around.context.state().auth(), true),
                                 null,
+                                new V2Data("write-only", QuietLog.create()),
                                 () -> 0),
                         around.context.state().quota(),
                         waiters,

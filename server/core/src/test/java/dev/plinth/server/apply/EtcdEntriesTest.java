@@ -85,7 +85,8 @@ final class EtcdEntriesTest {
                         V2Entries.request("PUT", "/1/key", "v"),
                         V2Entries.request("PUT", "/1/key", "v").addField(8, V2Entries.number(0)),
                         V2Entries.request("POST", "/1/key", "v"))) {
-            assertThatThrownBy(() -> applyInBothForms(request)).hasMessageContaining("/1/key");
+            assertThatThrownBy(() -> applyInBothForms(request))
+                    .hasMessageContaining("v2 API, such as /key,");
         }
     }
 }

@@ -117,6 +117,9 @@ class CompatibilityDocumentTest {
         if (flag.group() == GoFlag.Group.PLINTH) {
             return "beyond";
         }
+        if (flag.name().equals("v2-deprecation")) {
+            return "different: etcd 3.7 ignores it";
+        }
         return flag.standing() instanceof GoFlag.Standing.Inert(String instead)
                 ? "different: accepted, but " + instead
                 : verdict(gaps, "--" + flag.name());

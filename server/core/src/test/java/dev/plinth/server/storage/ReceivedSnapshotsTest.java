@@ -72,9 +72,13 @@ class ReceivedSnapshotsTest {
 
     /** Receives a database like the server, which discards it after a failure. */
     private Snapshot receive(long announced) throws IOException {
+        return receive(announced, "members");
+    }
+
+    private Snapshot receive(long announced, String store) throws IOException {
         Snapshot snapshot =
                 new Snapshot(
-                        Bytes.utf8("members"),
+                        Bytes.utf8(store),
                         new SnapshotMetadata(
                                 ConfState.of(List.of(MEMBER), List.of()), announced, TERM - 1));
         IncomingDatabase incoming = received.begin(snapshot.metadata());
@@ -105,6 +109,14 @@ class ReceivedSnapshotsTest {
         assertThat(new String(data, StandardCharsets.UTF_8)).contains("http://m:1");
         assertThat(received.has(INDEX)).isTrue();
         assertThat(received.has(INDEX - 4)).isFalse();
+    }
+
+    @Test
+    void newerDatabaseDoesNotHideV2Keys() throws IOException {
+        String store = "{\"Root\":{\"Children\":{\"1\":{\"Children\":{\"key\":{}}}}}}";
+        Snapshot kept = receive(INDEX - 4, store);
+        assertThat(kept.index()).isEqualTo(INDEX);
+        assertThat(kept.data()).isEqualTo(Bytes.utf8(store));
     }
 
     @Test
