@@ -82,7 +82,7 @@ public final class DataDir {
         }
         List<String> unknown = new ArrayList<>(names);
         // "fixtures" contains self-made certificates. After a crash, there may be a ".touch".
-        unknown.removeAll(List.of("member", "fixtures", ".touch"));
+        unknown.removeAll(List.of("member", "fixtures", ".touch", "lost+found"));
         for (String name : unknown) {
             log.warn(
                     "found invalid file under data directory",

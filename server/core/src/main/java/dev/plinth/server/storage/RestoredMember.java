@@ -43,7 +43,7 @@ public final class RestoredMember {
      * Writes both durably.
      *
      * @param snapshots directory for the snapshot file; must exist
-     * @param log directory for the log; must not exist
+     * @param log directory for the log; must not contain one
      * @param memberId this member
      * @param clusterId the cluster
      * @param founders the members

@@ -4,21 +4,35 @@ import dev.plinth.tools.cli.ToolFailure;
 import dev.plinth.tools.text.Console;
 import dev.plinth.tools.text.FileErrors;
 import dev.plinth.tools.text.WorkProgress;
+import java.io.EOFException;
 import java.io.IOException;
-import java.nio.ByteBuffer;
+import java.io.InputStream;
+import java.io.OutputStream;
+import java.io.PushbackInputStream;
+import java.nio.channels.Channels;
 import java.nio.channels.FileChannel;
 import java.nio.file.Path;
 import java.nio.file.StandardOpenOption;
 import java.nio.file.attribute.PosixFilePermissions;
+import java.security.DigestOutputStream;
 import java.security.MessageDigest;
 import java.security.NoSuchAlgorithmException;
 import java.util.Arrays;
 import java.util.EnumSet;
+import java.util.HexFormat;
+import java.util.List;
+import java.util.Objects;
 import java.util.StringJoiner;
+import java.util.zip.CRC32;
+import java.util.zip.CheckedInputStream;
+import java.util.zip.GZIPInputStream;
+import java.util.zip.ZipEntry;
+import java.util.zip.ZipException;
+import java.util.zip.ZipFile;
 
 /**
  * Copies the database out of a snapshot file and checks it against the SHA-256 that follows the
- * database in the file.
+ * database in the file. The file may be packed with gzip or zip, as k3s and RKE2 save it.
  *
  * <pre>
  * snapshot file   database, a multiple of 512 bytes; 32 bytes SHA-256 of it (absent from a copy of a
@@ -28,7 +42,12 @@ import java.util.StringJoiner;
 final class SnapshotCopy {
     private static final int GRAIN_BYTES = 512;
     private static final int CHECKSUM_BYTES = 32;
+    private static final int MAGIC_BYTES = 4;
     private static final int BUFFER_BYTES = 1 << 20;
+
+    private interface Progress {
+        void copied(long bytes) throws IOException;
+    }
 
     private SnapshotCopy() {}
 
@@ -39,28 +58,73 @@ final class SnapshotCopy {
      */
     static void copy(Path snapshot, Path database, boolean skipsCheck, Console console)
             throws ToolFailure {
-        try (FileChannel source = open(snapshot);
-                FileChannel target =
-                        FileChannel.open(
-                                database,
-                                EnumSet.of(
-                                        StandardOpenOption.CREATE,
-                                        StandardOpenOption.WRITE,
-                                        StandardOpenOption.TRUNCATE_EXISTING),
-                                PosixFilePermissions.asFileAttribute(
-                                        PosixFilePermissions.fromString("rw-------")))) {
-            boolean hasChecksum = source.size() % GRAIN_BYTES == CHECKSUM_BYTES;
-            long length = hasChecksum ? source.size() - CHECKSUM_BYTES : source.size();
-            if (!hasChecksum && !skipsCheck) {
-                throw ToolFailure.error("snapshot missing hash but --skip-hash-check=false");
+        try (FileChannel file = open(snapshot);
+                WorkProgress progress = WorkProgress.ofBytes(console, "restore")) {
+            long size = file.size();
+            PushbackInputStream in =
+                    new PushbackInputStream(Channels.newInputStream(file), MAGIC_BYTES);
+            byte[] magic = in.readNBytes(MAGIC_BYTES);
+            in.unread(magic);
+            String packer = packer(HexFormat.of().formatHex(magic));
+            Progress inFile = _ -> progress.update(file.position(), size);
+            switch (packer) {
+                case "" -> copy(in, database, skipsCheck, inFile);
+                case "gzip" -> {
+                    try (InputStream content = new GZIPInputStream(in, BUFFER_BYTES)) {
+                        copy(content, database, skipsCheck, inFile);
+                    }
+                }
+                case "zip" -> copyFromZip(snapshot, database, skipsCheck, progress);
+                default ->
+                        throw ToolFailure.error(
+                                snapshot + " is compressed with " + packer + "; unpack it first");
             }
-            byte[] found = copy(source, target, length, console);
-            if (hasChecksum && !skipsCheck) {
-                requireSame(found, checksum(source, length));
-            }
-            target.force(true);
+        } catch (ZipException | EOFException e) {
+            throw ToolFailure.error(
+                    snapshot
+                            + " is a damaged or incomplete archive: "
+                            + Objects.requireNonNullElse(e.getMessage(), "it ends too early"));
         } catch (IOException e) {
             throw UtilContext.failure(e);
+        }
+    }
+
+    /**
+     * The program that made a file with these first bytes; empty for a database, which has zeros.
+     */
+    private static String packer(String magic) {
+        return magic.startsWith("1f8b")
+                ? "gzip"
+                : magic.startsWith("504b")
+                        ? "zip"
+                        : magic.startsWith("425a68")
+                                ? "bzip2"
+                                : magic.equals("fd377a58")
+                                        ? "xz"
+                                        : magic.equals("28b52ffd") ? "zstd" : "";
+    }
+
+    private static void copyFromZip(
+            Path archive, Path database, boolean skipsCheck, WorkProgress progress)
+            throws IOException, ToolFailure {
+        try (ZipFile zip = new ZipFile(archive.toFile())) {
+            List<? extends ZipEntry> files =
+                    zip.stream().filter(entry -> !entry.isDirectory()).toList();
+            if (files.size() != 1) {
+                throw ToolFailure.error(
+                        archive
+                                + " must contain one snapshot, but has "
+                                + files.size()
+                                + " files; unpack it first");
+            }
+            ZipEntry entry = files.getFirst();
+            CheckedInputStream content =
+                    new CheckedInputStream(zip.getInputStream(entry), new CRC32());
+            copy(content, database, skipsCheck, done -> progress.update(done, entry.getSize()));
+            // ZipFile does not check this, and the snapshot may have no hash of its own.
+            if (content.getChecksum().getValue() != entry.getCrc()) {
+                throw new ZipException("wrong CRC of " + entry.getName());
+            }
         }
     }
 
@@ -72,37 +136,36 @@ final class SnapshotCopy {
         }
     }
 
-    private static byte[] copy(FileChannel source, FileChannel target, long length, Console console)
-            throws IOException {
-        MessageDigest digest = sha256();
-        ByteBuffer buffer = ByteBuffer.allocate(BUFFER_BYTES);
-        try (WorkProgress progress = WorkProgress.ofBytes(console, "restore")) {
-            long done = 0;
-            while (done < length) {
-                buffer.clear().limit((int) Math.min(BUFFER_BYTES, length - done));
-                int read = source.read(buffer, done);
-                if (read < 0) {
-                    throw new IOException("the snapshot was truncated while it was read");
-                }
-                digest.update(buffer.flip().duplicate());
-                while (buffer.hasRemaining()) {
-                    target.write(buffer);
-                }
-                done += read;
-                progress.update(done, length);
+    private static void copy(
+            InputStream source, Path database, boolean skipsCheck, Progress progress)
+            throws IOException, ToolFailure {
+        try (FileChannel target =
+                FileChannel.open(
+                        database,
+                        EnumSet.of(StandardOpenOption.CREATE_NEW, StandardOpenOption.WRITE),
+                        PosixFilePermissions.asFileAttribute(
+                                PosixFilePermissions.fromString("rw-------")))) {
+            MessageDigest digest = sha256();
+            OutputStream out = new DigestOutputStream(Channels.newOutputStream(target), digest);
+            byte[] buffer = new byte[BUFFER_BYTES];
+            int read;
+            while ((read = source.readNBytes(buffer, 0, BUFFER_BYTES)) == BUFFER_BYTES) {
+                out.write(buffer);
+                progress.copied(target.position());
             }
-        }
-        return digest.digest();
-    }
-
-    private static byte[] checksum(FileChannel source, long position) throws IOException {
-        ByteBuffer checksum = ByteBuffer.allocate(CHECKSUM_BYTES);
-        while (checksum.hasRemaining()) {
-            if (source.read(checksum, position + checksum.position()) < 0) {
-                throw new IOException("the snapshot was truncated while it was read");
+            // The buffer is a multiple of the grain, so the last part has the whole checksum.
+            boolean hasChecksum = read % GRAIN_BYTES == CHECKSUM_BYTES;
+            int end = hasChecksum ? read - CHECKSUM_BYTES : read;
+            out.write(buffer, 0, end);
+            progress.copied(target.position());
+            if (!skipsCheck) {
+                if (!hasChecksum) {
+                    throw ToolFailure.error("snapshot missing hash but --skip-hash-check=false");
+                }
+                requireSame(digest.digest(), Arrays.copyOfRange(buffer, end, read));
             }
+            target.force(true);
         }
-        return checksum.array();
     }
 
     private static void requireSame(byte[] found, byte[] expected) throws ToolFailure {

@@ -25,10 +25,7 @@ import java.lang.foreign.MemorySegment;
 import java.lang.foreign.ValueLayout;
 import java.nio.ByteBuffer;
 import java.nio.charset.StandardCharsets;
-import java.nio.file.Files;
 import java.nio.file.Path;
-import java.nio.file.attribute.PosixFilePermissions;
-import java.util.stream.Stream;
 
 /**
  * {@code snapshot restore}: creates the data directory of a member of a new cluster from a
@@ -120,12 +117,31 @@ final class SnapshotRestore {
                 flags.text("wal-dir").isEmpty()
                         ? member.resolve("wal")
                         : context.path(flags.text("wal-dir"));
-        requireFree(data, log);
         Object[] places = places(flags);
-        context.log().info("restoring snapshot", places);
-        Path snapshots = member.resolve("snap");
-        Path database = snapshots.resolve("db");
-        createFolders(snapshots);
+        try (RestoreFolders folders = new RestoreFolders(data, log)) {
+            context.log().info("restoring snapshot", places);
+            folders.create();
+            Path snapshots = member.resolve("snap");
+            restoreDatabase(flags, snapshots.resolve("db"), cluster, compat);
+            RestoredMember.write(
+                    context.disk(),
+                    context.clock(),
+                    snapshots,
+                    log,
+                    cluster.memberId(),
+                    cluster.clusterId(),
+                    cluster.members(),
+                    compat);
+            folders.keep(context.disk());
+        } catch (IOException e) {
+            throw UtilContext.failure(e);
+        }
+        context.log().info("restored snapshot", places);
+    }
+
+    private void restoreDatabase(
+            ParsedFlags flags, Path database, RestoredCluster cluster, CompatVersion compat)
+            throws ToolFailure {
         SnapshotCopy.copy(
                 context.path(flags.arguments().getFirst()),
                 database,
@@ -137,29 +153,12 @@ final class SnapshotRestore {
                         database,
                         Options.etcd().withLockWait(context.lockWait(flags)))) {
             opened.update(change -> {
-                rewrite(change, cluster, bump);
+                rewrite(change, cluster, flags.number("bump-revision"));
                 lowerVersion(change, compat);
             });
         } catch (DatabaseException e) {
             throw ToolFailure.error(String.valueOf(e.getMessage()));
         }
-        try {
-            RestoredMember.write(
-                    context.disk(),
-                    context.clock(),
-                    snapshots,
-                    log,
-                    cluster.memberId(),
-                    cluster.clusterId(),
-                    cluster.members(),
-                    compat);
-            for (Path folder : new Path[] {snapshots, member, data.toAbsolutePath()}) {
-                context.disk().syncDirectory(folder);
-            }
-        } catch (IOException e) {
-            throw UtilContext.failure(e);
-        }
-        context.log().info("restored snapshot", places);
     }
 
     /** The paths for the log, as the user wrote them. */
@@ -180,35 +179,6 @@ final class SnapshotRestore {
             "initial-memory-map-size",
             flags.number("initial-memory-map-size")
         };
-    }
-
-    private static void requireFree(Path data, Path log) throws ToolFailure {
-        boolean isUsed = Files.exists(data);
-        if (isUsed) {
-            try (Stream<Path> content = Files.list(data)) {
-                isUsed = content.findAny().isPresent();
-            } catch (IOException _) {
-                // We cannot use a directory that we cannot read.
-                isUsed = true;
-            }
-        }
-        if (isUsed) {
-            throw ToolFailure.error("data-dir \"" + data + "\" not empty or could not be read");
-        }
-        if (Files.exists(log)) {
-            throw ToolFailure.error("wal-dir \"" + log + "\" exists");
-        }
-    }
-
-    private static void createFolders(Path folder) throws ToolFailure {
-        try {
-            Files.createDirectories(
-                    folder,
-                    PosixFilePermissions.asFileAttribute(
-                            PosixFilePermissions.fromString("rwx------")));
-        } catch (IOException e) {
-            throw UtilContext.failure(e);
-        }
     }
 
     // ---------------------------------------------------------------- the database

@@ -8,48 +8,136 @@ import dev.plinth.pagestore.Database;
 import dev.plinth.pagestore.options.Options;
 import dev.plinth.tools.cli.ToolFailure;
 import dev.plinth.tools.text.Console;
+import dev.plinth.walio.Replay;
+import dev.plinth.walio.SnapshotMark;
 import dev.plinth.walio.io.LinuxDisk;
 import dev.plinth.walio.io.SystemClock;
 import java.io.ByteArrayOutputStream;
+import java.io.IOException;
 import java.io.InputStream;
+import java.io.OutputStream;
 import java.nio.charset.StandardCharsets;
+import java.nio.file.Files;
 import java.nio.file.Path;
+import java.nio.file.StandardOpenOption;
+import java.security.MessageDigest;
+import java.util.Arrays;
+import java.util.HexFormat;
 import java.util.List;
+import java.util.zip.GZIPOutputStream;
+import java.util.zip.ZipEntry;
+import java.util.zip.ZipOutputStream;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
 class SnapshotRestoreTest {
+    @TempDir Path folder;
+
+    private final ByteArrayOutputStream errors = new ByteArrayOutputStream();
+
+    /** A database that needs more than one buffer, and its checksum. */
+    private byte[] snapshot;
+
+    @BeforeEach
+    void save() throws Exception {
+        Path file = folder.resolve("snapshot.db");
+        try (Database database = Database.open(new LinuxDisk(), file, Options.defaults())) {
+            database.update(change ->
+                    change.createBucket(SchemaBucket.KEY.nameBytes())
+                            .put(RevisionKey.encode(7, 0, false), new byte[1 << 20]));
+        }
+        Files.write(
+                file,
+                MessageDigest.getInstance("SHA-256").digest(Files.readAllBytes(file)),
+                StandardOpenOption.APPEND);
+        snapshot = Files.readAllBytes(file);
+    }
+
+    private int restore(String words) {
+        return UtilTool.run(
+                new LinuxDisk(),
+                new SystemClock(),
+                folder,
+                Console.of(InputStream.nullInputStream(), new ByteArrayOutputStream(), errors),
+                List.of(("snapshot restore " + words).split(" ")));
+    }
+
+    private String errors() {
+        return errors.toString(StandardCharsets.UTF_8);
+    }
+
+    private byte[] packed(String format, int files) throws IOException {
+        ByteArrayOutputStream bytes = new ByteArrayOutputStream();
+        try (OutputStream out =
+                format.equals("gzip") ? new GZIPOutputStream(bytes) : new ZipOutputStream(bytes)) {
+            for (int i = 0; i < files; i++) {
+                if (out instanceof ZipOutputStream zip) {
+                    zip.putNextEntry(new ZipEntry("snapshots/" + i));
+                }
+                out.write(snapshot);
+            }
+        }
+        return bytes.toByteArray();
+    }
+
     /** The first one exceeds the largest revision, the second one would lead back. */
     @ParameterizedTest
     @ValueSource(strings = {"9223372036854775807", "18446744073709551615"})
-    void revisionsOutsideTheRangeAreRejected(String bump, @TempDir Path folder) {
-        LinuxDisk disk = new LinuxDisk();
-        try (Database database =
-                Database.open(disk, folder.resolve("snapshot.db"), Options.defaults())) {
-            database.update(change ->
-                    change.createBucket(SchemaBucket.KEY.nameBytes())
-                            .put(RevisionKey.encode(7, 0, false), new byte[] {1}));
-        }
-        ByteArrayOutputStream errors = new ByteArrayOutputStream();
-        int code =
-                UtilTool.run(
-                        disk,
-                        new SystemClock(),
-                        folder,
-                        Console.of(
-                                InputStream.nullInputStream(), new ByteArrayOutputStream(), errors),
-                        List.of(
-                                "snapshot",
-                                "restore",
-                                "snapshot.db",
-                                "--data-dir=data",
-                                "--skip-hash-check",
-                                "--mark-compacted",
-                                "--bump-revision=" + bump));
+    void revisionsOutsideTheRangeAreRejected(String bump) {
+        int code = restore("snapshot.db --data-dir=data --mark-compacted --bump-revision=" + bump);
 
-        assertThat(errors.toString(StandardCharsets.UTF_8)).contains("--bump-revision must be");
+        assertThat(errors()).contains("--bump-revision must be");
         assertThat(code).isEqualTo(ToolFailure.BAD_ARGUMENTS);
         assertThat(folder.resolve("data")).doesNotExist();
+    }
+
+    @ParameterizedTest
+    @ValueSource(strings = {"gzip", "zip"})
+    void packedSnapshotIsRestoredOntoFreshVolumes(String format) throws IOException {
+        Files.write(folder.resolve("packed"), packed(format, 1));
+        Files.createDirectories(folder.resolve("data/lost+found"));
+        Files.createDirectories(folder.resolve("log/lost+found"));
+
+        assertThat(restore("packed --data-dir=data --wal-dir=log")).as(this::errors).isZero();
+        assertThat(folder.resolve("data/member/snap/db")).isRegularFile();
+        assertThat(
+                        Replay.read(new LinuxDisk(), folder.resolve("log"), SnapshotMark.START)
+                                .entries())
+                .hasSize(1);
+
+        assertThat(restore("packed --data-dir=data")).isNotZero();
+        assertThat(restore("packed --data-dir=other --wal-dir=log")).isNotZero();
+        assertThat(folder.resolve("data/member/snap/db")).isRegularFile();
+        assertThat(folder.resolve("log")).isDirectoryContaining("glob:**.wal");
+    }
+
+    @Test
+    void failureNamesItsCauseAndLeavesNothingBehind() throws IOException {
+        byte[] gzip = packed("gzip", 1);
+        requireFailure(
+                Arrays.copyOf(gzip, gzip.length / 2), "bad is a damaged or incomplete archive");
+        requireFailure(
+                Arrays.copyOf(packed("zip", 1), 100), "bad is a damaged or incomplete archive");
+        requireFailure(packed("zip", 2), "has 2 files");
+        requireFailure(HexFormat.of().parseHex("28b52ffd00"), "compressed with zstd");
+        requireFailure(new byte[0], "snapshot missing hash");
+        snapshot[snapshot.length - 1] ^= 1;
+        requireFailure(packed("gzip", 1), "expected sha256");
+    }
+
+    private void requireFailure(byte[] file, String cause) throws IOException {
+        Files.write(folder.resolve("bad"), file);
+        Path lost = Files.createDirectories(folder.resolve("volume/lost+found"));
+        for (String target :
+                List.of("--data-dir=new/data --wal-dir=new/logs/log", "--data-dir=volume")) {
+            errors.reset();
+            assertThat(restore("bad " + target)).isOne();
+            assertThat(errors()).contains(cause);
+        }
+        assertThat(folder.resolve("new")).doesNotExist();
+        assertThat(folder.resolve("volume").toFile().listFiles()).containsExactly(lost.toFile());
     }
 }
