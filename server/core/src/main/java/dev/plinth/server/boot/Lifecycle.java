@@ -1,5 +1,7 @@
 package dev.plinth.server.boot;
 
+import dev.plinth.raft.RaftFatalError;
+import dev.plinth.server.formation.JoinedCluster;
 import dev.plinth.server.member.StartException;
 import dev.plinth.server.observe.Log;
 import dev.plinth.server.socket.SocketLoops;
@@ -179,6 +181,16 @@ final class Lifecycle {
      * here.
      */
     void agentFailed(String agent, Throwable cause) {
+        // Raft's text when the leader counts on entries that this member does not have.
+        if (cause instanceof RaftFatalError
+                && String.valueOf(cause.getMessage()).startsWith("tocommit(")) {
+            log.fatal(
+                    "this member has lost entries that it had acknowledged",
+                    "remedy",
+                    JoinedCluster.AFTER_LOSS);
+            halt.run();
+            return;
+        }
         log.error("agent failed", cause, "agent", agent);
         log.fatal(
                 "stopping the member, because continuing could lose acknowledged writes",

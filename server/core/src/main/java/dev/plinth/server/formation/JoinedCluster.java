@@ -24,6 +24,12 @@ import org.jspecify.annotations.Nullable;
  * members, checks the flags against it, and takes this member's id from it.
  */
 public final class JoinedCluster {
+    /** What to do with a member whose files are gone or out of date. */
+    public static final String AFTER_LOSS =
+            "if its data directory was emptied or replaced, remove the member from the cluster"
+                    + " (member remove), add it again (member add), and start it on an empty directory"
+                    + " with --initial-cluster-state=existing";
+
     private static final long ASK_NANOS = 10_000_000_000L;
     private static final String OLDEST_CLUSTER = "3.0.0";
 

@@ -103,7 +103,10 @@ public final class NewCluster {
         for (ClusterMember member : described.members()) {
             if (member.id() == id && !member.clientUrls().isEmpty()) {
                 throw new StartException(
-                        "member " + MemberIds.text(id) + " has already been bootstrapped");
+                        "member "
+                                + MemberIds.text(id)
+                                + " has already been bootstrapped; "
+                                + JoinedCluster.AFTER_LOSS);
             }
         }
     }

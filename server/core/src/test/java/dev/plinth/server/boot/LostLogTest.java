@@ -14,6 +14,7 @@ import dev.plinth.server.harness.LoopbackPorts;
 import dev.plinth.server.member.StartException;
 import dev.plinth.server.observe.LogLevel;
 import dev.plinth.server.observe.LogSink;
+import dev.plinth.server.testing.AwaitedLines;
 import dev.plinth.walio.LogEntry;
 import dev.plinth.walio.LogState;
 import dev.plinth.walio.Replay;
@@ -53,6 +54,7 @@ class LostLogTest {
 
     private final class Node {
         final Path data;
+        final AwaitedLines lines = new AwaitedLines();
         final int clientPort = LoopbackPorts.free();
         final String peerUrl = "http://127.0.0.1:" + LoopbackPorts.free();
         final ManagedChannel channel =
@@ -82,7 +84,8 @@ class LostLogTest {
                     new LogSink(
                             InstantSource.system(),
                             ZoneOffset.UTC,
-                            new LogSink.Settings(LogLevel.FATAL, LogSink.Format.JSON, List.of()));
+                            new LogSink.Settings(
+                                    LogLevel.FATAL, LogSink.Format.JSON, List.of(lines)));
             member = EmbeddedMember.start(flags, quiet, () -> hasFailed.set(true));
         }
 
@@ -200,6 +203,24 @@ class LostLogTest {
 
     @Test
     void learnerCanContinueAlone() throws Exception {
+        Node learner = withLearner();
+        nodes.getFirst().stop();
+        learner.stop();
+        requireGoesOn(learner, "--force-new-cluster");
+    }
+
+    /** A learner, because it is never the leader, whose successor would forget its progress. */
+    @Test
+    void memberWithAnEmptiedDirectorySaysWhatToDo() throws Exception {
+        Node learner = withLearner();
+        learner.stop();
+        Files.move(learner.data, dir.resolve("gone"));
+        learner.start("--initial-cluster-state=existing");
+        learner.lines.await("remove the member from the cluster (member remove), add it again");
+    }
+
+    /** Starts a member and returns its learner, once that has all keys. */
+    private Node withLearner() throws Exception {
         nodes.add(new Node(0));
         nodes.getFirst().start();
         for (int i = 0; i < KEYS; i++) {
@@ -221,9 +242,7 @@ class LostLogTest {
                     .as("time at which the learner must have all")
                     .isLessThan(end);
         }
-        nodes.getFirst().stop();
-        learner.stop();
-        requireGoesOn(learner, "--force-new-cluster");
+        return learner;
     }
 
     /**
