@@ -408,7 +408,8 @@ public final class ConfigRules {
                 (int) Math.min(compactionBatch <= 0 ? 1000 : compactionBatch, 1 << 20),
                 pause <= 0 ? 10_000_000L : pause,
                 flags.bool("unsafe-no-fsync"),
-                flags.bool("allow-lost-log"));
+                // A new cluster gives up what the others had, so it may also give up a log's end.
+                flags.bool("allow-lost-log") || flags.bool("force-new-cluster"));
     }
 
     private ServerConfig.Requests requests() throws ConfigException {

@@ -49,7 +49,7 @@ public final class LostLog {
                             "the log ends at index %d and the database holds entries up to index %d:"
                                     + " --allow-lost-log is for a cluster's only member. Remove this"
                                     + " member, add it again and start it on an empty directory; or, if"
-                                    + " the others are lost, start it with --force-new-cluster too",
+                                    + " the others are lost, start it with --force-new-cluster",
                             found.lastIndex(),
                             index));
         }

@@ -134,8 +134,8 @@ class LostLogTest {
         });
     }
 
-    /** Starts members, writes, stops the first member and truncates its log. */
-    private Node withLostLog(int members) throws Exception {
+    /** Starts members, writes, and stops the first member. */
+    private Node stoppedAfterWrites(int members) throws Exception {
         for (int i = 0; i < members; i++) {
             nodes.add(new Node(i));
         }
@@ -147,6 +147,11 @@ class LostLogTest {
             first.put(i);
         }
         first.stop();
+        return first;
+    }
+
+    private Node withLostLog(int members) throws Exception {
+        Node first = stoppedAfterWrites(members);
         cutLog(first.data.resolve("member/wal"), ENTRIES_LEFT);
         assertThatThrownBy(first::start)
                 .isInstanceOf(StartException.class)
@@ -177,7 +182,16 @@ class LostLogTest {
                 .isInstanceOf(StartException.class)
                 .hasMessageContaining("--allow-lost-log is for a cluster's only member");
         nodes.subList(1, 3).forEach(Node::stop);
-        requireGoesOn(first, "--allow-lost-log", "--force-new-cluster");
+        requireGoesOn(first, "--force-new-cluster");
+    }
+
+    /** The entries that remove the others must not get indexes that the database already has. */
+    @Test
+    void forcedMemberMayHaveAppliedMoreThanItsLogCallsCommitted() throws Exception {
+        Node first = stoppedAfterWrites(3);
+        nodes.forEach(Node::stop);
+        cutLog(first.data.resolve("member/wal"), Integer.MAX_VALUE);
+        requireGoesOn(first, "--force-new-cluster");
     }
 
     /** The log may hold acknowledged writes that it does not call committed yet. */
