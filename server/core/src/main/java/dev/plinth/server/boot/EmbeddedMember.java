@@ -89,6 +89,11 @@ public final class EmbeddedMember implements AutoCloseable {
         } catch (FlagException | ConfigException e) {
             throw new StartException(String.valueOf(e.getMessage()), e);
         }
+        return start(config, clock, sink, onEnd);
+    }
+
+    static EmbeddedMember start(ServerConfig config, Clock clock, LogSink sink, Consumer<End> onEnd)
+            throws StartException {
         Log log = new Log(sink, "");
         AtomicBoolean hasEnded = new AtomicBoolean();
         Runnable fail =

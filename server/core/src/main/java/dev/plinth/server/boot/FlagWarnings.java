@@ -1,6 +1,7 @@
 package dev.plinth.server.boot;
 
 import dev.plinth.server.apply.V2Data;
+import dev.plinth.server.config.ConfigRules;
 import dev.plinth.server.config.FlagValues;
 import dev.plinth.server.config.GoFlag;
 import dev.plinth.server.config.ServerConfig;
@@ -33,6 +34,9 @@ final class FlagWarnings {
                     "flag",
                     name);
         }
+        for (FlagValues.KeyNote note : flags.keyNotes()) {
+            log.warn("config file: " + note.key() + " " + note.problem(), "line", note.line());
+        }
         for (String name : flags.ignoredNames()) {
             log.warn("ignoring deprecated flag", "flag", name);
         }
@@ -42,6 +46,20 @@ final class FlagWarnings {
             if (flags.isGiven(flag.name()) && !dropsV2) {
                 tellOf(flag, log);
             }
+        }
+        if (flags.text("auto-compaction-mode").isEmpty()) {
+            log.warn("--auto-compaction-mode is empty, which turns automatic compaction off");
+        }
+        String retention = flags.text("auto-compaction-retention");
+        if (flags.text("auto-compaction-mode").equals("revision")
+                && !retention.isEmpty()
+                && !ConfigRules.isRetentionNumber(retention)) {
+            log.warn(
+                    "--auto-compaction-mode=revision counts each nanosecond of a duration as a revision to keep, as in etcd",
+                    "auto-compaction-retention",
+                    retention,
+                    "remedy",
+                    "give a number of revisions, or use the mode periodic");
         }
         if (config.listeners().clientHttp().isEmpty()) {
             log.warn(

@@ -4,6 +4,7 @@ import dev.plinth.mvcc.KeyValueStore;
 import dev.plinth.server.agent.Timers;
 import dev.plinth.server.auth.AuthStore;
 import dev.plinth.server.call.ServiceContext;
+import dev.plinth.server.config.ConfigRules;
 import dev.plinth.server.config.GoDuration;
 import dev.plinth.server.config.ListenUrl;
 import dev.plinth.server.config.ServerConfig;
@@ -168,10 +169,10 @@ final class PeriodicTasks {
     private @Nullable AutoCompaction autoCompaction(LocalMember local) {
         boolean isPeriodic = config.flags().text("auto-compaction-mode").equals("periodic");
         String retention = config.flags().text("auto-compaction-retention");
-        if (retention.isEmpty()) {
+        if (retention.isEmpty() || config.flags().text("auto-compaction-mode").isEmpty()) {
             return null;
         }
-        boolean isNumber = retention.chars().allMatch(Character::isDigit);
+        boolean isNumber = ConfigRules.isRetentionNumber(retention);
         long kept =
                 isNumber
                         ? retained(Long.parseLong(retention), isPeriodic)

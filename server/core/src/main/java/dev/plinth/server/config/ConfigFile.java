@@ -13,6 +13,7 @@ import java.util.Iterator;
 import java.util.List;
 import java.util.Locale;
 import java.util.Map;
+import java.util.Objects;
 import java.util.Optional;
 import java.util.Set;
 import java.util.TreeMap;
@@ -30,16 +31,14 @@ import org.snakeyaml.engine.v2.nodes.SequenceNode;
 
 /**
  * Reads {@code --config-file}, which is YAML or JSON. Keys are the names of the flags in any case.
- * As in etcd, unknown keys are ignored, and the last one of duplicate keys counts. There are some
- * differences from the command line: durations are in nanoseconds, settings for TLS, discovery and
- * sockets are in nested maps, and a few flags are not available. Unlike etcd, we also accept
- * numbers and booleans in quotes, and unquoted text that looks like one of them.
+ * As in etcd, unknown keys are ignored (we name them in the log), and the last one of duplicate
+ * keys counts. There are some differences from the command line: durations are in nanoseconds,
+ * settings for TLS, discovery and sockets are in nested maps, and a few flags are not available.
+ * Unlike etcd, we also accept numbers and booleans in quotes, and unquoted text that looks like one
+ * of them.
  */
 public final class ConfigFile {
-    /**
-     * Not available in a file. etcd's sample file contains {@code discovery-fallback: 'proxy'},
-     * which the flag would reject.
-     */
+    /** Not available in a file. */
     private static final Set<String> COMMAND_LINE_ONLY =
             Set.of(
                     "raft-read-timeout",
@@ -47,7 +46,6 @@ public final class ConfigFile {
                     "client-crl-file",
                     "peer-crl-file",
                     "config-file",
-                    "discovery-fallback",
                     "version");
 
     /** These have a special error message. */
@@ -91,6 +89,23 @@ public final class ConfigFile {
                     "request-timeout", "discovery-request-timeout",
                     "keepalive-time", "discovery-keepalive-time",
                     "keepalive-timeout", "discovery-keepalive-timeout");
+
+    private static final String DISCOVERY_CLIENT = "discovery-config.client";
+
+    private static final Map<String, Map<String, String>> SECTIONS =
+            Map.of(
+                    "client-transport-security",
+                    CLIENT_TLS,
+                    "peer-transport-security",
+                    PEER_TLS,
+                    "socket-options",
+                    Map.of(
+                            "reuse-port",
+                            "socket-reuse-port",
+                            "reuse-address",
+                            "socket-reuse-address"),
+                    "discovery-config",
+                    Map.of("token", "discovery-token"));
 
     private static final String NOT_YAML = "error converting YAML to JSON: yaml: ";
     private static final String DOES_NOT_FIT = "error unmarshaling JSON: ";
@@ -237,45 +252,73 @@ public final class ConfigFile {
     }
 
     private void readMap(MappingNode map) throws ConfigException {
-        for (Map.Entry<String, Node> entry : entries(map).entrySet()) {
+        Map<String, Node> entries = entries(map);
+        for (Map.Entry<String, Node> entry : entries.entrySet()) {
             String key = entry.getKey();
             Node value = entry.getValue();
-            switch (key) {
-                case "client-transport-security" -> readNamed(key, value, CLIENT_TLS);
-                case "peer-transport-security" -> readNamed(key, value, PEER_TLS);
-                case "socket-options" ->
-                        readNamed(
-                                key,
-                                value,
-                                Map.of(
-                                        "reuse-port", "socket-reuse-port",
-                                        "reuse-address", "socket-reuse-address"));
-                case "discovery-config" -> readDiscovery(key, value);
-                default -> {
-                    if (!COMMAND_LINE_ONLY.contains(key)) {
-                        set(key, key, value);
-                    }
+            Map<String, String> section = SECTIONS.get(key);
+            if (section != null) {
+                readSection(key, value, section);
+                continue;
+            }
+            GoFlag flag = values.table().find(key);
+            if (flag == null || flag.standing() instanceof GoFlag.Standing.Ignored) {
+                ignore(key, value, key);
+            } else if (COMMAND_LINE_ONLY.contains(key)) {
+                values.note(key, line(value), "is ignored: it only works as a flag or variable");
+            } else if (flag.standing() instanceof GoFlag.Standing.Alias(String current)
+                    && entries.containsKey(current)) {
+                values.note(key, line(value), "is ignored, because " + current + " is set");
+            } else {
+                set(key, key, value);
+                if (!place(key).equals(key)) {
+                    values.note(key, line(value), "is used, but etcd only reads " + place(key));
                 }
             }
         }
     }
 
-    private void readDiscovery(String key, Node value) throws ConfigException {
-        readNamed(key, value, Map.of("token", "discovery-token"));
-        Node client = entriesOf(key, value).get("client");
-        if (client != null) {
-            readNamed(key + ".client", client, DISCOVERY);
+    private void readSection(String section, Node value, Map<String, String> flagsByKey)
+            throws ConfigException {
+        for (Map.Entry<String, Node> entry : entriesOf(section, value).entrySet()) {
+            String key = section + "." + entry.getKey();
+            String flag = flagsByKey.get(entry.getKey());
+            if (flag != null) {
+                set(key, flag, entry.getValue());
+            } else if (key.equals(DISCOVERY_CLIENT)) {
+                readSection(key, entry.getValue(), DISCOVERY);
+            } else {
+                ignore(key, entry.getValue(), entry.getKey());
+            }
         }
     }
 
-    private void readNamed(String key, Node value, Map<String, String> flagsByKey)
-            throws ConfigException {
-        for (Map.Entry<String, Node> entry : entriesOf(key, value).entrySet()) {
-            String flag = flagsByKey.get(entry.getKey());
-            if (flag != null) {
-                set(key + "." + entry.getKey(), flag, entry.getValue());
+    /** Notes an unknown key, and the right one if its last part looks like a flag. */
+    private void ignore(String key, Node value, String lastPart) {
+        String name = lastPart.replace('_', '-').replaceFirst("^-+", "");
+        GoFlag flag = values.table().find(name);
+        boolean isKey =
+                flag != null
+                        && flag.group() != GoFlag.Group.HIDDEN
+                        && !COMMAND_LINE_ONLY.contains(name);
+        values.note(
+                key,
+                line(value),
+                isKey ? "is ignored; did you mean " + place(name) + "?" : "is unknown and ignored");
+    }
+
+    /** The key of a flag in etcd's file, with its section if it has one. */
+    private static String place(String flag) {
+        Map<String, Map<String, String>> sections = new TreeMap<>(SECTIONS);
+        sections.put(DISCOVERY_CLIENT, DISCOVERY);
+        for (Map.Entry<String, Map<String, String>> section : sections.entrySet()) {
+            for (Map.Entry<String, String> key : section.getValue().entrySet()) {
+                if (key.getValue().equals(flag)) {
+                    return section.getKey() + "." + key.getKey();
+                }
             }
         }
+        return flag;
     }
 
     private static Map<String, Node> entriesOf(String key, Node value) throws ConfigException {
@@ -292,12 +335,13 @@ public final class ConfigFile {
     }
 
     private void set(String key, String name, Node value) throws ConfigException {
-        GoFlag flag = values.table().find(name);
-        if (flag == null || flag.group() == GoFlag.Group.HIDDEN) {
-            return;
-        }
+        GoFlag flag = Objects.requireNonNull(values.table().find(name));
         try {
-            values.set(flag, text(flag, value));
+            String text = text(flag, value);
+            // As in etcd, an empty text leaves a choice at its default.
+            if (!text.isEmpty() || !(flag.type() instanceof FlagSyntax.Choice)) {
+                values.set(flag, text);
+            }
         } catch (IllegalArgumentException e) {
             throw new ConfigException(
                     URL_KEYS.contains(name)

@@ -211,11 +211,6 @@ public final class ConfigRules {
         if (endpoints.stream().anyMatch(String::isBlank)) {
             throw new ConfigException("--discovery-endpoints must not contain empty endpoints");
         }
-        if (flags.text("discovery-fallback").equals("proxy")) {
-            throw new ConfigException(
-                    "v2 proxy is deprecated, and --discovery-fallback can't be configured as"
-                            + " \"proxy\"");
-        }
     }
 
     private ServerConfig.Raft raft() throws ConfigException {
@@ -293,29 +288,29 @@ public final class ConfigRules {
                         .formatted(rate < 0 ? "positive" : "less than " + SAMPLING_MAX));
     }
 
+    /** Whether a value of {@code --auto-compaction-retention} is a number and not a duration. */
+    public static boolean isRetentionNumber(String retention) {
+        int first = retention.startsWith("+") ? 1 : 0;
+        return retention.length() > first
+                && retention.chars().skip(first).allMatch(Character::isDigit);
+    }
+
     private void checkCompaction() throws ConfigException {
         String mode = flags.text("auto-compaction-mode");
-        if (mode.isEmpty()) {
-            throw new ConfigException("undefined auto-compaction-mode");
-        }
-        if (!mode.equals("periodic") && !mode.equals("revision")) {
+        if (!mode.isEmpty() && !mode.equals("periodic") && !mode.equals("revision")) {
             throw new ConfigException("unknown auto-compaction-mode \"" + mode + "\"");
         }
         String retention = textOr("auto-compaction-retention", "0");
         boolean isNumber =
-                retention.chars().allMatch(Character::isDigit)
-                        && new BigInteger(retention).bitLength() < Long.SIZE;
+                isRetentionNumber(retention) && new BigInteger(retention).bitLength() < Long.SIZE;
         if (!isNumber) {
+            if (mode.isEmpty()) {
+                throw new ConfigException("undefined auto-compaction-mode");
+            }
             try {
                 GoDuration.parseNanos(retention);
             } catch (IllegalArgumentException e) {
                 throw new ConfigException("error parsing CompactionRetention: " + e.getMessage());
-            }
-            if (mode.equals("revision")) {
-                throw new ConfigException(
-                        "error parsing CompactionRetention: \""
-                                + retention
-                                + "\" is a duration, and mode revision takes a number");
             }
         }
         if (flags.nanos("compact-hash-check-time") <= 0) {

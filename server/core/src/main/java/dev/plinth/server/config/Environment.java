@@ -1,6 +1,7 @@
 package dev.plinth.server.config;
 
 import java.util.ArrayList;
+import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
@@ -41,9 +42,14 @@ public final class Environment {
             throws ConfigException {
         List<Note> notes = new ArrayList<>();
         Set<String> byFlag = Set.copyOf(values.givenNames());
+        Set<String> underOldName = new HashSet<>();
         Map<String, GoFlag> flagsByVariable = new TreeMap<>();
         for (GoFlag flag : values.table().all()) {
             flagsByVariable.put(flag.variable(), flag);
+            if (flag.standing() instanceof GoFlag.Standing.Alias(String current)
+                    && values.formerNames().contains(flag.name())) {
+                underOldName.add(current);
+            }
         }
         if (!variables.getOrDefault("ETCD_VERSION", "").isEmpty()) {
             notes.add(
@@ -69,6 +75,15 @@ public final class Environment {
                                 true,
                                 "unrecognized environment variable",
                                 List.of("environment-variable", key + "=" + value)));
+                continue;
+            }
+            if (underOldName.contains(flag.name())) {
+                // etcd 3.5 starts, because it does not know the variable.
+                notes.add(
+                        new Note(
+                                true,
+                                "environment variable is shadowed by a flag's former spelling",
+                                List.of("variable-name", key)));
                 continue;
             }
             if (byFlag.contains(flag.name())) {

@@ -47,6 +47,7 @@ public final class FlagTable {
         table.addUnsafeAndOther();
         table.addOwn();
         table.addFormerSpellings();
+        table.addV2();
         table.addIgnored();
         return table;
     }
@@ -187,12 +188,12 @@ public final class FlagTable {
         text("discovery-cacert", "", "CA certificates for verifying the discovery service.");
         text("discovery-user", "", "User for the discovery service: name or name:password.");
         text("discovery-password", "", "Password for the discovery service.");
-        add(
+        inert(
                 "discovery-fallback",
                 new Choice(List.of("exit", "proxy")),
                 "exit",
                 "What to do when discovery fails.",
-                ACTIVE);
+                "a member always exits then");
         text("discovery-srv", "", "Domain whose SRV records list the members.");
         text("discovery-srv-name", "", "Suffix of the service's name in the SRV records.");
         bool(
@@ -206,6 +207,7 @@ public final class FlagTable {
                 "v2-deprecation",
                 new Choice(
                         List.of(
+                                "not-yet",
                                 "write-only",
                                 "write-only-skip-check",
                                 "write-only-drop-data",
@@ -449,6 +451,27 @@ public final class FlagTable {
         gate("experimental-enable-lease-checkpoint-persist", "LeaseCheckpointPersist");
         gate("experimental-stop-grpc-service-on-defrag", "StopGRPCServiceOnDefrag");
         gate("experimental-txn-mode-write-with-shared-buffer", "TxnModeWriteWithSharedBuffer");
+    }
+
+    /** Flags that etcd removed together with its V2 API. Many setups state their defaults. */
+    private void addV2() {
+        Standing noApi = new Standing.Inert("the v2 API is not served");
+        hidden("enable-v2", new Bool(), noApi);
+        hidden("experimental-enable-v2v3", new Text(), noApi);
+        // As in etcd, these two only matter to a member without a log.
+        hidden("proxy", new Text(), ACTIVE);
+        hidden("discovery", new Text(), ACTIVE);
+        Standing noProxy = new Standing.Inert("there is no v2 proxy or v2 discovery");
+        for (String name :
+                List.of(
+                        "discovery-proxy",
+                        "proxy-failure-wait",
+                        "proxy-refresh-interval",
+                        "proxy-dial-timeout",
+                        "proxy-write-timeout",
+                        "proxy-read-timeout")) {
+            hidden(name, new Text(), noProxy);
+        }
     }
 
     private void addIgnored() {

@@ -13,7 +13,15 @@ import java.util.Set;
  * and the config file set them; {@link ConfigRules} reads them. Not thread-safe.
  */
 public final class FlagValues {
+    /**
+     * A key of the config file that does not do what its author may think.
+     *
+     * @param problem the rest of a sentence that begins with the key
+     */
+    public record KeyNote(String key, int line, String problem) {}
+
     private final FlagTable table;
+    private final List<KeyNote> keyNotes = new ArrayList<>();
     private final boolean isFromFile;
     private final Map<String, String> given = new LinkedHashMap<>();
     private final Map<String, String> gates = new LinkedHashMap<>();
@@ -75,6 +83,15 @@ public final class FlagValues {
     /** Whether the flag was given with a value that is not empty. */
     boolean hasValue(String name) {
         return !given.getOrDefault(name, "").isEmpty();
+    }
+
+    void note(String key, int line, String problem) {
+        keyNotes.add(new KeyNote(key, line, problem));
+    }
+
+    /** The keys of the config file that deserve a warning. */
+    public List<KeyNote> keyNotes() {
+        return keyNotes;
     }
 
     /** The old names that were used. */

@@ -52,6 +52,7 @@ public final class Founders {
      */
     public ServerConfig found() throws StartException {
         FlagValues flags = config.flags();
+        requireNoV2(flags);
         String domain = flags.text("discovery-srv");
         try {
             if (!domain.isEmpty()) {
@@ -77,6 +78,20 @@ public final class Founders {
             throw new StartException("discovery: " + e.getMessage(), e);
         } catch (DiscoveryException e) {
             throw new StartException(String.valueOf(e.getMessage()), e);
+        }
+    }
+
+    private static void requireNoV2(FlagValues flags) throws StartException {
+        String proxy = flags.text("proxy");
+        if (!proxy.isEmpty() && !proxy.equals("off")) {
+            throw new StartException(
+                    "--proxy="
+                            + proxy
+                            + " asks for the v2 proxy, which Plinth does not have; use plinth gateway or plinth grpc-proxy");
+        }
+        if (!flags.text("discovery").isEmpty()) {
+            throw new StartException(
+                    "--discovery asks for v2 discovery, which Plinth does not have; use --initial-cluster, --discovery-srv or --discovery-endpoints");
         }
     }
 

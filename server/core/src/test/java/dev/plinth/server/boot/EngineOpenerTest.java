@@ -10,7 +10,9 @@ import dev.plinth.raft.EntryType;
 import dev.plinth.raft.WireForm;
 import dev.plinth.server.config.ServerConfig;
 import dev.plinth.server.consensus.EntryLog;
+import dev.plinth.server.discovery.DnsNameService;
 import dev.plinth.server.formation.ClusterPlan;
+import dev.plinth.server.formation.Founders;
 import dev.plinth.server.formation.NewCluster;
 import dev.plinth.server.member.StartException;
 import dev.plinth.server.observe.Log;
@@ -80,6 +82,14 @@ class EngineOpenerTest {
         assertThat(dir.hasWal()).isFalse();
         openAndClose(new NewCluster(config).founded());
         assertThat(disk.list(dir.wal())).isEmpty();
+    }
+
+    @ParameterizedTest
+    @CsvSource({"--proxy=on, v2 proxy", "--discovery=token, v2 discovery"})
+    void firstStartNamesTheV2FeatureThatItLacks(String flag, String feature) {
+        ServerConfig asked = WholeMember.config(List.of(flag));
+        assertThatThrownBy(() -> new Founders(asked, new DnsNameService("dns:"), log).found())
+                .hasMessageContaining(feature + ", which Plinth does not have; use ");
     }
 
     /** Raft deletes old entries, so nothing else may keep them for the life of the process. */

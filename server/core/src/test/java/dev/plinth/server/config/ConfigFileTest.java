@@ -50,7 +50,7 @@ class ConfigFileTest {
                 .containsExactly("http://127.0.0.1:1", "http://127.0.0.1:2");
         assertThat(values.words("log-outputs")).containsExactly("stderr");
         assertThat(values.isGiven("raft-read-timeout")).isFalse();
-        assertThat(values.isGiven("discovery-fallback")).isFalse();
+        assertThat(values.text("discovery-fallback")).isEqualTo("proxy");
         assertThat(values.text("cert-file")).isEqualTo("c");
         assertThat(values.bool("client-cert-auth")).isTrue();
         assertThat(values.words("peer-cert-allowed-cn")).containsExactly("x", "y");

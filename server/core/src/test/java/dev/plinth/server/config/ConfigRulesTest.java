@@ -119,7 +119,7 @@ class ConfigRulesTest {
                 "--election-timeout=60000 | --election-timeout[60000ms] is too long, and should be"
                         + " set less than 50000ms",
                 "--auto-compaction-mode=zz | unknown auto-compaction-mode \"zz\"",
-                "--auto-compaction-mode= | undefined auto-compaction-mode",
+                "--auto-compaction-mode= --auto-compaction-retention=1h | undefined auto-compaction-mode",
                 "--auto-compaction-retention=x | error parsing CompactionRetention: time: invalid"
                         + " duration \"x\"",
                 "--compact-hash-check-time=0 | --compact-hash-check-time must be >0 (set to 0s)",
@@ -134,8 +134,6 @@ class ConfigRulesTest {
                 "--enable-log-rotation | --log-outputs requires a single file path when"
                         + " --log-rotate-config-json is defined",
                 "--discovery-token=x | both --discovery-token and --discovery-endpoints must be set",
-                "--discovery-fallback=proxy | v2 proxy is deprecated, and --discovery-fallback can't"
-                        + " be configured as \"proxy\""
             })
     void errorsHaveEtcdsText(String argument, String message) {
         assertThatThrownBy(() -> conclude(argument.split(" ")))
