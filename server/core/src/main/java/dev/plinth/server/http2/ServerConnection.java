@@ -55,10 +55,9 @@ final class ServerConnection implements Http2FrameReader.Listener {
     private final ReceiveWindow window = new ReceiveWindow(ReceiveWindow.CONNECTION_BYTES);
     private State state = State.OPEN;
 
-    /** The highest stream number so far. Clients number their requests in ascending order. */
-    private int newestStream;
+    private final RecentStreams recent = new RecentStreams();
 
-    /** The highest one that was accepted. The client may repeat later requests elsewhere. */
+    /** The highest stream that was accepted. The client may repeat later requests elsewhere. */
     private int acceptedStream;
 
     /** The sum of {@link ServerStream#extraHeaderBytes} of the open streams. */
@@ -116,8 +115,10 @@ final class ServerConnection implements Http2FrameReader.Listener {
     @Override
     public void headers(int streamId, ByteBuf block, boolean endsStream) throws Http2Exception {
         check(streamId % 2 == 1, "HEADERS on a stream that is not the client's");
-        boolean isNew = streamId > newestStream;
-        newestStream = Math.max(newestStream, streamId);
+        boolean isNew = streamId > recent.newest();
+        if (isNew) {
+            recent.open(streamId);
+        }
         try {
             // Even a block that is of no use changes the table for the next ones.
             head.decode(streamId, block);
@@ -157,6 +158,11 @@ final class ServerConnection implements Http2FrameReader.Listener {
     private void trailers(int streamId, boolean endsStream) throws Http2Exception {
         ServerStream stream = streams.get(streamId);
         if (stream == null) {
+            check(!recent.isSkipped(streamId), "stream numbers do not ascend");
+            if (recent.isFinished(streamId)) {
+                throw Http2Exception.connectionError(
+                        Http2Error.STREAM_CLOSED, "HEADERS on a closed stream");
+            }
             useless();
         } else if (stream.hasRequestEnded) {
             refuse(streamId, Http2Error.STREAM_CLOSED, FloodGuard.VIOLATION_WEIGHT);
@@ -176,8 +182,11 @@ final class ServerConnection implements Http2FrameReader.Listener {
             useless();
         }
         if (stream == null) {
-            // The client has sent this before it learned that the stream is over.
             free(windowBytes);
+            // Otherwise, the client has sent this before it learned that the stream is over.
+            if (recent.isFinished(streamId) || recent.isSkipped(streamId)) {
+                refuse(streamId, Http2Error.STREAM_CLOSED, FloodGuard.VIOLATION_WEIGHT);
+            }
             return;
         }
         stream.heldBytes += windowBytes;
@@ -206,7 +215,9 @@ final class ServerConnection implements Http2FrameReader.Listener {
 
     /** Returns null for a stream that has closed. */
     private @Nullable ServerStream find(int streamId) throws Http2Exception {
-        check(streamId % 2 == 1 && streamId <= newestStream, "frame on a stream that is not open");
+        check(
+                streamId % 2 == 1 && streamId <= recent.newest(),
+                "frame on a stream that is not open");
         return streams.get(streamId);
     }
 
@@ -237,6 +248,7 @@ final class ServerConnection implements Http2FrameReader.Listener {
     public void reset(int streamId) throws Http2Exception {
         ServerStream stream = find(streamId);
         if (stream != null) {
+            recent.finish(streamId);
             close(stream);
         }
     }
@@ -256,6 +268,7 @@ final class ServerConnection implements Http2FrameReader.Listener {
         floodGuard.countResponse(channel().isWritable());
         out.reset(streamId, reason);
         reset(streamId);
+        recent.excuse(streamId);
     }
 
     @Override
@@ -323,6 +336,9 @@ final class ServerConnection implements Http2FrameReader.Listener {
             return;
         }
         stream.isClosed = true;
+        if (stream.hasRequestEnded && stream.hasResponseEnded) {
+            recent.finish(stream.id);
+        }
         streams.remove(stream.id);
         extraHeaderBytes -= stream.extraHeaderBytes;
         sender.forget(stream);

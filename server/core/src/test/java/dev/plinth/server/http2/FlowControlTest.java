@@ -123,7 +123,8 @@ final class FlowControlTest extends OpenConnection {
         request.stream.consumed(100);
         assertThat(client.reset(1).exchange()).isEmpty();
         request.stream.consumed(100);
-        assertThat(client.data(1, bytes(1), false).exchange()).containsExactly("WINDOW 0 1048576");
+        assertThat(client.data(1, bytes(1), false).exchange())
+                .containsExactly("WINDOW 0 1048576", "RESET 1 STREAM_CLOSED");
     }
 
     @Test

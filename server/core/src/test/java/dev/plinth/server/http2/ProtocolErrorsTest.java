@@ -95,6 +95,49 @@ final class ProtocolErrorsTest extends OpenConnection {
     }
 
     @Test
+    void dataAfterTheClientsResetIsRefusedOnce() {
+        open(1);
+        client.reset(1).data(1, bytes(1), false).data(1, bytes(1), true);
+        assertOnlyStreamEnds(client.exchange(), 1, "STREAM_CLOSED");
+    }
+
+    @Test
+    void dataAfterBothEndsIsRefused() {
+        ask(1).answer(OK);
+        client.exchange();
+        assertOnlyStreamEnds(client.data(1, bytes(1), true).exchange(), 1, "STREAM_CLOSED");
+    }
+
+    @Test
+    void headersOnAStreamThatTheClientHasClosedEndTheConnection() {
+        open(1);
+        assertConnectionEnds(
+                client.reset(1).headers(1, post(), true).exchange(), 1, "STREAM_CLOSED");
+    }
+
+    @Test
+    void newStreamMustHaveTheHighestNumber() {
+        open(5);
+        assertConnectionEnds(client.headers(3, post(), true).exchange(), 5, "PROTOCOL_ERROR");
+    }
+
+    @Test
+    void framesThatCrossTheServersResetAreIgnored() {
+        open(1).answer(OK);
+        assertThat(client.exchange()).endsWith("RESET 1 NO_ERROR");
+        client.data(1, bytes(1), false).headers(1, TestClient.fields("a", "b"), true);
+        assertThat(client.window(1, 1).reset(1).exchange()).isEmpty();
+    }
+
+    @Test
+    void oldStreamsAreNotMistakenForSkippedOnes() {
+        open(1).answer(OK);
+        open(129);
+        open(2001);
+        assertThat(client.headers(1, TestClient.fields("a", "b"), true).exchange()).isEmpty();
+    }
+
+    @Test
     void wrongPrefaceEndsTheConnection() {
         use(new TestClient(TestClient.LENIENT, this::record));
         client.raw("PRI * HTTP/1.1\r\n".getBytes(US_ASCII));

@@ -148,7 +148,7 @@ final class MessagesTest extends OpenCalls {
         assertThat(client.data(1, begun, false).reset(1).exchange())
                 .noneMatch(frame -> frame.startsWith("WINDOW 0"));
         assertThat(client.data(1, new byte[1], false).exchange())
-                .containsExactly("WINDOW 0 1048576");
+                .containsExactly("WINDOW 0 1048576", "RESET 1 STREAM_CLOSED");
     }
 
     @Test

@@ -1,0 +1,52 @@
+package dev.plinth.server.http2;
+
+/**
+ * Remembers how the latest 64 stream numbers of a connection were used. A frame on a closed stream
+ * is no error if the server has reset that stream, since the client may not know it yet. Older
+ * streams get the same benefit of the doubt.
+ */
+final class RecentStreams {
+    private int newest = -1;
+
+    // Bit 0 stands for the newest stream, bit 1 for the odd number before it, and so on.
+    private long opened;
+    private long finished;
+
+    /** The highest stream number so far. Clients number their requests in ascending order. */
+    int newest() {
+        return newest;
+    }
+
+    /** The client has opened a stream above all others. */
+    void open(int streamId) {
+        long steps = ((long) streamId - newest) / 2;
+        opened = (steps < Long.SIZE ? opened << steps : 0) | 1;
+        finished = steps < Long.SIZE ? finished << steps : 0;
+        newest = streamId;
+    }
+
+    /** The client knows that it must send no more on this stream. */
+    void finish(int streamId) {
+        finished |= bit(streamId);
+    }
+
+    /** The server has reset this stream, and ignores what is still on its way. */
+    void excuse(int streamId) {
+        opened |= bit(streamId);
+        finished &= ~bit(streamId);
+    }
+
+    boolean isFinished(int streamId) {
+        return (finished & bit(streamId)) != 0;
+    }
+
+    /** Whether the client has left this number out, which closes the stream. */
+    boolean isSkipped(int streamId) {
+        return (~opened & bit(streamId)) != 0;
+    }
+
+    private long bit(int streamId) {
+        int age = (newest - streamId) / 2;
+        return age < Long.SIZE ? 1L << age : 0;
+    }
+}
