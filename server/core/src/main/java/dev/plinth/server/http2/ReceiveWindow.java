@@ -8,6 +8,12 @@ final class ReceiveWindow {
     /** The same for all requests of a connection. So one that is not read stops no others. */
     static final int CONNECTION_BYTES = 4 << 20;
 
+    /**
+     * How much more may wait on the streams of a connection whose responses the client does not
+     * read.
+     */
+    static final int PARKED_BYTES_MAX = 16 << 20;
+
     private final int size;
     private int open;
 

@@ -25,6 +25,7 @@ final class Sender implements Runnable {
     private final Channel channel;
     private final Http2FrameWriter out;
     private final Consumer<ServerStream> onResponseEnd;
+    private final Consumer<ServerStream> onStall;
 
     /** Streams that have something to send. */
     private final StreamList turns = new StreamList();
@@ -44,11 +45,17 @@ final class Sender implements Runnable {
 
     /**
      * @param onResponseEnd called when the last frame of a response has been written
+     * @param onStall called when a response begins to wait for its stream's window
      */
-    Sender(Channel channel, Http2FrameWriter out, Consumer<ServerStream> onResponseEnd) {
+    Sender(
+            Channel channel,
+            Http2FrameWriter out,
+            Consumer<ServerStream> onResponseEnd,
+            Consumer<ServerStream> onStall) {
         this.channel = channel;
         this.out = out;
         this.onResponseEnd = onResponseEnd;
+        this.onStall = onStall;
     }
 
     /** Reports that a stream has something to send. Any thread. */
@@ -198,6 +205,7 @@ final class Sender implements Runnable {
         } else if (rest == SendQueue.Rest.DATA) {
             if (window(stream) <= 0) {
                 stream.isStalled = true;
+                onStall.accept(stream);
             } else {
                 (window > 0 ? turns : starved).add(stream);
             }

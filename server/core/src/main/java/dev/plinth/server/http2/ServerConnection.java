@@ -63,6 +63,9 @@ final class ServerConnection implements Http2FrameReader.Listener {
     /** The sum of {@link ServerStream#extraHeaderBytes} of the open streams. */
     private int extraHeaderBytes;
 
+    /** The sum of {@link ServerStream#parkedBytes} of the open streams. */
+    private int parkedBytes;
+
     /** Sends the server's settings. */
     ServerConnection(
             ChannelHandlerContext ctx, ConnectionSettings settings, RequestHandler requests) {
@@ -72,7 +75,7 @@ final class ServerConnection implements Http2FrameReader.Listener {
         this.requests = requests;
         this.in = new Http2FrameReader(ctx.alloc(), this);
         this.out = new Http2FrameWriter(ctx);
-        this.sender = new Sender(ctx.channel(), out, this::responseEnded);
+        this.sender = new Sender(ctx.channel(), out, this::responseEnded, this::park);
         this.floodGuard = new FloodGuard(clock);
         this.keepAlive = new KeepAlive(settings, ctx.executor(), clock, () -> ask(0), this::cut);
         out.settings(streamsMax, ReceiveWindow.STREAM_BYTES, RequestHead.BYTES_MAX);
@@ -200,6 +203,24 @@ final class ServerConnection implements Http2FrameReader.Listener {
                 consumed(stream, paddingBytes);
             }
             deliver(stream, bytes, endsStream);
+            if (stream.isStalled) {
+                park(stream);
+            }
+        }
+    }
+
+    /**
+     * A handler reads no more requests while its client reads no responses, which may last for
+     * ever. So what such a stream holds must not close the window for the other streams.
+     */
+    private void park(ServerStream stream) {
+        int bytes = stream.heldBytes - stream.parkedBytes;
+        if (parkedBytes + bytes > ReceiveWindow.PARKED_BYTES_MAX) {
+            reset(stream, Http2Error.ENHANCE_YOUR_CALM);
+        } else {
+            stream.parkedBytes += bytes;
+            parkedBytes += bytes;
+            free(bytes);
         }
     }
 
@@ -229,7 +250,15 @@ final class ServerConnection implements Http2FrameReader.Listener {
         if (!stream.hasRequestEnded) {
             grant(stream.id, stream.receiveWindow.free(bytes));
         }
-        free(bytes);
+        free(stream, bytes);
+    }
+
+    /** Returns a stream's bytes to the connection's window, unless they are parked. */
+    private void free(ServerStream stream, int bytes) {
+        int parked = Math.min(bytes, stream.parkedBytes);
+        stream.parkedBytes -= parked;
+        parkedBytes -= parked;
+        free(bytes - parked);
     }
 
     private void free(int bytes) {
@@ -342,7 +371,7 @@ final class ServerConnection implements Http2FrameReader.Listener {
         streams.remove(stream.id);
         extraHeaderBytes -= stream.extraHeaderBytes;
         sender.forget(stream);
-        free(stream.heldBytes);
+        free(stream, stream.heldBytes);
         if (stream.listener != null) {
             stream.listener.closed(stream.hasResponseEnded);
         }

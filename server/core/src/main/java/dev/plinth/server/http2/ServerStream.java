@@ -37,6 +37,9 @@ public final class ServerStream {
     /** Bytes of the body that the listener has received but not consumed. */
     int heldBytes;
 
+    /** How many of those no longer count against the connection's window. */
+    int parkedBytes;
+
     /** The send window minus the size with which the client starts its windows. */
     long sendCredit;
 

@@ -5,6 +5,7 @@ import static dev.plinth.server.http2.ReceiveWindow.STREAM_BYTES;
 import static io.netty.handler.codec.http2.Http2CodecUtil.DEFAULT_WINDOW_SIZE;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import java.util.ArrayList;
 import java.util.List;
 import org.junit.jupiter.api.Test;
 
@@ -125,6 +126,44 @@ final class FlowControlTest extends OpenConnection {
         request.stream.consumed(100);
         assertThat(client.data(1, bytes(1), false).exchange())
                 .containsExactly("WINDOW 0 1048576", "RESET 1 STREAM_CLOSED");
+    }
+
+    /** A stream whose client reads no response and sends as much as it may. */
+    private List<String> stall(int stream, boolean sendsFirst) {
+        Request request = open(stream);
+        List<String> frames = new ArrayList<>();
+        if (sendsFirst) {
+            frames.addAll(client.data(stream, new byte[STREAM_BYTES], false).exchange());
+        }
+        request.send(bytes(1));
+        frames.addAll(client.exchange());
+        if (!sendsFirst) {
+            frames.addAll(client.data(stream, new byte[STREAM_BYTES], false).exchange());
+        }
+        return frames;
+    }
+
+    @Test
+    void streamsWithUnreadResponsesLeaveTheWindowOfTheConnectionOpen() {
+        client.initialWindow(0);
+        for (int stream = 1; stream <= 11; stream += 2) {
+            assertThat(stall(stream, stream % 4 == 1)).containsExactly("WINDOW 0 1048576");
+        }
+        requests.getFirst().stream.consumed(STREAM_BYTES);
+        assertThat(client.reset(3).exchange())
+                .as("nothing is returned twice")
+                .containsExactly("WINDOW 1 1048576");
+    }
+
+    @Test
+    void streamWithUnreadResponsesIsResetWhenThoseBeforeItHoldTooMuch() {
+        client.initialWindow(0);
+        for (int stream = 1; stream < 33; stream += 2) {
+            assertThat(stall(stream, true)).containsExactly("WINDOW 0 1048576");
+        }
+        assertThat(stall(33, true)).contains("RESET 33 ENHANCE_YOUR_CALM", "WINDOW 0 1048576");
+        client.reset(1);
+        assertThat(stall(35, true)).containsExactly("WINDOW 0 1048576");
     }
 
     @Test
