@@ -123,7 +123,10 @@ final class CallHeaders {
     }
 
     /** The headers of a response. */
-    static HeaderBlock headers(Metadata metadata) {
+    static HeaderBlock headers(Metadata metadata, boolean isGzip) {
+        if (isGzip) {
+            return with(start(200).add("grpc-encoding", "gzip"), metadata);
+        }
         return InternalMetadata.headerCount(metadata) == 0
                 ? PLAIN_HEADERS
                 : with(start(200), metadata);

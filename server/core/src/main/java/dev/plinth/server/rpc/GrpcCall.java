@@ -39,7 +39,7 @@ public final class GrpcCall<Q, R> extends ServerCall<Q, R> {
     private final EventLoop loop;
     private final Attributes attributes;
     private final Metadata headers;
-    private final boolean acceptsGzip;
+    private final boolean isGzip;
     private final boolean sendsOneMessage;
     private final ServerStreamTracer[] tracers;
     private final Inbound inbound = new Inbound();
@@ -66,13 +66,13 @@ public final class GrpcCall<Q, R> extends ServerCall<Q, R> {
             ServerStream stream,
             Attributes attributes,
             Metadata headers,
-            boolean acceptsGzip) {
+            boolean isGzip) {
         this.method = method;
         this.stream = stream;
         this.loop = stream.channel().eventLoop();
         this.attributes = attributes;
         this.headers = headers;
-        this.acceptsGzip = acceptsGzip;
+        this.isGzip = isGzip;
         this.sendsOneMessage = method.descriptor().getType().serverSendsOneMessage();
         List<ServerStreamTracer.Factory> factories = method.tracers();
         String name = method.descriptor().getFullMethodName();
@@ -188,7 +188,7 @@ public final class GrpcCall<Q, R> extends ServerCall<Q, R> {
                 return;
             }
             hasHeaders = true;
-            stream.writeHeaders(CallHeaders.headers(metadata), false);
+            stream.writeHeaders(CallHeaders.headers(metadata, isGzip), false);
         }
         flushStreaming();
     }
@@ -221,9 +221,11 @@ public final class GrpcCall<Q, R> extends ServerCall<Q, R> {
         }
     }
 
-    private void send(EncodableMessage message) throws IOException {
-        int size = message.size();
-        boolean isLong = size >= MessageWriter.LONG_BYTES_MIN;
+    private void send(EncodableMessage plain) throws IOException {
+        int size = plain.size();
+        boolean compresses = isGzip && size > 0 && size <= GzippedMessage.BYTES_MAX && end == null;
+        EncodableMessage message = compresses ? new GzippedMessage(plain) : plain;
+        boolean isLong = message.size() >= MessageWriter.LONG_BYTES_MIN;
         int number;
         synchronized (this) {
             if (end != null) {
@@ -306,7 +308,7 @@ public final class GrpcCall<Q, R> extends ServerCall<Q, R> {
 
         @Override
         public void message(ReceivedData data, boolean isCompressed) {
-            if (isCompressed && !acceptsGzip) {
+            if (isCompressed && !isGzip) {
                 abort(
                         Status.INTERNAL.withDescription(
                                 "grpc: compressed flag set with identity or empty encoding"));

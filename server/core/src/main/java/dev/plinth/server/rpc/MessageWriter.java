@@ -30,13 +30,13 @@ final class MessageWriter {
     private static final class ShortEncoder implements ServerStream.Encoder<EncodableMessage> {
         @Override
         public void encode(EncodableMessage message, byte[] target, int offset, int length) {
-            writePrefix(length - MessageReader.PREFIX_BYTES, target, offset);
+            writePrefix(message, length - MessageReader.PREFIX_BYTES, target, offset);
             message.writeTo(target, offset + MessageReader.PREFIX_BYTES);
         }
     }
 
-    private static void writePrefix(int size, byte[] target, int offset) {
-        target[offset] = 0;
+    private static void writePrefix(EncodableMessage message, int size, byte[] target, int offset) {
+        target[offset] = (byte) (message instanceof GzippedMessage ? 1 : 0);
         target[offset + 1] = (byte) (size >>> 24);
         target[offset + 2] = (byte) (size >>> 16);
         target[offset + 3] = (byte) (size >>> 8);
@@ -46,7 +46,7 @@ final class MessageWriter {
     /** Sends each full chunk at once, so the message may wait for the client in between. */
     static void writeLong(EncodableMessage message, ServerStream stream) throws IOException {
         byte[] prefix = new byte[MessageReader.PREFIX_BYTES];
-        writePrefix(message.size(), prefix, 0);
+        writePrefix(message, message.size(), prefix, 0);
         long bytes = (long) prefix.length + message.size();
         try (Chunks out = new Chunks(stream, bytes, message.sharedEnd())) {
             out.write(prefix);

@@ -3,8 +3,8 @@
  * definitions, so services see the same {@link io.grpc.ServerCall} as with any other transport.
  *
  * <p>{@link dev.plinth.server.rpc.GrpcRequests} finds the method of a request, and {@link
- * dev.plinth.server.rpc.GrpcCall} runs it. Requests may be compressed with gzip; responses never
- * are, as in etcd.
+ * dev.plinth.server.rpc.GrpcCall} runs it. A call whose requests are compressed with gzip gets such
+ * responses, as in etcd.
  */
 @NullMarked
 package dev.plinth.server.rpc;

@@ -6,13 +6,16 @@ import static dev.plinth.server.rpc.Methods.headers;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.grpc.Status;
+import java.io.ByteArrayInputStream;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;
 import java.io.OutputStream;
+import java.nio.ByteBuffer;
 import java.util.Arrays;
 import java.util.HexFormat;
 import java.util.List;
 import java.util.Random;
+import java.util.zip.GZIPInputStream;
 import java.util.zip.GZIPOutputStream;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -195,6 +198,34 @@ final class MessagesTest extends OpenCalls {
         call.server.request(2);
         client.data(1, gzipped(ascii("a")), false).data(1, framed("b"), false).exchange();
         assertThat(call.events).containsExactly("ready", "message a", "message b");
+    }
+
+    @ParameterizedTest
+    @ValueSource(ints = {1, 100_000})
+    void responseToAGzipCallIsCompressed(int length) throws IOException {
+        client.wideWindows();
+        byte[] message = new byte[length];
+        new Random(1).nextBytes(message);
+        start(headers(STREAM).add("grpc-encoding", "gzip")).begin(message);
+        assertThat(client.exchange()).startsWith(HEAD + " grpc-encoding=gzip");
+        ByteBuffer body = ByteBuffer.wrap(client.body(1));
+        assertThat(body.get()).isEqualTo((byte) 1);
+        assertThat(body.getInt()).isEqualTo(body.remaining());
+        try (GZIPInputStream in =
+                new GZIPInputStream(
+                        new ByteArrayInputStream(
+                                body.array(), body.position(), body.remaining()))) {
+            assertThat(in.readAllBytes()).isEqualTo(message);
+        }
+    }
+
+    @Test
+    void longResponseToAGzipCallIsNotHeldBackForCompression() {
+        client.wideWindows();
+        byte[] message = new byte[(3 << 20) + 1];
+        start(headers(STREAM).add("grpc-encoding", "gzip")).begin(message);
+        client.exchange();
+        assertThat(Arrays.equals(client.body(1), framed(0, message))).isTrue();
     }
 
     @Test
