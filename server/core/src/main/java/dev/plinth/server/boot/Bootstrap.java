@@ -8,6 +8,7 @@ import dev.plinth.server.formation.ClusterPlan;
 import dev.plinth.server.formation.Founders;
 import dev.plinth.server.formation.JoinedCluster;
 import dev.plinth.server.formation.NewCluster;
+import dev.plinth.server.listener.ListenerOptions;
 import dev.plinth.server.member.Build;
 import dev.plinth.server.member.StartException;
 import dev.plinth.server.observe.Log;
@@ -298,7 +299,7 @@ public final class Bootstrap {
                 "max-request-bytes",
                 config.requests().requestBytesMax(),
                 "max-concurrent-streams",
-                config.requests().concurrentStreamsMax(),
+                ListenerOptions.streamsMax(config.requests().concurrentStreamsMax()),
                 "pre-vote",
                 raft.isPreVote());
     }

@@ -124,7 +124,7 @@ public final class FlagTable {
                 "max-concurrent-streams",
                 Whole.UINT32,
                 "4294967295",
-                "Most concurrent streams on a client's connection.",
+                "Most concurrent streams on a client's connection; at most one per 32 KiB of heap.",
                 ACTIVE);
         time(
                 "grpc-keepalive-min-time",

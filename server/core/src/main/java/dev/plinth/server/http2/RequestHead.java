@@ -22,7 +22,7 @@ public final class RequestHead {
     static final int BYTES_MAX = 1 << 20;
 
     /** Headers of this size are part of the heap that the limit of streams allows for each. */
-    static final int USUAL_BYTES_MAX = 16 << 10;
+    static final int USUAL_BYTES_MAX = 4 << 10;
 
     /**
      * How much more than that all open streams of a connection may have together. A handler keeps

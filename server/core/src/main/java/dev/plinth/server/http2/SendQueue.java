@@ -17,6 +17,11 @@ final class SendQueue {
     /** The queue is ready for more while it holds less than this. */
     static final int READY_BYTES = 32 << 10;
 
+    /** The same for a stream that opens beside {@link #ROOMY_STREAMS_MAX} others or more. */
+    static final int CROWDED_READY_BYTES = 4 << 10;
+
+    static final int ROOMY_STREAMS_MAX = 256;
+
     /** What is left to do after {@link #drain}. */
     enum Rest {
         NOTHING,
@@ -65,6 +70,7 @@ final class SendQueue {
     /** Ends a response that has no trailers. */
     private static final class End extends Part {}
 
+    private final int readyBytes;
     private @Nullable Part first;
     private @Nullable Part last;
 
@@ -86,8 +92,12 @@ final class SendQueue {
     /** Whether that drain has made the queue ready again. For the event loop. */
     boolean hasBecomeReady;
 
+    SendQueue(int otherStreams) {
+        readyBytes = otherStreams < ROOMY_STREAMS_MAX ? READY_BYTES : CROWDED_READY_BYTES;
+    }
+
     boolean isReady() {
-        return bytes < READY_BYTES;
+        return bytes < readyBytes;
     }
 
     synchronized void addHeaders(HeaderBlock block, boolean isLast) {
@@ -152,7 +162,7 @@ final class SendQueue {
     private void count(int more) {
         long sum = bytes + more;
         bytes = sum;
-        wasFull |= sum >= READY_BYTES;
+        wasFull |= sum >= readyBytes;
     }
 
     /** Returns whether the caller must tell the event loop that there are parts. */

@@ -44,6 +44,7 @@ final class ServerConnection implements Http2FrameReader.Listener {
 
     private final ChannelHandlerContext ctx;
     private final int streamsMax;
+    private final Runnable onStreamsMax;
     private final RequestHandler requests;
     private final Http2FrameReader in;
     private final Http2FrameWriter out;
@@ -72,6 +73,7 @@ final class ServerConnection implements Http2FrameReader.Listener {
         Ticker clock = ((AbstractScheduledEventExecutor) ctx.executor()).ticker();
         this.ctx = ctx;
         this.streamsMax = settings.streamsMax();
+        this.onStreamsMax = settings.onStreamsMax();
         this.requests = requests;
         this.in = new Http2FrameReader(ctx.alloc(), this);
         this.out = new Http2FrameWriter(ctx);
@@ -147,8 +149,11 @@ final class ServerConnection implements Http2FrameReader.Listener {
         }
         acceptedStream = streamId;
         extraHeaderBytes += extraBytes;
-        ServerStream stream = new ServerStream(this, streamId, extraBytes);
+        ServerStream stream = new ServerStream(this, streamId, extraBytes, streams.size());
         streams.put(streamId, stream);
+        if (streams.size() == streamsMax) {
+            onStreamsMax.run();
+        }
         StreamListener listener = requests.open(stream, head);
         stream.listener = listener;
         if (stream.isClosed) {

@@ -24,7 +24,7 @@ public final class ServerStream {
     /** By how much the request's headers are longer than usual. */
     final int extraHeaderBytes;
 
-    final SendQueue unsent = new SendQueue();
+    final SendQueue unsent;
     private final ServerConnection connection;
 
     // The remaining fields belong to the event loop.
@@ -58,7 +58,8 @@ public final class ServerStream {
     @Nullable ServerStream previous;
     @Nullable ServerStream next;
 
-    ServerStream(ServerConnection connection, int id, int extraHeaderBytes) {
+    ServerStream(ServerConnection connection, int id, int extraHeaderBytes, int otherStreams) {
+        this.unsent = new SendQueue(otherStreams);
         this.connection = connection;
         this.id = id;
         this.extraHeaderBytes = extraHeaderBytes;

@@ -20,11 +20,14 @@ import io.netty.channel.group.ChannelGroup;
 import io.netty.channel.group.DefaultChannelGroup;
 import io.netty.util.concurrent.GlobalEventExecutor;
 import java.io.IOException;
+import java.lang.System.Logger;
+import java.lang.System.Logger.Level;
 import java.net.InetSocketAddress;
 import java.net.SocketAddress;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicBoolean;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -34,6 +37,7 @@ import org.jspecify.annotations.Nullable;
  * <p>{@link ProtocolSniffer} decides by the first bytes of a connection.
  */
 public final class ClientListener implements AutoCloseable {
+    private static final Logger LOG = System.getLogger(ClientListener.class.getName());
     private static final int READ_BYTES_MIN = 64;
 
     /** The most that an event loop reads from one connection before it serves the next one. */
@@ -87,7 +91,8 @@ public final class ClientListener implements AutoCloseable {
                         options.concurrentStreamsMax(),
                         countsPings ? Math.max(0, options.keepAliveMinTimeNanos()) : 0,
                         options.keepAliveIntervalNanos(),
-                        options.keepAliveTimeoutNanos());
+                        options.keepAliveTimeoutNanos(),
+                        streamsMaxWarning(options.concurrentStreamsMax()));
         ServerBootstrap bootstrap =
                 transport
                         .bootstrap(address, options.connections())
@@ -117,6 +122,26 @@ public final class ClientListener implements AutoCloseable {
                                     }
                                 });
         return new ClientListener(SocketLoops.bind(bootstrap, address), connections);
+    }
+
+    /** Warns only once, because a busy connection reaches its limit with every call. */
+    private static Runnable streamsMaxWarning(int streamsMax) {
+        AtomicBoolean hasWarned = new AtomicBoolean();
+        String remedy =
+                streamsMax < ListenerOptions.streamsMax(Integer.MAX_VALUE)
+                        ? "--max-concurrent-streams"
+                        : "the heap (-Xmx)";
+        return () -> {
+            if (!hasWarned.getAndSet(true)) {
+                LOG.log(
+                        Level.WARNING,
+                        "a client connection has reached its limit of "
+                                + streamsMax
+                                + " concurrent streams, so its further calls wait; raise "
+                                + remedy
+                                + " or use more connections");
+            }
+        };
     }
 
     /** The port that the listener uses. */

@@ -30,11 +30,10 @@ public record ListenerOptions(
         boolean certificatesNameUsers,
         @Nullable ConnectionLimit connections) {
     /**
-     * A call costs about 6 KiB before it has requested anything, and a stream buffers up to 64 KiB
-     * that its client does not read. With this share per stream, the streams of one connection
-     * leave room for other connections.
+     * A call costs about 6 KiB, its headers up to 4 KiB, and what its client does not read up to 8
+     * KiB. With this share per stream, one connection cannot fill the heap.
      */
-    private static final long HEAP_BYTES_PER_STREAM = 128 << 10;
+    private static final long HEAP_BYTES_PER_STREAM = 32 << 10;
 
     /** etcd's defaults: as many streams as the heap can hold, 5 s, 2 h, 20 s. */
     public static final ListenerOptions DEFAULT =
@@ -50,7 +49,11 @@ public record ListenerOptions(
 
     /** Bounds the streams by the heap, whatever was asked for. */
     public ListenerOptions {
-        long bearable = Runtime.getRuntime().maxMemory() / HEAP_BYTES_PER_STREAM;
-        concurrentStreamsMax = (int) Math.min(concurrentStreamsMax, bearable);
+        concurrentStreamsMax = streamsMax(concurrentStreamsMax);
+    }
+
+    /** The limit that applies if this one is asked for. */
+    public static int streamsMax(long wanted) {
+        return (int) Math.min(wanted, Runtime.getRuntime().maxMemory() / HEAP_BYTES_PER_STREAM);
     }
 }

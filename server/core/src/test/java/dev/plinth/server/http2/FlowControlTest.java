@@ -97,6 +97,22 @@ final class FlowControlTest extends OpenConnection {
     }
 
     @Test
+    void streamsOfACrowdedConnectionBufferLess() {
+        for (int i = 0; i < 256; i++) {
+            client.headers(2 * i + 1, post(), false);
+        }
+        client.initialWindow(0);
+        Request late = open(513);
+        Request early = requests.getFirst();
+        early.send(bytes(4096));
+        late.send(bytes(4096));
+        assertThat(early.stream.isReady()).isTrue();
+        assertThat(late.stream.isReady()).isFalse();
+        client.window(513, 1).exchange();
+        assertThat(late.events).containsExactly("ready");
+    }
+
+    @Test
     void windowsOpenOnlyForConsumedBytes() {
         Request request = open(1);
         assertThat(client.data(1, bytes(STREAM_BYTES), false).exchange()).isEmpty();

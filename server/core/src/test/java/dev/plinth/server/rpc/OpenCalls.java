@@ -183,6 +183,22 @@ abstract class OpenCalls {
         return HEAD + " grpc-status=" + code.value() + " grpc-message=" + text + " END";
     }
 
+    /** Checks all frames of a connection whose client was up to no good. */
+    final void assertOnlyProtocolErrors(List<String> frames) {
+        // These stand for an exception in the server.
+        assertThat(frames)
+                .noneMatch(frame -> frame.matches("(?s)(RESET|GOAWAY) \\d+ INTERNAL_ERROR.*"))
+                .noneMatch(frame ->
+                        frame.startsWith(" grpc-status=2 ", frame.indexOf(" grpc-status=")))
+                .noneMatch(frame ->
+                        frame.startsWith(
+                                " grpc-status=13 grpc-message=grpc: error while marshaling",
+                                frame.indexOf(" grpc-status=")));
+        if (!client.socket().isOpen()) {
+            assertThat(frames).last().asString().startsWith("GOAWAY");
+        }
+    }
+
     @AfterEach
     final void everyCallEndsOnceAndLast() {
         client.disconnect();
