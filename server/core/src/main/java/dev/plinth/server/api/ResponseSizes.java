@@ -8,6 +8,7 @@ import dev.plinth.mvcc.RangeQuery;
 import dev.plinth.mvcc.RangeQuery.SortTarget;
 import dev.plinth.mvcc.RangeResult;
 import dev.plinth.mvcc.ReadView;
+import dev.plinth.mvcc.error.MvccException;
 import dev.plinth.server.apply.RangeQueries;
 import java.util.List;
 
@@ -20,6 +21,9 @@ final class ResponseSizes {
     static final int FOUND_BYTES = 96;
 
     private static final int SORTED_BYTES = 64;
+
+    /** Up to this limit, a range is assumed to reach it. Counting would cost more than it saves. */
+    private static final int UNCOUNTED_KEYS_MAX = 1000;
 
     private ResponseSizes() {}
 
@@ -41,6 +45,8 @@ final class ResponseSizes {
             return 0;
         } else if (query.end() == null) {
             return 1;
+        } else if (stopsAtLimit(query) && query.limit() <= UNCOUNTED_KEYS_MAX) {
+            return query.limit() + 1;
         }
         long all = view.range(RangeQuery.count(query.key(), query.end(), 0)).count();
         // The range looks for one more key than its limit, to know whether there are more.
@@ -66,8 +72,13 @@ final class ResponseSizes {
             return 0;
         }
         long limit = stopsAtLimit(query) ? query.limit() : 0;
-        RangeResult all =
-                view.range(RangeQuery.of(query.key(), query.end(), limit, query.revision()));
+        RangeResult all;
+        try {
+            all = view.range(RangeQuery.of(query.key(), query.end(), limit, query.revision()));
+        } catch (MvccException _) {
+            // The revision does not exist. That is an error only if the range is carried out.
+            return 0;
+        }
         long bytes = 0;
         for (int i = 0; i < all.size(); i++) {
             bytes += all.encodedSize(i);

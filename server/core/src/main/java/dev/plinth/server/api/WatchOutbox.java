@@ -174,10 +174,10 @@ final class WatchOutbox {
             }
             // If nothing is waiting, always accept something, so that the stream makes progress.
             if (eventCount == 0) {
-                memory.chargeAlways(Use.WATCHES, bytes + MESSAGE_BYTES);
+                memory.chargeBacklog(Use.WATCHES, bytes + MESSAGE_BYTES);
             } else if (eventCount >= EVENTS_MAX
                     || eventBytes + bytes > EVENT_BYTES_MAX
-                    || !memory.tryCharge(Use.WATCHES, bytes + MESSAGE_BYTES)) {
+                    || !memory.tryChargeBacklog(Use.WATCHES, bytes + MESSAGE_BYTES)) {
                 refused = true;
                 return false;
             }
@@ -291,7 +291,7 @@ final class WatchOutbox {
     /** Stops counting events that were sent or discarded, and reports when there is room again. */
     private void sent(int events, long bytes) {
         boolean resume;
-        memory.release(Use.WATCHES, bytes + (long) events * MESSAGE_BYTES);
+        memory.releaseBacklog(Use.WATCHES, bytes + (long) events * MESSAGE_BYTES);
         synchronized (messages) {
             eventCount -= events;
             eventBytes -= bytes;

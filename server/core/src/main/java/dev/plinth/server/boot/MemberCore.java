@@ -176,7 +176,12 @@ record MemberCore(
         ServerConfig config = around.config();
         ServerConfig.Requests requests = config.requests();
         Clock clock = around.clock();
-        MemoryBudget memory = new MemoryBudget(requests.memoryBytesMax());
+        MemoryBudget memory =
+                new MemoryBudget(
+                        requests.memoryBytesMax()
+                                .orElse(
+                                        MemoryBudget.defaultBytes(
+                                                Runtime.getRuntime().maxMemory())));
         new MemoryMetrics(around.metrics()).register(memory);
         return new ServiceContext(
                 new MemberState(

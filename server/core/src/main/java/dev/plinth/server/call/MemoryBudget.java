@@ -42,7 +42,17 @@ public final class MemoryBudget {
 
     private record Counts(AtomicLong chargedBytes, AtomicLong refusals) {}
 
+    /** Without a flag, requests may use half of the heap, but at least this much. */
+    private static final long DEFAULT_BYTES_MIN = 32 << 20;
+
+    /** Larger charges leave a part of the budget free, so that small requests go on beside them. */
+    private static final int SMALL_BYTES_MAX = 64 << 10;
+
+    private static final int RESERVE_PARTS = 16;
+    private static final int BACKLOG_PARTS = 4;
+
     private final long limitBytes;
+    private final AtomicLong backlog = new AtomicLong();
     private final AtomicLong charged = new AtomicLong();
     private final Map<Use, Counts> counts = new EnumMap<>(Use.class);
 
@@ -66,6 +76,11 @@ public final class MemoryBudget {
     /** Creates a budget without a limit. */
     public static MemoryBudget unbounded() {
         return new MemoryBudget(0);
+    }
+
+    /** The limit for a member that was given none. Charges are estimates, so it leaves room. */
+    public static long defaultBytes(long heapBytes) {
+        return Math.max(DEFAULT_BYTES_MIN, heapBytes / 2);
     }
 
     /** Whether there is a limit. Without one, there is no need to estimate sizes. */
@@ -102,7 +117,7 @@ public final class MemoryBudget {
                             "memory budget exceeded: %s of %d bytes, %d of %d in use",
                             use.label(),
                             bytes,
-                            charged.get(),
+                            charged.get() + countedBacklog(),
                             limitBytes));
         }
     }
@@ -112,10 +127,14 @@ public final class MemoryBudget {
         if (!isBounded()) {
             return true;
         }
+        long room =
+                limitBytes
+                        - countedBacklog()
+                        - (bytes > SMALL_BYTES_MAX ? limitBytes / RESERVE_PARTS : 0);
         long now;
         do {
             now = charged.get();
-            if (bytes > limitBytes - now) {
+            if (bytes > room - now) {
                 of(use).refusals().incrementAndGet();
                 return false;
             }
@@ -130,6 +149,40 @@ public final class MemoryBudget {
             charged.addAndGet(bytes);
             of(use).chargedBytes().addAndGet(bytes);
         }
+    }
+
+    /**
+     * Charges what waits for a slow client, if all of that stays within its quarter of the budget.
+     * Returns whether it was charged. Concurrent calls may exceed the quarter.
+     */
+    public boolean tryChargeBacklog(Use use, long bytes) {
+        if (isBounded()
+                && backlog.get() + bytes
+                        > Math.min(limitBytes / BACKLOG_PARTS, limitBytes - charged.get())) {
+            of(use).refusals().incrementAndGet();
+            return false;
+        }
+        chargeBacklog(use, bytes);
+        return true;
+    }
+
+    /**
+     * The same for what a client needs to make progress. Other requests lose no more than the
+     * quarter to it, since an event that a thousand streams share is charged a thousand times.
+     */
+    public void chargeBacklog(Use use, long bytes) {
+        if (isBounded()) {
+            backlog.addAndGet(bytes);
+            of(use).chargedBytes().addAndGet(bytes);
+        }
+    }
+
+    public void releaseBacklog(Use use, long bytes) {
+        chargeBacklog(use, -bytes);
+    }
+
+    private long countedBacklog() {
+        return Math.min(backlog.get(), limitBytes / BACKLOG_PARTS);
     }
 
     /** Releases a charge. */

@@ -116,11 +116,11 @@ public final class PacedRange implements ResponseBody, AutoCloseable {
      * again.
      */
     void writeTo(CodedOutputStream out, Pace receiver) throws IOException {
-        memory.chargeAlways(Use.READS, HELD_BYTES);
+        memory.chargeBacklog(Use.READS, HELD_BYTES);
         try {
             write(out, receiver, GATEWAY_PIECE_BYTES);
         } finally {
-            memory.release(Use.READS, HELD_BYTES);
+            memory.releaseBacklog(Use.READS, HELD_BYTES);
         }
     }
 

@@ -2,8 +2,9 @@ package dev.plinth.server.call;
 
 import dev.plinth.server.call.MemoryBudget.Use;
 import dev.plinth.server.member.RefusedException;
-import io.grpc.Context;
+import dev.plinth.server.rpc.GrpcCall;
 import io.grpc.Metadata;
+import io.grpc.ServerCall;
 import io.grpc.ServerStreamTracer;
 import io.grpc.Status;
 import java.util.concurrent.atomic.AtomicLong;
@@ -21,10 +22,10 @@ import org.jspecify.annotations.Nullable;
  * must not expire just because others send a lot. The first {@value #SMALL_BYTES} bytes of a
  * message are free, so small messages cost nothing here.
  *
- * <p>Only used if there is a budget. It then costs an object and a context per call.
+ * <p>Only used if there is a budget. It then costs an object per call.
  */
 public final class ReceivedBytes extends ServerStreamTracer.Factory {
-    private static final Context.Key<Stream> STREAM = Context.key("plinth.received-bytes");
+
     private static final int SMALL_BYTES = 1024;
 
     /** What each part of a message is charged in addition to its bytes, for their buffers. */
@@ -42,13 +43,17 @@ public final class ReceivedBytes extends ServerStreamTracer.Factory {
         return new Stream(memory);
     }
 
+    /** This class's tracer of a call; null for a call within the process. */
+    static @Nullable ServerStreamTracer of(ServerCall<?, ?> call) {
+        return call instanceof GrpcCall<?, ?> own ? own.tracer(Stream.class) : null;
+    }
+
     /**
-     * Sets how to reject the current call if its request does not fit. Call this before requesting
-     * the message.
+     * Sets how to reject a call if its request does not fit. Call this before requesting the
+     * message.
      */
-    static void onExcess(Consumer<RefusedException> refusal) {
-        Stream stream = STREAM.get();
-        if (stream != null) {
+    static void onExcess(@Nullable ServerStreamTracer tracer, Consumer<RefusedException> refusal) {
+        if (tracer instanceof Stream stream) {
             stream.refusal = refusal;
         }
     }
@@ -67,11 +72,6 @@ public final class ReceivedBytes extends ServerStreamTracer.Factory {
 
         Stream(MemoryBudget memory) {
             this.memory = memory;
-        }
-
-        @Override
-        public Context filterContext(Context context) {
-            return context.withValue(STREAM, this);
         }
 
         @Override

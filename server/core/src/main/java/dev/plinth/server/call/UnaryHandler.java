@@ -47,8 +47,7 @@ public final class UnaryHandler<Q>
             ServerCall<ReceivedMessage<Q>, EncodedResponse> call, Metadata headers) {
         UnaryCall response = new UnaryCall(call, headers, member, slowCalls, memory);
         if (memory.isBounded()) {
-            // Applies to the call that this thread is starting.
-            ReceivedBytes.onExcess(response::refuse);
+            ReceivedBytes.onExcess(ReceivedBytes.of(call), response::refuse);
         }
         // Request two messages, to notice a client that violates the protocol by sending a second
         // one.

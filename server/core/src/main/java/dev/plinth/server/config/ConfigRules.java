@@ -8,6 +8,7 @@ import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Locale;
 import java.util.Map;
+import java.util.OptionalLong;
 import java.util.Set;
 import org.jspecify.annotations.Nullable;
 
@@ -426,6 +427,8 @@ public final class ConfigRules {
                 unary == 0 ? 300_000_000L : unary,
                 flags.nanos("warning-apply-duration"),
                 progress == 0 ? 600_000_000_000L : Math.max(progress, 100_000_000L),
-                flags.number("memory-budget-bytes"));
+                flags.hasValue("memory-budget-bytes")
+                        ? OptionalLong.of(flags.number("memory-budget-bytes"))
+                        : OptionalLong.empty());
     }
 }

@@ -374,8 +374,8 @@ public final class FlagTable {
         uint64(
                 "memory-budget-bytes",
                 "0",
-                "Most bytes of memory for all reads, watches and writes together; 0 means no "
-                        + "limit.");
+                "Most bytes of memory for all reads, watches and writes together. Without this"
+                        + " flag, half of the heap; 0 means no limit.");
         uint64(
                 "snapshot-catchup-bytes",
                 "0",

@@ -2,6 +2,7 @@ package dev.plinth.server.config;
 
 import java.nio.file.Path;
 import java.util.List;
+import java.util.OptionalLong;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -182,7 +183,8 @@ public record ServerConfig(
      * @param warningUnaryNanos log requests that take longer than this
      * @param warningApplyNanos log entries that take longer than this to apply
      * @param watchProgressNanos time between progress notifications for idle watches
-     * @param memoryBytesMax limit for the memory that all requests use together; 0 for none
+     * @param memoryBytesMax limit for the memory that all requests use together; 0 for none, and
+     *     empty to derive it from the heap
      */
     public record Requests(
             long txnOpsMax,
@@ -191,7 +193,7 @@ public record ServerConfig(
             long warningUnaryNanos,
             long warningApplyNanos,
             long watchProgressNanos,
-            long memoryBytesMax) {}
+            OptionalLong memoryBytesMax) {}
 
     /**
      * Which messages to log, and where.

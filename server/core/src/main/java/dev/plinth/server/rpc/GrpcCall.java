@@ -88,6 +88,16 @@ public final class GrpcCall<Q, R> extends ServerCall<Q, R> {
         return call instanceof GrpcCall<?, ?> own ? own.deadline : Context.current().getDeadline();
     }
 
+    /** The call's tracer of this class; null if it has none. This spares the call a context. */
+    public @Nullable ServerStreamTracer tracer(Class<?> type) {
+        for (ServerStreamTracer tracer : tracers) {
+            if (type.isInstance(tracer)) {
+                return tracer;
+            }
+        }
+        return null;
+    }
+
     /**
      * Starts the handler.
      *

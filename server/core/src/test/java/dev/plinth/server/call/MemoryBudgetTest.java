@@ -90,4 +90,24 @@ class MemoryBudgetTest {
         }
         return most;
     }
+
+    @Test
+    void slowClientsTakeAtMostAQuarterFromOthers() {
+        MemoryBudget memory = new MemoryBudget(1000);
+        assertThat(memory.tryChargeBacklog(Use.WATCHES, 250)).isTrue();
+        assertThat(memory.tryChargeBacklog(Use.WATCHES, 1)).isFalse();
+        memory.chargeBacklog(Use.WATCHES, 5000);
+        assertThat(memory.tryCharge(Use.WRITES, 750)).isTrue();
+        assertThat(memory.tryCharge(Use.WRITES, 1)).isFalse();
+        memory.releaseBacklog(Use.WATCHES, 5250);
+        assertThat(memory.tryCharge(Use.WRITES, 250)).isTrue();
+    }
+
+    @Test
+    void largeRequestsLeaveRoomForSmallOnes() {
+        MemoryBudget memory = new MemoryBudget(16 << 20);
+        assertThat(memory.tryCharge(Use.READS, 15 << 20)).isTrue();
+        assertThat(memory.tryCharge(Use.READS, 1 << 20)).isFalse();
+        assertThat(memory.tryCharge(Use.WRITES, 8000)).isTrue();
+    }
 }

@@ -5,7 +5,6 @@ import static org.assertj.core.api.Assertions.assertThat;
 import dev.plinth.server.call.MemoryBudget.Use;
 import dev.plinth.server.error.EtcdError;
 import dev.plinth.server.member.RefusedException;
-import io.grpc.Context;
 import io.grpc.Metadata;
 import io.grpc.ServerStreamTracer;
 import io.grpc.Status;
@@ -26,7 +25,7 @@ class ReceivedBytesTest {
 
     private ServerStreamTracer refusable() {
         ServerStreamTracer call = call();
-        call.filterContext(Context.ROOT).run(() -> ReceivedBytes.onExcess(refusals::add));
+        ReceivedBytes.onExcess(call, refusals::add);
         return call;
     }
 

@@ -1,10 +1,14 @@
 package dev.plinth.server.process.hostile;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import com.google.protobuf.ByteString;
 import dev.plinth.api.etcdserverpb.KVGrpc;
 import dev.plinth.api.etcdserverpb.PutRequest;
+import dev.plinth.api.etcdserverpb.RangeRequest;
+import dev.plinth.api.etcdserverpb.RequestOp;
+import dev.plinth.api.etcdserverpb.TxnRequest;
 import dev.plinth.api.etcdserverpb.WatchCreateRequest;
 import dev.plinth.api.etcdserverpb.WatchGrpc;
 import dev.plinth.api.etcdserverpb.WatchRequest;
@@ -62,6 +66,32 @@ class SmallHeapIT {
                                         .setKey(key)
                                         .setValue(ByteString.copyFrom(new byte[bytes]))
                                         .build());
+    }
+
+    @Test
+    void listThatCannotFitIsRefusedByDefault() {
+        ByteString from = ByteString.copyFromUtf8("large/");
+        for (int i = 0; i < 72; i++) {
+            put(from.concat(ByteString.copyFromUtf8("" + i)), 1 << 20);
+        }
+        RangeRequest sorted =
+                RangeRequest.newBuilder()
+                        .setKey(from)
+                        .setRangeEnd(ByteString.copyFromUtf8("large0"))
+                        .setSortTarget(RangeRequest.SortTarget.VALUE)
+                        .build();
+        assertThatThrownBy(() -> keys().range(sorted))
+                .hasMessageContaining("memory budget exceeded");
+    }
+
+    @Test
+    void estimateDoesNotFailOnABranchThatIsNotTaken() {
+        RangeRequest.Builder future = RangeRequest.newBuilder().setKey(KEY).setRevision(1L << 40);
+        TxnRequest txn =
+                TxnRequest.newBuilder()
+                        .addFailure(RequestOp.newBuilder().setRequestRange(future))
+                        .build();
+        assertThat(keys().txn(txn).getSucceeded()).isTrue();
     }
 
     @Test
