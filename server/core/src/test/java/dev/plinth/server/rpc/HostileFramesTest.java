@@ -68,16 +68,8 @@ final class HostileFramesTest extends OpenCalls {
             frames.addAll(random.nextInt(8) == 0 ? client.after(Duration.ofHours(1)) : List.of());
         }
         frames.addAll(client.exchange());
-        // These stand for an exception in the server.
-        assertThat(frames)
-                .noneMatch(frame -> frame.contains("INTERNAL_ERROR"))
-                .noneMatch(frame -> frame.contains("grpc-status=2 "))
-                .noneMatch(frame -> frame.contains("error while marshaling"));
-        if (client.socket().isOpen()) {
-            return false;
-        }
-        assertThat(frames).last().asString().startsWith("GOAWAY");
-        return true;
+        assertOnlyProtocolErrors(frames);
+        return !client.socket().isOpen();
     }
 
     private void startCall() {
