@@ -27,9 +27,12 @@ import java.util.ArrayList;
 import java.util.Collections;
 import java.util.List;
 import java.util.concurrent.Callable;
+import java.util.concurrent.Executor;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
 import java.util.concurrent.Future;
+import java.util.concurrent.FutureTask;
+import java.util.concurrent.Semaphore;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.regex.Matcher;
@@ -156,8 +159,112 @@ class RecipesTest {
         }
     }
 
+    @Test
+    void aFailedTryLeavesThePlaceOfAThreadThatWaits(PlinthClient client) throws Exception {
+        try (ExecutorService executor = Executors.newVirtualThreadPerTaskExecutor();
+                Session holder = Session.open(client);
+                Session shared = Session.open(client)) {
+            Mutex.Held first = holder.mutex(NAME).lock();
+            Future<Mutex.Held> waiter = executor.submit(() -> shared.mutex(NAME).lock());
+            awaitContenders(client, 2);
+            assertThat(shared.mutex(NAME).tryLock()).isEmpty();
+            assertThat(shared.mutex(NAME).tryLock(Duration.ofMillis(20))).isEmpty();
+            first.close();
+            waiter.get().close();
+            assertThat(contenders(client)).isZero();
+        }
+    }
+
+    @Test
+    void aSessionKeepsALockUntilAllItsHoldersHaveClosedIt(PlinthClient client) {
+        try (Session shared = Session.open(client);
+                Session other = Session.open(client)) {
+            Mutex.Held outer = shared.mutex(NAME).lock();
+            Mutex.Held inner = shared.mutex(NAME).tryLock().orElseThrow();
+            inner.close();
+            inner.close();
+            assertThat(other.mutex(NAME).tryLock()).isEmpty();
+            assertThat(inner.isHeld()).isFalse();
+            assertThat(outer.isHeld()).isTrue();
+            outer.close();
+            assertThat(other.mutex(NAME).tryLock()).isPresent();
+        }
+    }
+
+    @Test
+    void anInterruptedCampaignLeavesThePlaceOfAnotherThread(PlinthClient client) throws Exception {
+        try (ExecutorService executor = Executors.newVirtualThreadPerTaskExecutor();
+                Session leader = Session.open(client);
+                Session shared = Session.open(client)) {
+            Election.Leadership first = leader.election(NAME).campaign(NAME);
+            Election election = shared.election(NAME);
+            Future<Election.Leadership> waiter =
+                    executor.submit(() -> election.campaign(number(1)));
+            awaitContenders(client, 2);
+            FutureTask<?> second = new FutureTask<>(() -> election.campaign(number(2)));
+            Thread impatient = Thread.startVirtualThread(second);
+            Range queue = Range.prefix(NAME.concat("/"));
+            while (client.kv().range(queue).items().stream()
+                    .noneMatch(item -> item.value().equals(number(2)))) {
+                Thread.onSpinWait();
+            }
+            impatient.interrupt();
+            assertThatThrownBy(second::get).hasCauseInstanceOf(EtcdException.Cancelled.class);
+            first.close();
+            assertThat(client.kv().txn(Txn.when(waiter.get().stillLeads())).succeeded()).isTrue();
+        }
+    }
+
+    /** The server has created the key, but the thread is interrupted before it learns that. */
+    @Test
+    void anInterruptedFirstRequestLeavesNoKey(PlinthServer server, PlinthClient client)
+            throws Exception {
+        Semaphore delivery = new Semaphore(1);
+        Executor delayed =
+                task ->
+                        Thread.startVirtualThread(() -> {
+                            delivery.acquireUninterruptibly();
+                            delivery.release();
+                            task.run();
+                        });
+        String[] endpoints = server.endpoints().toArray(String[]::new);
+        try (PlinthClient slow = PlinthClient.builder(endpoints).executor(delayed).build();
+                Session session = Session.open(slow)) {
+            delivery.acquire();
+            FutureTask<?> locking = new FutureTask<>(() -> session.mutex(NAME).lock());
+            Thread thread = Thread.startVirtualThread(locking);
+            awaitContenders(client, 1);
+            thread.interrupt();
+            // It has noticed the interrupt when it has ended, or waits again without the flag.
+            while (thread.isAlive()
+                    && (thread.isInterrupted() || thread.getState() != Thread.State.WAITING)) {
+                Thread.onSpinWait();
+            }
+            delivery.release();
+            assertThatThrownBy(locking::get).hasCauseInstanceOf(EtcdException.Cancelled.class);
+            assertThat(contenders(client)).isZero();
+        }
+    }
+
+    @Test
+    void aLeaderThatCampaignedTwiceResignsOnce(PlinthClient client) {
+        try (Session session = Session.open(client)) {
+            Election election = session.election(NAME);
+            Election.Leadership first = election.campaign(number(1));
+            Election.Leadership again = election.campaign(number(2));
+            assertThat(election.leader().map(KeyValue::value)).contains(number(2));
+            again.close();
+            assertThat(election.leader()).isEmpty();
+            assertThat(first.isHeld()).isFalse();
+        }
+    }
+
+    private static int contenders(PlinthClient client) {
+        return client.kv().range(Range.prefix(NAME.concat("/"))).items().size();
+    }
+
     private static void awaitContenders(PlinthClient client, int count) {
-        while (client.kv().range(Range.prefix(NAME.concat("/"))).items().size() != count) {
+        while (contenders(client) != count) {
             Thread.onSpinWait();
         }
     }

@@ -8,8 +8,6 @@ import dev.plinth.client.KeyValue;
 import dev.plinth.client.Range;
 import dev.plinth.client.SortOrder;
 import dev.plinth.client.SortTarget;
-import dev.plinth.server.queue.ContenderQueue.Entry;
-import dev.plinth.server.queue.ContenderQueue.Place;
 import java.util.Optional;
 
 /**
@@ -27,24 +25,15 @@ public final class Election {
 
     /**
      * Waits until this session leads. If it already leads or waits, this call only changes its
-     * value.
+     * value, and closing any of the results resigns.
      *
      * @param value the value that others see for this leader
      * @throws SessionLostException if the session is lost while it waits
      * @throws EtcdException if the cluster cannot be reached or the thread is interrupted
      */
     public Leadership campaign(Bytes value) {
-        SessionQueue queue = new SessionQueue(session, name, null);
-        Entry entry = queue.enter(value);
-        Leadership leadership = new Leadership(queue, entry.place());
-        if (!entry.response().getSucceeded()) {
-            // This also works while the session waits: it only requires that its key still exists.
-            leadership.proclaim(value);
-        }
-        if (!entry.isFirst() && !queue.awaitTurn(entry.place())) {
-            throw new IllegalStateException("an endless wait ended");
-        }
-        return leadership;
+        return new Leadership(
+                SessionQueue.acquire(session, name, value, null).orElseThrow().asLeadership());
     }
 
     /** Returns the leader's key and value, if there is a leader. */
@@ -63,13 +52,12 @@ public final class Election {
     }
 
     /** The leadership of this session. It lasts until it is closed or the session is lost. */
+    @SuppressWarnings("ClassCanBeStatic") // A modifier is part of the released API.
     public final class Leadership implements AutoCloseable {
         private final SessionQueue queue;
-        private final Place place;
 
-        private Leadership(SessionQueue queue, Place place) {
+        private Leadership(SessionQueue queue) {
             this.queue = queue;
-            this.place = place;
         }
 
         /**
@@ -78,30 +66,30 @@ public final class Election {
          * @throws IllegalStateException if this session no longer leads
          */
         public void proclaim(Bytes value) {
-            if (!queue.proclaim(place, value)) {
-                throw new IllegalStateException("election: not leader");
-            }
+            queue.proclaim(value);
         }
 
-        /** Whether the session is still alive, as far as this program knows. */
+        /**
+         * Whether the session has not resigned and is still alive, as far as this program knows.
+         */
         public boolean isHeld() {
-            return session.isAlive();
+            return queue.isHeld();
         }
 
         /** A number that increases with every new leader. */
         public long fencingToken() {
-            return place.createRevision();
+            return queue.place().createRevision();
         }
 
         /** A transaction condition that holds only while this session leads. */
         public Cmp stillLeads() {
-            return queue.stillThere(place);
+            return queue.stillThere();
         }
 
         /** Resigns, even if the thread is interrupted. */
         @Override
         public void close() {
-            queue.leave(place);
+            queue.release();
         }
     }
 }

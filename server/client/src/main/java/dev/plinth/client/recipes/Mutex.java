@@ -3,15 +3,14 @@ package dev.plinth.client.recipes;
 import dev.plinth.client.Bytes;
 import dev.plinth.client.Cmp;
 import dev.plinth.client.EtcdException;
-import dev.plinth.server.queue.ContenderQueue.Entry;
-import dev.plinth.server.queue.ContenderQueue.Place;
 import java.time.Duration;
 import java.util.Optional;
 import org.jspecify.annotations.Nullable;
 
 /**
  * A fair lock between sessions: whoever has waited longest gets it next. A session that holds the
- * lock gets it again at once, so threads that exclude each other need separate sessions.
+ * lock gets it again at once, so threads that exclude each other need separate sessions. The
+ * session keeps the lock until each {@link Held} is closed.
  */
 public final class Mutex {
     private final Session session;
@@ -27,7 +26,7 @@ public final class Mutex {
      *
      * @throws SessionLostException if the session is lost while it waits
      * @throws EtcdException if the cluster cannot be reached or the thread is interrupted; the
-     *     session then leaves the queue, at the latest when it ends
+     *     session then leaves the queue, unless another of its threads waits or holds the lock
      */
     public Held lock() {
         return acquire(null).orElseThrow();
@@ -35,13 +34,7 @@ public final class Mutex {
 
     /** Takes the lock if it is free. */
     public Optional<Held> tryLock() {
-        SessionQueue queue = new SessionQueue(session, name, null);
-        Entry entry = queue.enter(Bytes.EMPTY);
-        if (entry.isFirst()) {
-            return Optional.of(new Held(queue, entry.place()));
-        }
-        queue.leave(entry.place());
-        return Optional.empty();
+        return tryLock(Duration.ZERO);
     }
 
     /** Waits a limited time for the lock. */
@@ -50,26 +43,23 @@ public final class Mutex {
     }
 
     private Optional<Held> acquire(@Nullable Long deadlineNanos) {
-        SessionQueue queue = new SessionQueue(session, name, deadlineNanos);
-        Entry entry = queue.enter(Bytes.EMPTY);
-        return entry.isFirst() || queue.awaitTurn(entry.place())
-                ? Optional.of(new Held(queue, entry.place()))
-                : Optional.empty();
+        return SessionQueue.acquire(session, name, null, deadlineNanos).map(Held::new);
     }
 
     /** The held lock. It lasts until it is closed or the session is lost. */
+    @SuppressWarnings("ClassCanBeStatic") // A modifier is part of the released API.
     public final class Held implements AutoCloseable {
         private final SessionQueue queue;
-        private final Place place;
 
-        private Held(SessionQueue queue, Place place) {
+        private Held(SessionQueue queue) {
             this.queue = queue;
-            this.place = place;
         }
 
-        /** Whether the session is still alive, as far as this program knows. */
+        /**
+         * Whether this is not closed and the session is still alive, as far as this program knows.
+         */
         public boolean isHeld() {
-            return session.isAlive();
+            return queue.isHeld();
         }
 
         /**
@@ -77,12 +67,12 @@ public final class Mutex {
          * requests from former holders.
          */
         public long fencingToken() {
-            return place.createRevision();
+            return queue.place().createRevision();
         }
 
         /** A transaction condition that holds only while the lock is held. */
         public Cmp stillHeld() {
-            return queue.stillThere(place);
+            return queue.stillThere();
         }
 
         /** The key that represents this hold on the lock. */
@@ -90,10 +80,10 @@ public final class Mutex {
             return queue.key();
         }
 
-        /** Releases the lock, even if the thread is interrupted. */
+        /** Gives up this hold on the lock, even if the thread is interrupted. */
         @Override
         public void close() {
-            queue.leave(place);
+            queue.release();
         }
     }
 }

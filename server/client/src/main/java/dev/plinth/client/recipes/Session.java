@@ -28,6 +28,8 @@ public final class Session implements AutoCloseable {
     /** Watches of threads that wait for their turn. They end with the session. */
     private final Set<WatchCursor> waiting = ConcurrentHashMap.newKeySet();
 
+    private final SharedPlaces places = new SharedPlaces();
+
     private Session(PlinthClient client, Lease lease) {
         this.client = client;
         this.lease = lease;
@@ -82,6 +84,10 @@ public final class Session implements AutoCloseable {
             watch.close();
         }
         return watch;
+    }
+
+    SharedPlaces places() {
+        return places;
     }
 
     void end(WatchCursor watch) {

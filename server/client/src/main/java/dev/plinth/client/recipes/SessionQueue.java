@@ -15,9 +15,15 @@ import dev.plinth.server.queue.ContenderQueue;
 import dev.plinth.server.queue.ContenderQueue.Entry;
 import dev.plinth.server.queue.ContenderQueue.Place;
 import java.time.Duration;
+import java.util.Objects;
+import java.util.Optional;
+import java.util.concurrent.atomic.AtomicBoolean;
 import org.jspecify.annotations.Nullable;
 
-/** Connects one call of a session to the {@link ContenderQueue} of a lock or an election. */
+/**
+ * One use of a session's place in the {@link ContenderQueue} of a lock or an election, from the
+ * call that waits for it until it is released.
+ */
 final class SessionQueue implements ContenderQueue.Store<RuntimeException> {
     private final Session session;
     private final Bytes name;
@@ -29,12 +35,50 @@ final class SessionQueue implements ContenderQueue.Store<RuntimeException> {
 
     private boolean hasGivenUp;
 
-    SessionQueue(Session session, Bytes name, @Nullable Long deadlineNanos) {
+    private final SharedPlaces.Shared shared;
+    private final AtomicBoolean isOpen = new AtomicBoolean(true);
+
+    /** Null until the session has entered the queue. */
+    private volatile @Nullable Place place;
+
+    private SessionQueue(Session session, Bytes name, @Nullable Long deadlineNanos) {
         this.session = session;
         this.name = name;
         this.deadlineNanos = deadlineNanos;
         this.kv = new RawKv.Access(session.client().kv());
         this.queue = new ContenderQueue<>(kv.namespace().concat(raw(name)), this);
+        this.shared = session.places().join(name);
+    }
+
+    /**
+     * Waits until it is the session's turn.
+     *
+     * @param proposal the value for an election; null for a lock
+     * @return empty if the deadline passed
+     * @throws SessionLostException if the session is lost meanwhile
+     */
+    static Optional<SessionQueue> acquire(
+            Session session, Bytes name, @Nullable Bytes proposal, @Nullable Long deadlineNanos) {
+        SessionQueue use = new SessionQueue(session, name, deadlineNanos);
+        try {
+            Entry entry = use.enter(proposal == null ? Bytes.EMPTY : proposal);
+            if (proposal != null && !entry.response().getSucceeded()) {
+                // This also works while the session waits: it only requires that its key exists.
+                use.proclaim(proposal);
+            }
+            if (entry.isFirst() || use.awaitTurn()) {
+                return Optional.of(use);
+            }
+        } catch (RuntimeException e) {
+            try {
+                use.quit(session.isAlive());
+            } catch (EtcdException second) {
+                e.addSuppressed(second);
+            }
+            throw e;
+        }
+        use.release();
+        return Optional.empty();
     }
 
     private static ByteString raw(Bytes bytes) {
@@ -47,43 +91,53 @@ final class SessionQueue implements ContenderQueue.Store<RuntimeException> {
     }
 
     /** Joins the queue. A session that is already in it keeps its place. */
-    Entry enter(Bytes value) {
-        return queue.enter(session.lease(), raw(value));
-    }
-
-    /** Changes the session's value. Returns false if the place is lost. */
-    boolean proclaim(Place place, Bytes value) {
-        return queue.proclaim(place, session.lease(), raw(value)).getSucceeded();
-    }
-
-    /**
-     * Waits until it is the session's turn. Otherwise the session leaves the queue.
-     *
-     * @return false if the deadline passed
-     * @throws SessionLostException if the session was lost meanwhile
-     */
-    boolean awaitTurn(Place place) {
+    private Entry enter(Bytes value) {
         try {
-            if (queue.awaitTurn(place) != null) {
-                return true;
+            Entry entry = queue.enter(session.lease(), raw(value));
+            place = entry.place();
+            share(shared, entry.place());
+            return entry;
+        } catch (EtcdException.Cancelled | EtcdException.OutcomeUnknown e) {
+            synchronized (shared) {
+                shared.uncertainValue = value;
             }
-            if (!hasGivenUp) {
+            throw e;
+        }
+    }
+
+    private static void share(SharedPlaces.Shared with, Place seen) {
+        synchronized (with) {
+            if (with.place == null || with.place.createRevision() < seen.createRevision()) {
+                with.place = seen;
+            }
+        }
+    }
+
+    Place place() {
+        return Objects.requireNonNull(place);
+    }
+
+    /** Changes the session's value. */
+    void proclaim(Bytes value) {
+        if (!isOpen.get() || !queue.proclaim(place(), session.lease(), raw(value)).getSucceeded()) {
+            throw new IllegalStateException("election: not leader");
+        }
+    }
+
+    /** Returns false if the deadline passed. */
+    private boolean awaitTurn() {
+        if (deadlineNanos != null && deadlineNanos - System.nanoTime() <= 0) {
+            return false;
+        }
+        try {
+            if (queue.awaitTurn(place()) == null && !hasGivenUp) {
                 throw new SessionLostException();
             }
-            leave(place);
-            return false;
+            return !hasGivenUp;
         } catch (InterruptedException e) {
             throw new AssertionError("the client reports interrupts as cancelled calls", e);
         } catch (EtcdException e) {
-            if (!session.isAlive()) {
-                throw new SessionLostException();
-            }
-            try {
-                leave(place);
-            } catch (EtcdException second) {
-                e.addSuppressed(second);
-            }
-            throw e;
+            throw session.isAlive() ? e : new SessionLostException();
         }
     }
 
@@ -125,14 +179,70 @@ final class SessionQueue implements ContenderQueue.Store<RuntimeException> {
     }
 
     /**
-     * Leaves the queue, unless the place was already lost. An interrupt does not prevent that,
-     * because others would then wait until the session ends. The thread stays interrupted.
+     * Returns the use that stands for the session's leadership. A further campaign only changes the
+     * value, so resigning once must be enough.
      */
-    void leave(Place place) {
-        Uninterrupted.run(() -> queue.leave(place));
+    SessionQueue asLeadership() {
+        SessionQueue kept = this;
+        SessionQueue spare;
+        synchronized (shared) {
+            spare = shared.leadership;
+            // The places differ if someone has deleted the key and this campaign created it again.
+            if (spare != null && spare.isOpen.get() && spare.place().equals(place)) {
+                kept = spare;
+                spare = this;
+            }
+            shared.leadership = kept;
+        }
+        if (spare != null) {
+            spare.release();
+        }
+        return kept;
     }
 
-    Cmp stillThere(Place place) {
-        return Cmp.createRevision(key()).is(place.createRevision());
+    boolean isHeld() {
+        return isOpen.get() && session.isAlive();
+    }
+
+    /** Ends this use. Calling it again repeats the deletion, which may have failed. */
+    void release() {
+        quit(true);
+    }
+
+    private void quit(boolean deletes) {
+        SharedPlaces.Shared joined = isOpen.getAndSet(false) ? shared : session.places().join(name);
+        Place own = place;
+        if (own != null) {
+            share(joined, own);
+        }
+        // An interrupt must not prevent it, because others would wait until the session ends.
+        session.places()
+                .quit(
+                        name,
+                        joined,
+                        deletes ? () -> Uninterrupted.run(() -> leave(joined)) : () -> {});
+    }
+
+    private void leave(SharedPlaces.Shared joined) {
+        Place known;
+        Bytes uncertainValue;
+        synchronized (joined) {
+            known = joined.place;
+            uncertainValue = joined.uncertainValue;
+        }
+        if (uncertainValue != null) {
+            // A read could overtake the request whose outcome is unknown. A write follows it.
+            known = queue.enter(session.lease(), raw(uncertainValue)).place();
+        }
+        if (known != null) {
+            var _ = queue.leave(known);
+        }
+        synchronized (joined) {
+            joined.uncertainValue = null;
+        }
+    }
+
+    Cmp stillThere() {
+        return Cmp.createRevision(key()).is(place().createRevision());
     }
 }
