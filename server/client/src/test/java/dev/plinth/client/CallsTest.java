@@ -20,6 +20,7 @@ import java.net.ServerSocket;
 import java.nio.channels.ClosedChannelException;
 import java.time.Duration;
 import java.util.ArrayDeque;
+import java.util.ArrayList;
 import java.util.Deque;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
@@ -420,6 +421,25 @@ class CallsTest {
                         PlinthClient.builder(server.endpoint()).token(() -> null).build()) {
             assertThatThrownBy(() -> client.kv().put(KEY, VALUE))
                     .hasMessage("the program supplied no token");
+        }
+    }
+
+    @Test
+    void callsThatWaitForTheFirstTokenAreSentInOrder() {
+        CompletableFuture<String> token = new CompletableFuture<>();
+        try (FakeServer server = new FakeServer();
+                PlinthClient client =
+                        PlinthClient.builder(server.endpoint()).token(token::join).build()) {
+            List<String> made = new ArrayList<>();
+            List<CompletableFuture<PutResult>> puts = new ArrayList<>();
+            for (int i = 0; i < 10; i++) {
+                made.add("call " + i);
+                Kv kv = client.with(CallOptions.DEFAULT.withMetadata("token", made.getLast())).kv();
+                puts.add(kv.async().put(KEY, VALUE));
+            }
+            token.complete("");
+            puts.forEach(CompletableFuture::join);
+            assertThat(List.copyOf(server.arrivals)).isEqualTo(made);
         }
     }
 

@@ -32,6 +32,7 @@ import io.grpc.Server;
 import io.grpc.ServerCall;
 import io.grpc.ServerCallHandler;
 import io.grpc.ServerInterceptor;
+import io.grpc.ServerStreamTracer;
 import io.grpc.StatusRuntimeException;
 import io.grpc.netty.NettyServerBuilder;
 import io.grpc.protobuf.services.HealthStatusManager;
@@ -55,6 +56,9 @@ final class FakeServer implements AutoCloseable {
 
     /** The tokens of all calls, in order. A call without a token adds an empty text. */
     final List<String> tokens = new CopyOnWriteArrayList<>();
+
+    /** The tokens that calls carry, in the order on the wire. Handlers run in any order. */
+    final List<String> arrivals = new CopyOnWriteArrayList<>();
 
     final List<RangeRequest> ranges = new CopyOnWriteArrayList<>();
     final List<PutRequest> puts = new CopyOnWriteArrayList<>();
@@ -96,6 +100,7 @@ final class FakeServer implements AutoCloseable {
                             .addService(new Watching())
                             .addService(new Renewing())
                             .intercept(new Listening())
+                            .addStreamTracerFactory(new Arrivals())
                             .build()
                             .start();
         } catch (IOException e) {
@@ -131,6 +136,17 @@ final class FakeServer implements AutoCloseable {
     private <A> void begin(A first, StreamObserver<A> observer) {
         ((ServerCallStreamObserver<A>) observer).setOnCancelHandler(cancelled::release);
         observer.onNext(first);
+    }
+
+    private final class Arrivals extends ServerStreamTracer.Factory {
+        @Override
+        public ServerStreamTracer newServerStreamTracer(String method, Metadata headers) {
+            String token = headers.get(TOKEN);
+            if (token != null) {
+                arrivals.add(token);
+            }
+            return new ServerStreamTracer() {};
+        }
     }
 
     private final class Listening implements ServerInterceptor {

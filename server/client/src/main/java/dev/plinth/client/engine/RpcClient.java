@@ -21,6 +21,7 @@ import java.security.GeneralSecurityException;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
+import java.util.concurrent.Future;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
 import java.util.function.Function;
@@ -55,6 +56,7 @@ public final class RpcClient implements AutoCloseable {
     private final Failures failures;
     private final RandomGenerator random;
     private final TokenCache tokens;
+    private final TokenWaiters waiters = new TokenWaiters();
     private final boolean hasIdentity;
 
     private RpcClient(
@@ -300,18 +302,33 @@ public final class RpcClient implements AutoCloseable {
                                     .orTimeout(
                                             limit.timeRemaining(TimeUnit.NANOSECONDS),
                                             TimeUnit.NANOSECONDS);
-            var _ =
-                    inTime.whenComplete((got, failure) -> {
-                        if (failure == null) {
-                            send(got);
-                        } else if (unwrapped(failure) instanceof TimeoutException) {
-                            // This runs on the JDK's only thread for timeouts. The caller's code
-                            // could block it.
-                            settings.tasks().execute(() -> end(Status.DEADLINE_EXCEEDED, false));
-                        } else {
-                            result.completeExceptionally(unwrapped(failure));
-                        }
-                    });
+            if (inTime.state() != Future.State.SUCCESS) {
+                var _ = inTime.exceptionally(this::failWithoutToken);
+            }
+            waiters.add(token, () -> sendWith(token));
+        }
+
+        private String failWithoutToken(Throwable failure) {
+            if (unwrapped(failure) instanceof TimeoutException) {
+                // This runs on the JDK's only thread for timeouts. The caller's code could block
+                // it.
+                settings.tasks().execute(() -> end(Status.DEADLINE_EXCEEDED, false));
+            } else {
+                result.completeExceptionally(unwrapped(failure));
+            }
+            return "";
+        }
+
+        /** A call that has failed or was cancelled while it waited must not be carried out. */
+        private void sendWith(CompletableFuture<String> token) {
+            if (token.isCompletedExceptionally() || result.isDone()) {
+                return;
+            }
+            try {
+                send(token.resultNow());
+            } catch (RuntimeException e) {
+                result.completeExceptionally(e);
+            }
         }
 
         private void send(String token) {

@@ -1,0 +1,51 @@
+package dev.plinth.client.engine;
+
+import java.util.ArrayDeque;
+import java.util.Queue;
+import java.util.concurrent.CompletableFuture;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Sends the calls that wait for a token in the order in which they were made. Stages of the token's
+ * future would run in reverse, and a new call could overtake them. Thread-safe.
+ */
+final class TokenWaiters {
+    private record Waiter(CompletableFuture<String> token, Runnable proceed) {}
+
+    /** A call stays here until it has been sent, so that later ones line up behind it. */
+    private final Queue<Waiter> waiters = new ArrayDeque<>();
+
+    private volatile boolean isEmpty = true;
+    private boolean isDraining;
+
+    /** Runs {@code proceed} once the token is done and all earlier calls have proceeded. */
+    void add(CompletableFuture<String> token, Runnable proceed) {
+        if (isEmpty && token.isDone()) {
+            proceed.run();
+            return;
+        }
+        synchronized (this) {
+            waiters.add(new Waiter(token, proceed));
+            isEmpty = false;
+        }
+        var _ = token.whenComplete((_, _) -> drain());
+    }
+
+    private void drain() {
+        for (Waiter next = next(false); next != null; next = next(true)) {
+            next.proceed().run();
+        }
+    }
+
+    private synchronized @Nullable Waiter next(boolean isDrainer) {
+        if (isDrainer) {
+            waiters.remove();
+        } else if (isDraining) {
+            return null;
+        }
+        Waiter first = waiters.peek();
+        isEmpty = first == null;
+        isDraining = first != null && first.token().isDone();
+        return isDraining ? first : null;
+    }
+}
