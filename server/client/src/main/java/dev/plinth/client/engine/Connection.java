@@ -46,7 +46,7 @@ final class Connection implements AutoCloseable {
         try {
             EndpointList endpoints =
                     new EndpointList(
-                            settings.endpoints(), settings.tasks(), InetAddress::getAllByName);
+                            settings.endpoints(), Connection::startLookup, InetAddress::getAllByName);
             NettyChannelBuilder builder =
                     NettyChannelBuilder.forTarget(EndpointList.SCHEME + ":///")
                             .eventLoopGroup(loops.group())
@@ -59,6 +59,14 @@ final class Connection implements AutoCloseable {
             }
             throw e;
         }
+    }
+
+    /**
+     * A lookup blocks in native code. It would stop the sockets on the thread that asks for it, and
+     * occupy one of the few carriers on a virtual thread.
+     */
+    private static void startLookup(Runnable lookup) {
+        var _ = Thread.ofPlatform().name("plinth-client-lookup").daemon().start(lookup);
     }
 
     // A name resolver is the only way to give a channel an address list that changes at run

@@ -1,5 +1,6 @@
 package dev.plinth.client.engine;
 
+import java.util.Set;
 import io.grpc.EquivalentAddressGroup;
 import io.grpc.NameResolver;
 import io.grpc.StatusOr;
@@ -86,6 +87,9 @@ public final class EndpointList extends NameResolver.Factory {
     private final class Resolver extends NameResolver {
         private volatile @Nullable Listener2 listener;
 
+        /** The lists whose names are being resolved. */
+        private final Set<List<Endpoint>> resolving = ConcurrentHashMap.newKeySet();
+
         @Override
         public String getServiceAuthority() {
             return current().getFirst().authority();
@@ -107,20 +111,29 @@ public final class EndpointList extends NameResolver.Factory {
          * another thread, because that may block.
          */
         void tell() {
-            if (current().stream().anyMatch(Endpoint::hasName)) {
-                tasks.execute(this::lookUp);
-            } else {
-                lookUp();
+            List<Endpoint> all = current();
+            if (all.stream().noneMatch(Endpoint::hasName)) {
+                lookUp(all);
+            } else if (resolving.add(all)) {
+                tasks.execute(() -> lookUp(all));
             }
         }
 
-        /** Runs one lookup at a time, so that an old list never replaces a newer one. */
-        private synchronized void lookUp() {
+        /** Holds no lock while it resolves, so that a lookup that hangs delays no other list. */
+        private void lookUp(List<Endpoint> all) {
+            List<EquivalentAddressGroup> groups;
+            try {
+                groups = all.stream().map(EndpointList.this::resolved).toList();
+            } finally {
+                resolving.remove(all);
+            }
+            publish(all, groups);
+        }
+
+        /** An old list must never replace a newer one. */
+        private synchronized void publish(List<Endpoint> all, List<EquivalentAddressGroup> groups) {
             Listener2 told = listener;
-            if (told != null) {
-                List<Endpoint> all = current();
-                List<EquivalentAddressGroup> groups =
-                        all.stream().map(EndpointList.this::resolved).toList();
+            if (told != null && all.equals(current())) {
                 known.keySet().retainAll(all);
                 told.onResult(
                         ResolutionResult.newBuilder()

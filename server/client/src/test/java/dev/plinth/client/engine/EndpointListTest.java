@@ -2,6 +2,8 @@ package dev.plinth.client.engine;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import java.util.concurrent.CompletableFuture;
+import org.junit.jupiter.api.Timeout;
 import io.grpc.EquivalentAddressGroup;
 import io.grpc.NameResolver;
 import io.grpc.Status;
@@ -60,5 +62,35 @@ class EndpointListTest {
         resolver.refresh();
         assertThat(channel.results).hasSize(3);
         assertThat(channel.last()).isEqualTo(new InetSocketAddress(HOST, 1));
+    }
+
+    @Test
+    @Timeout(value = 30, threadMode = Timeout.ThreadMode.SEPARATE_THREAD)
+    void aLookupThatHangsNeitherDelaysNorReplacesANewList() throws InterruptedException {
+        CompletableFuture<Void> asked = new CompletableFuture<>();
+        CompletableFuture<InetAddress[]> found = new CompletableFuture<>();
+        List<Thread> lookups = new ArrayList<>();
+        EndpointList list =
+                new EndpointList(
+                        List.of(Endpoint.of("member:1")),
+                        lookup -> lookups.add(Thread.startVirtualThread(lookup)),
+                        name -> {
+                            if (!name.equals("member")) {
+                                return new InetAddress[] {HOST};
+                            }
+                            asked.complete(null);
+                            return found.join();
+                        });
+        Channel channel = new Channel();
+        NameResolver resolver = list.resolver();
+        resolver.start(channel);
+        asked.join();
+        resolver.refresh();
+        list.replace(List.of(Endpoint.of("127.0.0.1:2")));
+        assertThat(channel.last().getPort()).isEqualTo(2);
+        found.complete(new InetAddress[] {HOST});
+        assertThat(lookups).hasSize(1);
+        lookups.getFirst().join();
+        assertThat(channel.last().getPort()).isEqualTo(2);
     }
 }
