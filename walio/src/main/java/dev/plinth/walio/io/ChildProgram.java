@@ -19,6 +19,7 @@ import java.nio.charset.StandardCharsets;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
+import org.jspecify.annotations.Nullable;
 
 /**
  * A program that this process has started. Unlike {@link Process}, it tells a program that a signal
@@ -37,6 +38,7 @@ public record ChildProgram(int pid, InputStream output, InputStream errors) {
      */
     public record End(int exitCode, int signal) {}
 
+    private static final int O_RDONLY = 0;
     private static final int O_CLOEXEC = 0x80000;
     private static final int ENOEXEC = 8;
     private static final int SIGCHLD = 17;
@@ -65,24 +67,55 @@ public record ChildProgram(int pid, InputStream output, InputStream errors) {
      */
     public static ChildProgram start(Path file, List<byte[]> words, List<byte[]> environment)
             throws IOException {
-        try (Arena arena = Arena.ofConfined();
-                Pipe output = Pipe.open(file);
+        try (Pipe output = Pipe.open(file);
                 Pipe errors = Pipe.open(file)) {
+            try {
+                int pid =
+                        run(
+                                file,
+                                words,
+                                environment,
+                                new Redirection(output.writeEnd(), errors.writeEnd()));
+                return new ChildProgram(pid, output.reader(), errors.reader());
+            } catch (PosixException e) {
+                output.reader().close();
+                errors.reader().close();
+                throw e;
+            }
+        }
+    }
+
+    /**
+     * Starts a program that writes to the standard output and error of this process, and has no
+     * input. The streams of the result are empty. The parameters are those of {@link #start}.
+     */
+    public static ChildProgram startAttached(
+            Path file, List<byte[]> words, List<byte[]> environment) throws IOException {
+        int pid = run(file, words, environment, null);
+        return new ChildProgram(pid, InputStream.nullInputStream(), InputStream.nullInputStream());
+    }
+
+    /** The descriptors that become a program's standard output and error. */
+    private record Redirection(int output, int errors) {}
+
+    /** Returns the process id. */
+    private static int run(
+            Path file, List<byte[]> words, List<byte[]> environment, @Nullable Redirection to)
+            throws IOException {
+        try (Arena arena = Arena.ofConfined()) {
             MemorySegment pid = arena.allocate(JAVA_INT);
             MemorySegment variables = texts(arena, environment);
-            int error = spawn(arena, pid, file, words, variables, output, errors);
+            int error = spawn(arena, pid, file, words, variables, to);
             if (error == ENOEXEC) {
                 List<byte[]> script = new ArrayList<>(words);
                 script.set(0, bytes(file));
                 script.addFirst(bytes(Path.of("sh")));
-                error = spawn(arena, pid, Path.of("/bin/sh"), script, variables, output, errors);
+                error = spawn(arena, pid, Path.of("/bin/sh"), script, variables, to);
             }
             if (error != 0) {
-                output.reader().close();
-                errors.reader().close();
                 throw new PosixException("posix_spawn", file, error);
             }
-            return new ChildProgram(pid.get(JAVA_INT, 0), output.reader(), errors.reader());
+            return pid.get(JAVA_INT, 0);
         }
     }
 
@@ -116,8 +149,7 @@ public record ChildProgram(int pid, InputStream output, InputStream errors) {
             Path file,
             List<byte[]> words,
             MemorySegment environment,
-            Pipe output,
-            Pipe errors)
+            @Nullable Redirection to)
             throws IOException {
         MemorySegment actions = arena.allocate(STRUCTURE_BYTES, Long.BYTES);
         MemorySegment attributes = arena.allocate(STRUCTURE_BYTES, Long.BYTES);
@@ -126,8 +158,23 @@ public record ChildProgram(int pid, InputStream output, InputStream errors) {
                 function("posix_spawn_file_actions_adddup2", ADDRESS, JAVA_INT, JAVA_INT);
         try {
             var _ = (int) function("posix_spawn_file_actions_init", ADDRESS).invokeExact(actions);
-            var _ = (int) redirect.invokeExact(actions, output.writeEnd(), 1);
-            var _ = (int) redirect.invokeExact(actions, errors.writeEnd(), 2);
+            if (to == null) {
+                MethodHandle open =
+                        function(
+                                "posix_spawn_file_actions_addopen",
+                                ADDRESS,
+                                JAVA_INT,
+                                ADDRESS,
+                                JAVA_INT,
+                                JAVA_INT);
+                var _ =
+                        (int)
+                                open.invokeExact(
+                                        actions, 0, arena.allocateFrom("/dev/null"), O_RDONLY, 0);
+            } else {
+                var _ = (int) redirect.invokeExact(actions, to.output(), 1);
+                var _ = (int) redirect.invokeExact(actions, to.errors(), 2);
+            }
             // If this process inherited that it ignores ended programs, their exit codes are lost.
             var _ =
                     (MemorySegment)

@@ -46,7 +46,9 @@ final class Connection implements AutoCloseable {
         try {
             EndpointList endpoints =
                     new EndpointList(
-                            settings.endpoints(), Connection::startLookup, InetAddress::getAllByName);
+                            settings.endpoints(),
+                            Connection::startLookup,
+                            InetAddress::getAllByName);
             NettyChannelBuilder builder =
                     NettyChannelBuilder.forTarget(EndpointList.SCHEME + ":///")
                             .eventLoopGroup(loops.group())

@@ -8,14 +8,20 @@ import dev.plinth.walio.io.ChildProgram;
 import dev.plinth.walio.io.PosixException;
 import java.io.IOException;
 import java.io.InputStream;
+import java.io.UncheckedIOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.Arrays;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.function.Consumer;
 
-/** Runs a program and copies its output to the command's output. */
+/**
+ * Runs a program. As with etcdctl, it inherits the output streams and gets no input, so neither a
+ * reader that leaves nor a daemon that stays changes when it counts as ended. If the command runs
+ * inside another Java program, the output is copied to the command's console.
+ */
 final class ChildProcess {
     private static final int BUFFER_BYTES = 8192;
 
@@ -91,15 +97,15 @@ final class ChildProcess {
      * @throws IOException if it does not start, with etcdctl's message
      */
     End run(Console console) throws IOException {
-        ChildProgram program = start();
-        Thread errors = Thread.ofVirtual().start(() -> copyErrors(program, console));
-        try (InputStream output = program.output()) {
-            byte[] buffer = new byte[BUFFER_BYTES];
-            for (int read = output.read(buffer); read >= 0; read = output.read(buffer)) {
-                console.write(Arrays.copyOf(buffer, read));
-                console.flush();
-            }
-        }
+        console.flush();
+        ChildProgram program = start(console.isOfProcess());
+        Thread errors = Thread.ofVirtual().start(() -> copy(program.errors(), console::writeError));
+        copy(
+                program.output(),
+                bytes -> {
+                    console.write(bytes);
+                    console.flush();
+                });
         try {
             errors.join();
         } catch (InterruptedException e) {
@@ -111,28 +117,30 @@ final class ChildProcess {
         return new End(end.exitCode(), end.signal());
     }
 
-    private ChildProgram start() throws IOException {
+    private ChildProgram start(boolean isAttached) throws IOException {
         Path file = find(words.getFirst());
+        List<byte[]> arguments = words.stream().map(RawText::encode).toList();
+        List<byte[]> all =
+                environment().entrySet().stream()
+                        .map(each -> RawText.encode(each.getKey() + "=" + each.getValue()))
+                        .toList();
         try {
-            return ChildProgram.start(
-                    file,
-                    words.stream().map(RawText::encode).toList(),
-                    environment().entrySet().stream()
-                            .map(each -> RawText.encode(each.getKey() + "=" + each.getValue()))
-                            .toList());
+            return isAttached
+                    ? ChildProgram.startAttached(file, arguments, all)
+                    : ChildProgram.start(file, arguments, all);
         } catch (PosixException e) {
             throw new IOException("fork/exec " + file + ": " + e.errno().text(), e);
         }
     }
 
-    private static void copyErrors(ChildProgram program, Console console) {
-        try (InputStream output = program.errors()) {
+    private static void copy(InputStream from, Consumer<byte[]> to) {
+        try (from) {
             byte[] buffer = new byte[BUFFER_BYTES];
-            for (int read = output.read(buffer); read >= 0; read = output.read(buffer)) {
-                console.writeError(Arrays.copyOf(buffer, read));
+            for (int read = from.read(buffer); read >= 0; read = from.read(buffer)) {
+                to.accept(Arrays.copyOf(buffer, read));
             }
-        } catch (IOException _) {
-            // The program has closed its error stream.
+        } catch (IOException | UncheckedIOException _) {
+            // The program now writes to a closed pipe, and decides itself whether that ends it.
         }
     }
 

@@ -21,25 +21,22 @@ public final class Console {
     private final InputStream in;
     private final OutputStream out;
     private final OutputStream err;
+    private final boolean isOfProcess;
     private final boolean isErrorTerminal;
     private final boolean isInputTerminal;
 
-    private Console(
-            InputStream in,
-            OutputStream out,
-            OutputStream err,
-            boolean isInputTerminal,
-            boolean isErrorTerminal) {
+    private Console(InputStream in, OutputStream out, OutputStream err, boolean isOfProcess) {
         this.in = in;
         this.out = new BufferedOutputStream(out, BUFFER_BYTES);
         this.err = err;
-        this.isInputTerminal = isInputTerminal;
-        this.isErrorTerminal = isErrorTerminal;
+        this.isOfProcess = isOfProcess;
+        this.isInputTerminal = isOfProcess && isTerminal(0);
+        this.isErrorTerminal = isOfProcess && isTerminal(2);
     }
 
     /** Creates a console whose streams are not terminals. */
     public static Console of(InputStream in, OutputStream out, OutputStream err) {
-        return new Console(in, out, err, false, false);
+        return new Console(in, out, err, false);
     }
 
     /** Creates a console for the streams of this process. */
@@ -48,8 +45,7 @@ public final class Console {
                 new FileInputStream(FileDescriptor.in),
                 new FileOutputStream(FileDescriptor.out),
                 new FileOutputStream(FileDescriptor.err),
-                isTerminal(0),
-                isTerminal(2));
+                true);
     }
 
     private static boolean isTerminal(int descriptor) {
@@ -60,6 +56,11 @@ public final class Console {
         } catch (IOException _) {
             return false;
         }
+    }
+
+    /** Whether these are the standard streams of this process, which its programs can inherit. */
+    public boolean isOfProcess() {
+        return isOfProcess;
     }
 
     /** Whether the input comes from a terminal. */
