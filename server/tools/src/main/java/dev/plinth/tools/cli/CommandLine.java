@@ -11,6 +11,9 @@ import java.util.Set;
  * after {@code Error:}. If the arguments are wrong, the usage of the command follows.
  */
 public final class CommandLine {
+    /** What a shell reports for a program that SIGPIPE has ended, as it ends etcd's tools. */
+    private static final int READER_GONE = 141;
+
     private static final int SUGGESTION_DISTANCE_MAX = 2;
 
     /** Neither the name of a command nor a flag with a value. */
@@ -33,6 +36,22 @@ public final class CommandLine {
 
     /** Runs a command line. Returns the exit code. */
     public int execute(List<String> words) {
+        try {
+            return dispatch(words);
+        } catch (Console.WriteFailure e) {
+            if (e.isReaderGone()) {
+                return READER_GONE;
+            }
+            try {
+                console.error("Error: " + e.getMessage());
+            } catch (Console.WriteFailure _) {
+                // Only the exit code is left to report it.
+            }
+            return ToolFailure.ERROR;
+        }
+    }
+
+    private int dispatch(List<String> words) {
         List<String> rest = new ArrayList<>(words);
         Command command = find(root, rest);
         try {

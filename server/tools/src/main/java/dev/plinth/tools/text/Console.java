@@ -16,6 +16,20 @@ import java.nio.file.Path;
  * {@link #flush}. Thread-safe; each line or block is written as a whole.
  */
 public final class Console {
+    /** A stream cannot be written. */
+    public static final class WriteFailure extends UncheckedIOException {
+        private static final long serialVersionUID = 1L;
+
+        private WriteFailure(String stream, IOException cause) {
+            super(stream + ": " + cause.getMessage(), cause);
+        }
+
+        /** Whether the reader has ended, as {@code head} does when it has seen enough. */
+        public boolean isReaderGone() {
+            return String.valueOf(getMessage()).endsWith("Broken pipe");
+        }
+    }
+
     private static final int BUFFER_BYTES = 1 << 16;
 
     private final InputStream in;
@@ -93,7 +107,7 @@ public final class Console {
         try {
             out.write(bytes);
         } catch (IOException e) {
-            throw new UncheckedIOException("standard output: " + e.getMessage(), e);
+            throw new WriteFailure("standard output", e);
         }
     }
 
@@ -102,7 +116,7 @@ public final class Console {
         try {
             out.flush();
         } catch (IOException e) {
-            throw new UncheckedIOException("standard output: " + e.getMessage(), e);
+            throw new WriteFailure("standard output", e);
         }
     }
 
@@ -127,7 +141,7 @@ public final class Console {
             err.write(bytes);
             err.flush();
         } catch (IOException e) {
-            throw new UncheckedIOException("standard error: " + e.getMessage(), e);
+            throw new WriteFailure("standard error", e);
         }
     }
 }

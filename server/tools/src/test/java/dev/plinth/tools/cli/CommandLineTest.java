@@ -5,12 +5,16 @@ import static org.assertj.core.api.Assertions.assertThat;
 import dev.plinth.tools.ctl.CtlTool;
 import dev.plinth.tools.text.Console;
 import java.io.ByteArrayOutputStream;
+import java.io.IOException;
 import java.io.InputStream;
+import java.io.OutputStream;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.Map;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 
 class CommandLineTest {
     private final ByteArrayOutputStream out = new ByteArrayOutputStream();
@@ -259,5 +263,24 @@ class CommandLineTest {
         assertThat(run("group")).isZero();
         assertThat(out()).startsWith("Group\n\nUsage:\n  tool group [command]\n");
         assertThat(out()).contains("-w, --format string   how (default \"plain\")");
+    }
+
+    @ParameterizedTest
+    @CsvSource({
+        "Broken pipe, 141, ''",
+        "No space left on device, 1, 'Error: standard output: No space left on device'"
+    })
+    void outputThatFailsEndsACommandWithoutAStackTrace(String cause, int code, String message) {
+        OutputStream failing =
+                new OutputStream() {
+                    @Override
+                    public void write(int b) throws IOException {
+                        throw new IOException(cause);
+                    }
+                };
+        Console broken = Console.of(InputStream.nullInputStream(), failing, err);
+        Command tool = new Command("tool", "").does(_ -> broken.println("result"));
+        assertThat(new CommandLine(tool, broken, false).execute(List.of())).isEqualTo(code);
+        assertThat(err.toString(StandardCharsets.UTF_8).strip()).isEqualTo(message);
     }
 }
