@@ -2,6 +2,7 @@ package dev.plinth.tools.client;
 
 import dev.plinth.tools.text.Console;
 import dev.plinth.tools.text.InputLines;
+import dev.plinth.walio.io.TerminalEcho;
 import java.io.IOException;
 
 /** Asks for a password. If the input is a terminal, the typed text stays hidden. */
@@ -10,15 +11,34 @@ public final class PasswordPrompt {
 
     /** Prints the question and reads a line. Returns an empty text at the end of the input. */
     public static String ask(Console console, String question) throws IOException {
+        // The echo ends before the question appears, so that a quick typist is not shown either.
+        if (!console.isInputTerminal() || !TerminalEcho.set(false)) {
+            return read(console, question);
+        }
+        Thread onSignal = new Thread(PasswordPrompt::restoreEcho, "echo");
+        Runtime.getRuntime().addShutdownHook(onSignal);
+        try {
+            return read(console, question);
+        } finally {
+            restoreEcho();
+            Runtime.getRuntime().removeShutdownHook(onSignal);
+        }
+    }
+
+    private static String read(Console console, String question) throws IOException {
         console.print(question);
         console.flush();
-        java.io.Console terminal = console.isInputTerminal() ? System.console() : null;
-        if (terminal != null) {
-            char[] typed = terminal.readPassword();
-            return typed == null ? "" : new String(typed);
-        }
         String line = new InputLines(console.in()).next();
         console.println("");
+        console.flush();
         return line == null ? "" : line;
+    }
+
+    private static void restoreEcho() {
+        try {
+            boolean _ = TerminalEcho.set(true);
+        } catch (IOException _) {
+            // The terminal has been closed.
+        }
     }
 }

@@ -120,4 +120,19 @@ class CtlInAShellIT {
         String script = "echo mine | { \"$PLINTH\" ctl lock input -- wc -c; cat; }";
         assertThat(output(shell(script))).isEqualTo("0\nmine\n");
     }
+
+    @Test
+    void aTypedPasswordStaysHiddenIfTheOutputIsRedirected() throws Exception {
+        String typed = "\"$PLINTH\" ctl --user=ann put hidden 1 | cat; stty -a";
+        Process terminal = shell("SHELL=/bin/sh script -qec '" + typed + "' /dev/null");
+        StringBuilder shown = new StringBuilder();
+        while (shown.indexOf("Password: ") < 0) {
+            int next = terminal.getInputStream().read();
+            assertThat(next).as("after %s", shown).isNotNegative();
+            shown.append((char) next);
+        }
+        terminal.getOutputStream().write("secret\n".getBytes(UTF_8));
+        terminal.getOutputStream().flush();
+        assertThat(output(terminal)).contains("OK", " echo ").doesNotContain("secret");
+    }
 }
