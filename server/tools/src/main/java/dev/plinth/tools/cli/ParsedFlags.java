@@ -158,6 +158,11 @@ public final class ParsedFlags {
         return given.containsKey(name);
     }
 
+    /** Whether the flag has a value from the command line or from {@link #fallBack}. */
+    public boolean isSet(String name) {
+        return last(name) != null;
+    }
+
     private @Nullable String last(String name) {
         List<String> values = given.get(name);
         return values == null ? fallbacks.get(name) : values.getLast();

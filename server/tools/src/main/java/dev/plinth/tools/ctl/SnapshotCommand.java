@@ -96,7 +96,7 @@ final class SnapshotCommand {
                                         + "]");
                     }
                     // The default timeout of a call is too short for a large database.
-                    boolean isLimited = flags.isGiven("command-timeout");
+                    boolean isLimited = flags.isSet("command-timeout");
                     String version;
                     try {
                         version = save(session, name, isLimited ? session.deadline() : null);

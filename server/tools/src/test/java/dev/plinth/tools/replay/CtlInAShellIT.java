@@ -135,4 +135,25 @@ class CtlInAShellIT {
         terminal.getOutputStream().flush();
         assertThat(output(terminal)).contains("OK", " echo ").doesNotContain("secret");
     }
+
+    @Test
+    void savingASnapshotEndsAtTheTimeoutFromTheEnvironment() throws Exception {
+        String script =
+                "ETCDCTL_COMMAND_TIMEOUT=200ms ETCDCTL_ENDPOINTS=127.0.0.1:%s \"$PLINTH\" ctl snapshot save s.db"
+                        .formatted(LoopbackPorts.free());
+        assertThat(output(shell(script))).isEqualTo("Error: context deadline exceeded\n");
+    }
+
+    /** Reading the hosts from a pipe without a writer hangs like a name server. */
+    @Test
+    void aCommandEndsAtItsTimeoutAlthoughALookupHangs() throws Exception {
+        String script =
+                """
+                mkfifo hosts
+                export PLINTH_JAVA_OPTS=-Djdk.net.hosts.file=hosts ETCDCTL_ENDPOINTS=localhost:%s
+                "$PLINTH" ctl --command-timeout=200ms get key
+                """
+                        .formatted(LoopbackPorts.free());
+        assertThat(output(shell(script))).isEqualTo("Error: context deadline exceeded\n");
+    }
 }
