@@ -101,6 +101,14 @@ record CtlContext(
                             + name
                             + "\"}");
         }
+        for (Flag flag : shared) {
+            String variable = GlobalFlags.variable(flag);
+            if (!environment.getOrDefault(variable, "").isEmpty() && !flags.isSet(flag.name())) {
+                console.error(
+                        "Warning: %s is ignored, since --%s does not accept its value"
+                                .formatted(variable, flag.name()));
+            }
+        }
         if (flags.isOn("debug")) {
             for (Flag flag : GlobalFlags.ALL) {
                 console.error(GlobalFlags.variable(flag) + "=" + flags.text(flag.name()));

@@ -74,6 +74,7 @@ final class KeyCommands {
 
     private void runGet(ParsedFlags flags) throws ToolFailure {
         RangeRequest request = KeyFlags.get(flags);
+        KeyFlags.warnOfExtraWords(flags, context.console());
         String decoder = flags.text("decode");
         if (!decoder.isEmpty() && !decoder.equals("k8s")) {
             throw new ToolFailure(ToolFailure.BAD_FEATURE, "unknown decoder " + decoder);
@@ -131,6 +132,7 @@ final class KeyCommands {
 
     private void runPut(ParsedFlags flags) throws ToolFailure {
         PutRequest request = KeyFlags.put(flags, context.console().in());
+        KeyFlags.warnOfExtraWords(flags, context.console());
         context.connected(
                 flags,
                 session -> session.printer().put(session.call(KVGrpc.getPutMethod(), request)));

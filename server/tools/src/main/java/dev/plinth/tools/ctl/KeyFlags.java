@@ -106,6 +106,22 @@ final class KeyFlags {
         return Range.of(words.getFirst(), isPrefix, isFromKey);
     }
 
+    /** Like etcdctl, get and put ignore a third argument. It is often the rest of a value. */
+    static void warnOfExtraWords(ParsedFlags flags, Console console) {
+        List<String> words = flags.arguments();
+        if (words.size() > 2 && !flags.command().name().equals("del")) {
+            console.error(
+                    "Warning: %s takes two arguments and ignores %s; put quotes around text with spaces"
+                            .formatted(
+                                    flags.command().name(),
+                                    GoText.quote(
+                                            RawText.encode(
+                                                    String.join(
+                                                            " ",
+                                                            words.subList(2, words.size()))))));
+        }
+    }
+
     // ---------------------------------------------------------------- get
 
     static RangeRequest get(ParsedFlags flags) throws ToolFailure {

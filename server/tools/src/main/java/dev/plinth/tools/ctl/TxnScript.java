@@ -21,7 +21,7 @@ import java.util.List;
 /**
  * Reads a transaction from lines of text. The first part has the comparisons, the second one the
  * requests if all of them hold, and the third one the requests if not. An empty line ends each
- * part.
+ * part, and so does the end of a file. Messages start with etcdctl's text and add the cause.
  */
 final class TxnScript {
     /** Parses a line of one part. */
@@ -30,10 +30,17 @@ final class TxnScript {
         void read(String line) throws ToolFailure;
     }
 
+    private static final String COMPARISON =
+            "expected a comparison such as mod(\"key\") > \"0\", with straight double quotes and"
+                    + " spaces around =, !=, < or >";
+    private static final int REST_BYTES = 4096;
+    private static final String REQUEST = "expected get, put or del with a key";
+
     private final Console console;
     private final InputLines lines;
     private final boolean isInteractive;
     private final Command requests;
+    private boolean hasEnded;
 
     TxnScript(Console console, boolean isInteractive) {
         this.console = console;
@@ -52,43 +59,78 @@ final class TxnScript {
         part("compares:", line -> txn.addCompare(comparison(line)));
         part("success requests (get, put, del):", line -> txn.addSuccess(request(line)));
         part("failure requests (get, put, del):", line -> txn.addFailure(request(line)));
+        if (!hasEnded) {
+            warnOfRest();
+        } else if (console.isInputTerminal()) {
+            // Whoever presses Ctrl-D at a prompt wants to get out.
+            throw invalid("the input ended before the third empty line; nothing was sent");
+        } else if (txn.getSuccessCount() + txn.getFailureCount() == 0) {
+            throw invalid(
+                    "the input ended before the first request; txn reads comparisons, an empty line,"
+                            + " the requests for success, an empty line, and those for failure");
+        }
         return txn.build();
     }
 
     private void part(String prompt, LineReader reader) throws ToolFailure {
-        if (isInteractive) {
+        if (isInteractive && !hasEnded) {
             console.println(prompt);
             console.flush();
         }
-        while (true) {
-            String line;
-            try {
-                line = lines.nextWhole();
-            } catch (IOException e) {
-                throw invalid(String.valueOf(e.getMessage()));
-            }
-            if (line == null) {
-                throw invalid("EOF");
-            }
-            String trimmed = line.strip();
-            if (trimmed.isEmpty()) {
-                return;
-            }
-            reader.read(trimmed);
+        for (String line = next(); !line.isEmpty(); line = next()) {
+            reader.read(line);
         }
+    }
+
+    /** Returns an empty line at the end of the input. */
+    private String next() throws ToolFailure {
+        try {
+            String line = hasEnded ? null : lines.next();
+            hasEnded = line == null;
+            return line == null ? "" : line.strip();
+        } catch (IOException e) {
+            throw invalid("standard input: " + e.getMessage());
+        }
+    }
+
+    /** One empty line too many pushes requests out of the transaction. Never waits for input. */
+    private void warnOfRest() {
+        try {
+            InputStream in = console.in();
+            if (!console.isInputTerminal()
+                    && !RawText.decode(in.readNBytes(Math.min(in.available(), REST_BYTES)))
+                            .isBlank()) {
+                warn("the third empty line ends the transaction; what follows is ignored");
+            }
+        } catch (IOException _) {
+            // The transaction is complete without the rest.
+        }
+    }
+
+    private void warn(String text) {
+        console.error("Warning: line " + lines.number() + ": " + text);
     }
 
     private static ToolFailure invalid(String message) {
         return new ToolFailure(ToolFailure.INVALID_INPUT, message);
     }
 
+    private ToolFailure invalid(String message, String cause) {
+        return invalid(message + " (line " + lines.number() + ": " + cause + ")");
+    }
+
     // ---------------------------------------------------------------- comparisons
 
     /** Parses a comparison: {@code target("key") op "value"}. */
-    static Compare comparison(String line) throws ToolFailure {
+    private Compare comparison(String line) throws ToolFailure {
         int open = line.indexOf('(');
         if (open < 0) {
-            throw invalid("malformed comparison: " + line);
+            boolean isRequest = line.matches("(get|put|del)\\s.*");
+            throw invalid(
+                    "malformed comparison: " + line,
+                    isRequest
+                            ? "an empty line must come before the requests, also without comparisons"
+                            : COMPARISON);
         }
         String target = line.substring(0, open);
         Words.Quoted key = Words.quoted(line.substring(open + 1));
@@ -106,7 +148,11 @@ final class TxnScript {
                                             key == null
                                                     ? new byte[0]
                                                     : RawText.encode(key.value())),
-                                    rest.get(0)));
+                                    rest.get(0)),
+                    COMPARISON);
+        }
+        if (!value.rest().isBlank()) {
+            warn("a line has one comparison; ignored: " + value.rest().strip());
         }
         Compare.Builder compare =
                 Compare.newBuilder()
@@ -125,17 +171,19 @@ final class TxnScript {
         return List.of(trimmed.substring(0, end), trimmed.substring(end));
     }
 
-    private static Compare.CompareResult result(String operator, String line) throws ToolFailure {
+    private Compare.CompareResult result(String operator, String line) throws ToolFailure {
         return switch (operator) {
             case "=" -> Compare.CompareResult.EQUAL;
             case "!=" -> Compare.CompareResult.NOT_EQUAL;
             case ">" -> Compare.CompareResult.GREATER;
             case "<" -> Compare.CompareResult.LESS;
-            default -> throw invalid("malformed comparison: " + line);
+            default ->
+                    throw invalid(
+                            "malformed comparison: " + line, "the operators are =, !=, < and >");
         };
     }
 
-    private static Compare.Builder withTarget(
+    private Compare.Builder withTarget(
             Compare.Builder compare, String target, String value, String line) throws ToolFailure {
         try {
             return switch (target) {
@@ -157,10 +205,13 @@ final class TxnScript {
                 default ->
                         throw invalid(
                                 "malformed comparison: %s (unknown target %s)"
-                                        .formatted(line, target));
+                                        .formatted(line, target),
+                                "the targets are create, lease, mod, value and version");
             };
-        } catch (CommandFailure e) {
-            throw invalid("invalid txn compare request: " + line);
+        } catch (CommandFailure _) {
+            throw invalid(
+                    "invalid txn compare request: " + line,
+                    target + " is compared with a decimal number");
         }
     }
 
@@ -169,14 +220,17 @@ final class TxnScript {
     private RequestOp request(String line) throws ToolFailure {
         List<String> words = new ArrayList<>(Words.of(line));
         if (words.size() < 2) {
-            throw invalid("invalid txn compare request: " + line);
+            throw invalid("invalid txn compare request: " + line, REQUEST);
         }
         Command command = CommandLine.find(requests, words);
         ParsedFlags flags;
         try {
             flags = ParsedFlags.parse(command, words);
-        } catch (ToolFailure _) {
-            throw invalid("invalid txn request: " + line);
+        } catch (ToolFailure e) {
+            throw invalid("invalid txn request: " + line, e.text());
+        }
+        if (command != requests) {
+            KeyFlags.warnOfExtraWords(flags, console);
         }
         RequestOp.Builder operation = RequestOp.newBuilder();
         return switch (command.name()) {
@@ -186,7 +240,12 @@ final class TxnScript {
                             .setRequestPut(KeyFlags.put(flags, InputStream.nullInputStream()))
                             .build();
             case "del" -> operation.setRequestDeleteRange(KeyFlags.del(flags, console)).build();
-            default -> throw invalid("invalid txn request: " + line);
+            default ->
+                    throw invalid(
+                            "invalid txn request: " + line,
+                            line.matches("\\w+\\(.*")
+                                    ? "comparisons must come before the first empty line"
+                                    : REQUEST);
         };
     }
 }

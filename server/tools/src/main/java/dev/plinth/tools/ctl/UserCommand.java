@@ -137,6 +137,11 @@ final class UserCommand {
                 String line = new InputLines(context.console().in()).next();
                 // etcdctl, too, uses only the first word.
                 List<String> words = line == null ? List.of() : List.of(line.strip().split("\\s+"));
+                if (words.size() > 1) {
+                    context.console()
+                            .error(
+                                    "Warning: only the first word of the input becomes the password");
+                }
                 return words.isEmpty() ? "" : words.getFirst();
             }
             String first = PasswordPrompt.ask(context.console(), "Password of " + user + ": ");
@@ -147,6 +152,10 @@ final class UserCommand {
                     PasswordPrompt.ask(
                             context.console(),
                             "Type password of " + user + " again for confirmation: ");
+            if (second.isEmpty()) {
+                throw ToolFailure.arguments(
+                        "the password was not repeated; to read it once, use --interactive=false");
+            }
             if (!first.equals(second)) {
                 throw ToolFailure.arguments("given passwords are different");
             }

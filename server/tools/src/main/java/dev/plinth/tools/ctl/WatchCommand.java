@@ -134,10 +134,14 @@ final class WatchCommand {
     private void readLines(BlockingQueue<Turn> turns) {
         InputLines lines = new InputLines(context.console().in());
         try {
-            for (String line = lines.nextWhole(); line != null; line = lines.nextWhole()) {
+            for (String line = lines.next(); line != null; line = lines.next()) {
                 turns.add(new Turn(null, null, new Input(line, "")));
             }
-            turns.add(new Turn(null, null, new Input(null, "EOF")));
+            turns.add(
+                    new Turn(
+                            null,
+                            null,
+                            new Input(null, "the input has ended, and its watches end with it")));
         } catch (IOException e) {
             turns.add(new Turn(null, null, new Input(null, String.valueOf(e.getMessage()))));
         }

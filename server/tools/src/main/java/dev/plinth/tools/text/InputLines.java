@@ -11,6 +11,7 @@ import org.jspecify.annotations.Nullable;
  */
 public final class InputLines {
     private final InputStream in;
+    private int number;
 
     /** Reads from the given input. */
     public InputLines(InputStream in) {
@@ -18,23 +19,10 @@ public final class InputLines {
     }
 
     /**
-     * The next line without its newline; null at the end. Drops a last line that has no newline, as
-     * etcdctl does where it reads commands.
-     */
-    public @Nullable String nextWhole() throws IOException {
-        ByteArrayOutputStream line = new ByteArrayOutputStream();
-        for (int b = in.read(); b >= 0; b = in.read()) {
-            if (b == '\n') {
-                return RawText.decode(line.toByteArray());
-            }
-            line.write(b);
-        }
-        return null;
-    }
-
-    /**
      * The next line without its line ending; null at the end. The last line does not need a
-     * newline.
+     * newline. A byte order mark before the first line is dropped.
+     *
+     * @throws IOException also if the input is UTF-16
      */
     public @Nullable String next() throws IOException {
         ByteArrayOutputStream line = new ByteArrayOutputStream();
@@ -45,7 +33,24 @@ public final class InputLines {
         for (; b >= 0 && b != '\n'; b = in.read()) {
             line.write(b);
         }
-        String text = RawText.decode(line.toByteArray());
+        byte[] bytes = line.toByteArray();
+        String text = RawText.decode(bytes);
+        if (++number == 1) {
+            if (isUtf16(bytes)) {
+                throw new IOException("the input is UTF-16 text; save it as UTF-8");
+            }
+            text = text.startsWith("\uFEFF") ? text.substring(1) : text;
+        }
         return text.endsWith("\r") ? text.substring(0, text.length() - 1) : text;
+    }
+
+    private static boolean isUtf16(byte[] start) {
+        int mark = start.length < 2 ? 0 : (start[0] & 0xFF) << Byte.SIZE | (start[1] & 0xFF);
+        return mark == 0xFFFE || mark == 0xFEFF;
+    }
+
+    /** The number of the last line that was read, from 1. */
+    public int number() {
+        return number;
     }
 }

@@ -156,4 +156,10 @@ class CtlInAShellIT {
                         .formatted(LoopbackPorts.free());
         assertThat(output(shell(script))).isEqualTo("Error: context deadline exceeded\n");
     }
+
+    @Test
+    void whatACommandIgnoresIsNamed() throws Exception {
+        assertThat(output(shell("ETCDCTL_COMMAND_TIMEOUT=30 \"$PLINTH\" ctl put key two words")))
+                .contains("ETCDCTL_COMMAND_TIMEOUT is ignored", "ignores \"words\"", "OK");
+    }
 }
