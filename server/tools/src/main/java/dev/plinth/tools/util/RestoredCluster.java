@@ -2,8 +2,11 @@ package dev.plinth.tools.util;
 
 import dev.plinth.server.cluster.ClusterView;
 import dev.plinth.server.cluster.MemberIds;
+import dev.plinth.server.config.ConfigException;
+import dev.plinth.server.config.InitialCluster;
 import dev.plinth.server.config.ListenUrl;
 import dev.plinth.server.member.ClusterMember;
+import dev.plinth.server.peer.http.PeerUrl;
 import dev.plinth.tools.cli.ParsedFlags;
 import dev.plinth.tools.cli.ToolFailure;
 import java.util.ArrayList;
@@ -30,28 +33,15 @@ record RestoredCluster(ClusterView members, long memberId, long clusterId) {
     static RestoredCluster of(ParsedFlags flags) throws ToolFailure {
         String name = flags.text("name");
         try {
-            Map<String, List<String>> initial = parse(flags.text("initial-cluster"));
+            Map<String, List<String>> initial =
+                    InitialCluster.parse(flags.text("initial-cluster")).urlsByName();
             List<String> advertised =
                     ListenUrl.texts(ListenUrl.parseList(flags.text("initial-advertise-peer-urls")));
             requireOwn(name, initial, advertised);
             return of(name, initial, flags.text("initial-cluster-token"));
-        } catch (IllegalArgumentException e) {
+        } catch (IllegalArgumentException | ConfigException e) {
             throw ToolFailure.error(String.valueOf(e.getMessage()));
         }
-    }
-
-    private static Map<String, List<String>> parse(String text) {
-        Map<String, Set<String>> urls = new TreeMap<>();
-        for (String part : text.split(",", -1)) {
-            int equals = part.indexOf('=');
-            String name = equals < 0 ? part : part.substring(0, equals);
-            String url = equals < 0 ? "" : part.substring(equals + 1);
-            urls.computeIfAbsent(name.strip(), _ -> new TreeSet<>())
-                    .add(ListenUrl.parse(url).text());
-        }
-        Map<String, List<String>> lists = new TreeMap<>();
-        urls.forEach((name, set) -> lists.put(name, List.copyOf(set)));
-        return lists;
     }
 
     private static void requireOwn(
@@ -67,6 +57,11 @@ record RestoredCluster(ClusterView members, long memberId, long clusterId) {
         List<String> all = initial.values().stream().flatMap(List::stream).toList();
         if (new TreeSet<>(all).size() != all.size()) {
             throw ToolFailure.error("initial cluster " + canonical(initial) + " has duplicate url");
+        }
+        // Names are only looked up if the texts differ: the member's own may not exist yet.
+        if (Set.copyOf(own).equals(Set.copyOf(advertised))
+                || PeerUrl.resolved(own).equals(PeerUrl.resolved(advertised))) {
+            return;
         }
         List<String> missing = new ArrayList<>(own);
         missing.removeAll(advertised);

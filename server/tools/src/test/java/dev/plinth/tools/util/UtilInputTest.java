@@ -1,0 +1,57 @@
+package dev.plinth.tools.util;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import dev.plinth.mvcc.backend.SchemaBucket;
+import dev.plinth.pagestore.Database;
+import dev.plinth.pagestore.options.Options;
+import dev.plinth.tools.text.Console;
+import dev.plinth.walio.io.LinuxDisk;
+import dev.plinth.walio.io.SystemClock;
+import java.io.ByteArrayOutputStream;
+import java.io.InputStream;
+import java.nio.file.Path;
+import java.util.List;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
+
+/** The flags and files that the offline commands accept. */
+class UtilInputTest {
+    private final LinuxDisk disk = new LinuxDisk();
+
+    @TempDir private Path folder = Path.of("");
+
+    @BeforeEach
+    void createDatabase() {
+        try (Database database = open()) {
+            database.update(change -> change.createBucket(SchemaBucket.KEY.nameBytes()));
+        }
+    }
+
+    private Database open() {
+        return Database.open(disk, folder.resolve("db"), Options.defaults());
+    }
+
+    private void assertSucceeds(String... words) {
+        ByteArrayOutputStream output = new ByteArrayOutputStream();
+        Console console = Console.of(InputStream.nullInputStream(), output, output);
+        assertThat(UtilTool.run(disk, new SystemClock(), folder, console, List.of(words)))
+                .as("%s", output)
+                .isZero();
+    }
+
+    @ParameterizedTest
+    @ValueSource(strings = {"m=http://127.0.0.1:2380,", "m=http://localhost:2380"})
+    void restoreAcceptsTheClustersThatAMemberAccepts(String cluster) {
+        assertSucceeds(
+                "snapshot",
+                "restore",
+                "db",
+                "--skip-hash-check",
+                "--name=m",
+                "--initial-advertise-peer-urls=http://127.0.0.1:2380",
+                "--initial-cluster=" + cluster);
+    }
+}
