@@ -82,7 +82,9 @@ final class DatabaseCommands {
         try {
             // Use a copy: opening the store would resume an unfinished compaction and change the
             // file. Do not require a checksum, since a member's own file has none.
-            Path copy = Files.createTempFile(file.toAbsolutePath().getParent(), "hashkv", ".tmp");
+            Path copy = Files.createTempFile(temporaryFolder(), "hashkv", ".tmp");
+            // For a signal, which skips the block below.
+            copy.toFile().deleteOnExit();
             try {
                 SnapshotCopy.copy(file, copy, true, context.console());
                 result = hash(copy, flags);
@@ -102,6 +104,12 @@ final class DatabaseCommands {
                                 "Compact revision",
                                 "compactRevision",
                                 result.compactRevision()));
+    }
+
+    /** Java itself ignores TMPDIR, which is how users make room for a large copy. */
+    private static Path temporaryFolder() {
+        String chosen = System.getenv().getOrDefault("TMPDIR", "");
+        return Path.of(chosen.isEmpty() ? System.getProperty("java.io.tmpdir") : chosen);
     }
 
     private HashResult hash(Path file, ParsedFlags flags) throws ToolFailure {

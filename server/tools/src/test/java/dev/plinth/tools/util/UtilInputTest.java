@@ -9,10 +9,14 @@ import dev.plinth.tools.text.Console;
 import dev.plinth.walio.io.LinuxDisk;
 import dev.plinth.walio.io.SystemClock;
 import java.io.ByteArrayOutputStream;
+import java.io.IOException;
 import java.io.InputStream;
+import java.nio.file.Files;
 import java.nio.file.Path;
+import java.nio.file.attribute.FileTime;
 import java.util.List;
 import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
@@ -53,5 +57,16 @@ class UtilInputTest {
                 "--name=m",
                 "--initial-advertise-peer-urls=http://127.0.0.1:2380",
                 "--initial-cluster=" + cluster);
+    }
+
+    /** The folder may be read-only, and a copy there could fill the disk of a running member. */
+    @Test
+    void hashingALockedDatabaseWritesNothingToItsFolder() throws IOException {
+        FileTime before = FileTime.fromMillis(0);
+        Files.setLastModifiedTime(folder, before);
+        try (Database _ = open()) {
+            assertSucceeds("hashkv", "db");
+        }
+        assertThat(Files.getLastModifiedTime(folder)).isEqualTo(before);
     }
 }
