@@ -19,6 +19,9 @@ import java.util.random.RandomGenerator;
 
 /** The command {@code etcd gateway start}: forwards TCP connections to the servers of a cluster. */
 final class GatewayCommand {
+    /** Without it, the kernel waits two minutes for a host that drops packets. */
+    private static final Duration DIAL_TIMEOUT = Duration.ofSeconds(5);
+
     /** The pause that {@code --retry-delay=0} stands for, as in etcd. */
     private static final Duration RETRY_PAUSE_FOR_ZERO = Duration.ofMinutes(5);
 
@@ -82,6 +85,7 @@ final class GatewayCommand {
                             listener,
                             remotes,
                             retryDelay.isZero() ? RETRY_PAUSE_FOR_ZERO : retryDelay,
+                            DIAL_TIMEOUT,
                             context.log())) {
                 forwarder.serve();
             }

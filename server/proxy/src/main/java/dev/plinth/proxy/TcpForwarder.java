@@ -9,6 +9,8 @@ import java.time.Duration;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.CountDownLatch;
+import java.util.concurrent.ExecutorService;
+import java.util.concurrent.Executors;
 import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
 
@@ -23,6 +25,7 @@ final class TcpForwarder implements AutoCloseable {
     private final ServerSocket listener;
     private final RemoteChoice remotes;
     private final Duration retryDelay;
+    private final Duration dialTimeout;
     private final Log log;
     private final Set<Socket> open = ConcurrentHashMap.newKeySet();
     private final CountDownLatch closed = new CountDownLatch(1);
@@ -30,8 +33,15 @@ final class TcpForwarder implements AutoCloseable {
     /**
      * @param listener already bound; closed with this object
      * @param retryDelay pause between attempts to reach failed servers
+     * @param dialTimeout after which a server that does not accept a connection counts as failed
      */
-    TcpForwarder(ServerSocket listener, RemoteChoice remotes, Duration retryDelay, Log log) {
+    TcpForwarder(
+            ServerSocket listener,
+            RemoteChoice remotes,
+            Duration retryDelay,
+            Duration dialTimeout,
+            Log log) {
+        this.dialTimeout = dialTimeout;
         this.listener = listener;
         this.remotes = remotes;
         this.retryDelay = retryDelay;
@@ -96,10 +106,12 @@ final class TcpForwarder implements AutoCloseable {
     }
 
     /** Resolves the host name for each connection. */
-    private static Socket dial(Remote remote) throws IOException {
+    private Socket dial(Remote remote) throws IOException {
         Socket socket = new Socket();
         try {
-            socket.connect(new InetSocketAddress(remote.target().host(), remote.target().port()));
+            socket.connect(
+                    new InetSocketAddress(remote.target().host(), remote.target().port()),
+                    (int) dialTimeout.toMillis());
             return socket;
         } catch (IOException e) {
             socket.close();
@@ -141,26 +153,31 @@ final class TcpForwarder implements AutoCloseable {
         }
     }
 
-    /** Tries to reach each failed server once. */
+    /**
+     * Tries to reach each failed server once, all at a time, so that a silent one delays no other.
+     */
     void retryFailed() {
-        for (Remote remote : remotes.all()) {
-            if (remote.isActive()) {
-                continue;
-            }
-            try {
-                dial(remote).close();
-                remote.setActive(true);
-                log.info("activated", "address", remote.address());
-            } catch (IOException e) {
-                log.warn(
-                        "failed to activate endpoint (stay inactive for another interval)",
-                        "address",
-                        remote.address(),
-                        "interval",
-                        retryDelay,
-                        "error",
-                        String.valueOf(e.getMessage()));
-            }
+        try (ExecutorService attempts = Executors.newVirtualThreadPerTaskExecutor()) {
+            remotes.all().stream()
+                    .filter(remote -> !remote.isActive())
+                    .forEach(remote -> attempts.execute(() -> retry(remote)));
+        }
+    }
+
+    private void retry(Remote remote) {
+        try {
+            dial(remote).close();
+            remote.setActive(true);
+            log.info("activated", "address", remote.address());
+        } catch (IOException e) {
+            log.warn(
+                    "failed to activate endpoint (stay inactive for another interval)",
+                    "address",
+                    remote.address(),
+                    "interval",
+                    retryDelay,
+                    "error",
+                    String.valueOf(e.getMessage()));
         }
     }
 

@@ -31,6 +31,7 @@ class TcpForwarderTest {
                     front,
                     new RemoteChoice(List.of(remote(first, 1), remote(second, 2)), new Random(7)),
                     NEVER,
+                    Duration.ofMillis(300),
                     run.log());
     private final Thread serving = Thread.ofVirtual().unstarted(this::serve);
 
@@ -120,6 +121,23 @@ class TcpForwarderTest {
                 assertConnected(client, server);
             }
         }
+    }
+
+    /** A listener whose backlog is full drops further attempts, like a host behind a firewall. */
+    @Test
+    void silentServerIsSkipped() throws IOException {
+        int port = first.getLocalPort();
+        first.close();
+        try (ServerSocket full = new ServerSocket(port, 1, front.getInetAddress());
+                Socket _ = new Socket(full.getInetAddress(), port);
+                Socket _ = new Socket(full.getInetAddress(), port);
+                Socket client = dial()) {
+            second.setSoTimeout(20_000);
+            try (Socket server = second.accept()) {
+                assertConnected(client, server);
+            }
+        }
+        assertThat(run.logged()).contains("deactivated endpoint", "timed out");
     }
 
     @Test
