@@ -61,6 +61,10 @@ final class RenewalProxy extends LeaseGrpc.LeaseImplBase {
     // --- callbacks of clients
 
     private synchronized void onRequest(Client client, long lease) {
+        // A late request would keep the stream to the cluster open for a client that has left.
+        if (client.hasEnded) {
+            return;
+        }
         client.unanswered++;
         ClusterStream stream = clusterStreams.computeIfAbsent(client.caller, ClusterStream::new);
         stream.clients.add(client);

@@ -104,6 +104,10 @@ final class WatchProxy extends WatchGrpc.WatchImplBase implements WatchUpstream.
     }
 
     private synchronized void onRequest(ClientStream stream, WatchRequest request) {
+        // The request was on its way when the stream ended. Nobody would cancel its watch.
+        if (stream.isEnded()) {
+            return;
+        }
         switch (request.getRequestUnionCase()) {
             case CREATE_REQUEST -> create(stream, request.getCreateRequest());
             case CANCEL_REQUEST -> {

@@ -142,4 +142,27 @@ class RenewalProxyTest {
         wires.settle();
         assertThat(client.end).isEqualTo("UNAUTHENTICATED");
     }
+
+    @Test
+    void aRequestThatArrivesAfterTheEndOfItsStreamIsDropped() throws IOException {
+        RenewalProxy service =
+                new RenewalProxy(
+                        wires.client(wires.start("other cluster", cluster), ""), wires.scheduler());
+        List<StreamObserver<LeaseKeepAliveRequest>> streams = new ArrayList<>();
+        LeaseGrpc.LeaseImplBase recording =
+                new LeaseGrpc.LeaseImplBase() {
+                    @Override
+                    public StreamObserver<LeaseKeepAliveRequest> leaseKeepAlive(
+                            StreamObserver<LeaseKeepAliveResponse> responses) {
+                        streams.add(service.leaseKeepAlive(responses));
+                        return streams.getLast();
+                    }
+                };
+        proxy = wires.start("late", recording);
+        open(new Client()).onError(Status.CANCELLED.asException());
+        wires.settle();
+        streams.getFirst().onNext(renew(7));
+        wires.settle();
+        assertThat(cluster.streams).isEmpty();
+    }
 }

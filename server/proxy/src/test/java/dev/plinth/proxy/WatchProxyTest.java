@@ -3,13 +3,18 @@ package dev.plinth.proxy;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.google.protobuf.ByteString;
+import dev.plinth.api.etcdserverpb.WatchCreateRequest;
+import dev.plinth.api.etcdserverpb.WatchGrpc;
 import dev.plinth.api.etcdserverpb.WatchRequest;
+import dev.plinth.api.etcdserverpb.WatchResponse;
 import dev.plinth.proxy.PlayedWatches.Line;
 import dev.plinth.server.observe.Metrics;
 import dev.plinth.server.observe.TextForm;
 import io.grpc.Server;
 import io.grpc.Status;
+import io.grpc.stub.StreamObserver;
 import java.io.IOException;
+import java.util.ArrayList;
 import java.util.List;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
@@ -288,5 +293,35 @@ class WatchProxyTest {
         cluster.line().created(5, 1);
         wires.settle();
         assertThat(client.heard()).containsExactly("0@5 created", "0@5 canceled");
+    }
+
+    @Test
+    void aRequestThatArrivesAfterTheEndOfItsStreamCreatesNoWatch() throws IOException {
+        WatchProxy service =
+                new WatchProxy(
+                        wires.client(wires.start("other cluster", cluster), ""),
+                        new KeySpace(ByteString.EMPTY),
+                        new ProxyMetrics(new Metrics()),
+                        wires.scheduler());
+        List<StreamObserver<WatchRequest>> streams = new ArrayList<>();
+        WatchGrpc.WatchImplBase recording =
+                new WatchGrpc.WatchImplBase() {
+                    @Override
+                    public StreamObserver<WatchRequest> watch(
+                            StreamObserver<WatchResponse> responses) {
+                        streams.add(service.watch(responses));
+                        return streams.getLast();
+                    }
+                };
+        WatchingClient client =
+                new WatchingClient(wires.client(wires.start("late", recording), "ann"), ALL);
+        wires.settle();
+        client.leave();
+        wires.settle();
+        WatchCreateRequest.Builder create =
+                WatchCreateRequest.newBuilder().setKey(ByteString.copyFromUtf8("k"));
+        streams.getFirst().onNext(WatchRequest.newBuilder().setCreateRequest(create).build());
+        wires.settle();
+        assertThat(cluster.lines()).isEmpty();
     }
 }
