@@ -19,6 +19,7 @@ import java.util.List;
 
 /** The common part of all commands: paths, output and error messages. */
 abstract class BoltCommand extends ToolCommand {
+
     private final BoltContext context;
 
     BoltCommand(BoltContext context, Command description) {
@@ -33,6 +34,14 @@ abstract class BoltCommand extends ToolCommand {
     protected final void run() throws CommandFailure {
         try {
             execute();
+        } catch (CommandFailure e) {
+            String message = String.valueOf(e.getMessage());
+            if (!message.endsWith("EOF")) {
+                throw e;
+            }
+            List<String> details = new ArrayList<>(e.details());
+            details.add("  " + argument(0) + ": the file is too short for this page");
+            throw new CommandFailure(message, details);
         } catch (DatabaseException e) {
             throw failure(e);
         } catch (InternalError e) {
@@ -135,7 +144,7 @@ abstract class BoltCommand extends ToolCommand {
                     DatabaseException.BucketExists _,
                     DatabaseException.IncompatibleValue _ ->
                     new CommandFailure(e.reason());
-            default -> new CommandFailure(String.valueOf(e.getMessage()));
+            default -> new CommandFailure(explained(String.valueOf(e.getMessage())));
         };
     }
 
@@ -156,9 +165,14 @@ abstract class BoltCommand extends ToolCommand {
                                                 + Long.toUnsignedString(page.fields().txid())
                                         : page.validity().text() + ": " + page.finding()));
             } catch (DatabaseException e) {
-                findings.add(place + e.reason());
+                findings.add(place + explained(e.reason()));
             }
         }
         return findings;
+    }
+
+    /** bbolt and the page store only say "EOF" or "unexpected EOF". */
+    static String explained(String message) {
+        return message.endsWith("EOF") ? message + " (the file is too short)" : message;
     }
 }

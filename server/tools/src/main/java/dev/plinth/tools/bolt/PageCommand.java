@@ -113,7 +113,7 @@ final class PageCommand extends BoltCommand {
                         "Printing page "
                                 + Long.toUnsignedString(page)
                                 + " failed: "
-                                + reason
+                                + explained(reason)
                                 + ". Continuing...");
     }
 }

@@ -78,6 +78,14 @@ final class DatabaseCommands {
             throw ToolFailure.arguments("hashkv requires exactly one argument");
         }
         Path file = context.requireFile(flags.arguments().getFirst());
+        // The store would take an empty file for a new database.
+        if (Files.isDirectory(file) || file.toFile().length() == 0) {
+            throw ToolFailure.error(
+                    file
+                            + (Files.isDirectory(file)
+                                    ? ": is a directory; a member's database is member/snap/db"
+                                    : ": the file is empty"));
+        }
         HashResult result;
         try {
             // Use a copy: opening the store would resume an unfinished compaction and change the
@@ -88,6 +96,8 @@ final class DatabaseCommands {
             try {
                 SnapshotCopy.copy(file, copy, true, context.console());
                 result = hash(copy, flags);
+            } catch (ToolFailure e) {
+                throw new ToolFailure(e.code(), e.text().replace(copy.toString(), file.toString()));
             } finally {
                 Files.deleteIfExists(copy);
             }

@@ -63,7 +63,12 @@ class BoltTranscriptTest {
                     .as(name)
                     .isEqualTo(recorded.get("stdoutHex").getAsString());
         } else {
-            softly.assertThat(run.text()).as(name).isEqualTo(recorded.get("stdout").getAsString());
+            // Plinth adds the cause to bbolt's bare EOF.
+            String expected =
+                    recorded.get("stdout")
+                            .getAsString()
+                            .replace("failed: EOF.", "failed: EOF (the file is too short).");
+            softly.assertThat(run.text()).as(name).isEqualTo(expected);
         }
         softly.assertThat(withoutDetails(run.stderr()))
                 .as(name)

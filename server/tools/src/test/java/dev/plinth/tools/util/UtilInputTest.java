@@ -11,6 +11,7 @@ import dev.plinth.walio.io.SystemClock;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;
 import java.io.InputStream;
+import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.attribute.FileTime;
@@ -38,12 +39,27 @@ class UtilInputTest {
         return Database.open(disk, folder.resolve("db"), Options.defaults());
     }
 
-    private void assertSucceeds(String... words) {
+    private String run(int code, String... words) {
         ByteArrayOutputStream output = new ByteArrayOutputStream();
         Console console = Console.of(InputStream.nullInputStream(), output, output);
         assertThat(UtilTool.run(disk, new SystemClock(), folder, console, List.of(words)))
                 .as("%s", output)
-                .isZero();
+                .isEqualTo(code);
+        return output.toString(StandardCharsets.UTF_8);
+    }
+
+    private void assertSucceeds(String... words) {
+        var _ = run(0, words);
+    }
+
+    @Test
+    void hashingNamesAFileThatIsNoDatabase() throws IOException {
+        Files.writeString(folder.resolve("empty"), "");
+        Files.writeString(folder.resolve("text"), "hello");
+        Files.createDirectory(folder.resolve("data"));
+        assertThat(run(1, "hashkv", "empty")).contains("empty: the file is empty");
+        assertThat(run(1, "hashkv", "text")).contains("text: invalid database");
+        assertThat(run(1, "hashkv", "data")).contains("data: is a directory");
     }
 
     @ParameterizedTest
