@@ -119,12 +119,24 @@ record RoundPlan(
                             millis(at),
                             isLeader ? Fault.LEADER : victim,
                             millis(seconds),
-                            random.nextDouble() < ONE_WAY_SHARE && kind == Fault.Kind.PARTITION));
+                            direction(kind, random.nextDouble())));
             // Most faults end before the next one starts; some overlap.
             double gap = 4 * random.nextDouble();
             at += random.nextDouble() < QUICK_SHARE ? gap / 4 : seconds + gap;
         }
         return faults;
+    }
+
+    private static Fault.Direction direction(Fault.Kind kind, double share) {
+        if (share >= ONE_WAY_SHARE) {
+            return Fault.Direction.BOTH;
+        }
+        return switch (kind) {
+            case PARTITION -> Fault.Direction.INCOMING;
+            case RESET ->
+                    share < ONE_WAY_SHARE / 2 ? Fault.Direction.INCOMING : Fault.Direction.OUTGOING;
+            default -> Fault.Direction.BOTH;
+        };
     }
 
     private static Duration millis(double seconds) {

@@ -18,6 +18,7 @@ import dev.plinth.lab.torture.history.Violation;
 import dev.plinth.lab.torture.history.Violations;
 import dev.plinth.lab.torture.traffic.ChangeWatcher;
 import dev.plinth.lab.torture.traffic.Housekeeper;
+import dev.plinth.lab.torture.traffic.LeaseTraffic;
 import dev.plinth.lab.torture.traffic.RecordingClient;
 import dev.plinth.lab.torture.traffic.Traffic;
 import dev.plinth.lab.torture.traffic.TrafficContext;
@@ -132,7 +133,9 @@ final class TortureRound {
                 for (TortureMember member : cluster.members()) {
                     historians.add(new ChangeWatcher(member, log, violations, clock));
                 }
-                List<Thread> threads = startCallers(cluster, traffic, clock);
+                // Leases must hold under any load.
+                Traffic leases = new LeaseTraffic(stage, LeaseTraffic.Habit.STEADY);
+                List<Thread> threads = startThreads(cluster, traffic, leases, clock);
                 try (Housekeeper _ = new Housekeeper(cluster.members(), log, random.split())) {
                     FaultRunner faults =
                             new FaultRunner(
@@ -153,8 +156,9 @@ final class TortureRound {
                 for (Thread thread : threads) {
                     thread.join();
                 }
-                if (settle(cluster, traffic, clock)) {
+                if (settle(cluster, List.of(traffic, leases), clock)) {
                     traffic.check();
+                    leases.check();
                 }
             } finally {
                 isStopping = true;
@@ -182,8 +186,18 @@ final class TortureRound {
         }
     }
 
-    private List<Thread> startCallers(TortureCluster cluster, Traffic traffic, LongSupplier clock) {
-        int count = Math.max(CLIENTS_MIN, CLIENTS_PER_MEMBER * cluster.members().size());
+    private List<Thread> startThreads(
+            TortureCluster cluster, Traffic traffic, Traffic leases, LongSupplier clock) {
+        int size = cluster.members().size();
+        List<Thread> threads =
+                startCallers(
+                        cluster, traffic, Math.max(CLIENTS_MIN, CLIENTS_PER_MEMBER * size), clock);
+        threads.addAll(startCallers(cluster, leases, size, clock));
+        return threads;
+    }
+
+    private List<Thread> startCallers(
+            TortureCluster cluster, Traffic traffic, int count, LongSupplier clock) {
         List<Thread> threads = new ArrayList<>();
         for (int i = 0; i < count; i++) {
             TortureMember member = cluster.members().get(i % cluster.members().size());
@@ -232,7 +246,7 @@ final class TortureRound {
      *
      * @return whether the change log is complete
      */
-    private boolean settle(TortureCluster cluster, Traffic traffic, LongSupplier clock)
+    private boolean settle(TortureCluster cluster, List<Traffic> all, LongSupplier clock)
             throws InterruptedException {
         for (TortureMember member : cluster.members()) {
             if (!member.awaitServing(QUIET_LIMIT)) {
@@ -246,7 +260,9 @@ final class TortureRound {
             }
         }
         TortureMember first = cluster.members().getFirst();
-        traffic.settle(caller(first, first.client(), clock));
+        for (Traffic each : all) {
+            each.settle(caller(first, first.client(), clock));
+        }
         // Read everything once more, through each member.
         long last = 0;
         for (TortureMember member : cluster.members()) {

@@ -14,18 +14,21 @@ import java.util.random.RandomGenerator;
  * @param backendBatch changes in a transaction of the database file
  * @param compactionBatch revisions that a compaction processes at once
  * @param logFiles number of old log files that are kept
+ * @param electionMillis the election timeout
  */
 public record MemberLimits(
         int snapshotCount,
         int catchUpEntries,
         int backendBatch,
         int compactionBatch,
-        int logFiles) {
+        int logFiles,
+        int electionMillis) {
     private static final int[] SNAPSHOT_COUNTS = {50, 300, 1_000, 10_000};
     private static final int[] CATCH_UP_ENTRIES = {10, 100, 1_000, 5_000};
     private static final int[] BACKEND_BATCHES = {1, 100, 10_000};
     private static final int[] COMPACTION_BATCHES = {10, 100, 1_000};
     private static final int[] LOG_FILES = {1, 5};
+    private static final int[] ELECTION_MILLIS = {1_000, 1_000, 3_000};
 
     /** Chooses each limit at random. */
     public static MemberLimits draw(RandomGenerator random) {
@@ -34,7 +37,8 @@ public record MemberLimits(
                 one(CATCH_UP_ENTRIES, random),
                 one(BACKEND_BATCHES, random),
                 one(COMPACTION_BATCHES, random),
-                one(LOG_FILES, random));
+                one(LOG_FILES, random),
+                one(ELECTION_MILLIS, random));
     }
 
     private static int one(int[] values, RandomGenerator random) {
@@ -48,18 +52,20 @@ public record MemberLimits(
                 "--snapshot-catchup-entries=" + catchUpEntries,
                 "--backend-batch-limit=" + backendBatch,
                 "--compaction-batch-limit=" + compactionBatch,
-                "--max-wals=" + logFiles);
+                "--max-wals=" + logFiles,
+                "--election-timeout=" + electionMillis);
     }
 
     @Override
     public String toString() {
         return String.format(
                 Locale.ROOT,
-                "snapshots every %,d entries, %,d kept for followers, batches of %,d, compaction by %,d, %d log files",
+                "snapshots every %,d entries, %,d kept for followers, batches of %,d, compaction by %,d, %d log files, election timeout %,d ms",
                 snapshotCount,
                 catchUpEntries,
                 backendBatch,
                 compactionBatch,
-                logFiles);
+                logFiles,
+                electionMillis);
     }
 }

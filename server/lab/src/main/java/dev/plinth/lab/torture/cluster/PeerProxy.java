@@ -9,10 +9,12 @@ import java.net.InetSocketAddress;
 import java.net.ServerSocket;
 import java.net.Socket;
 import java.nio.charset.StandardCharsets;
+import java.util.List;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Forwards connections from the other members to one member, as long as the {@link PeerLinks}
@@ -26,9 +28,40 @@ final class PeerProxy implements AutoCloseable {
 
     private final PeerLinks network;
     private final String member;
+    private final int port;
     private final int targetPort;
-    private final ServerSocket listener;
-    private final Set<Socket> open = ConcurrentHashMap.newKeySet();
+    private final Set<Connection> open = ConcurrentHashMap.newKeySet();
+    private final Set<String> refused = ConcurrentHashMap.newKeySet();
+    private volatile @Nullable Listening listening;
+
+    private record Listening(ServerSocket socket, Thread acceptor) {}
+
+    /** A peer's connection, and its continuation to the member. */
+    private final class Connection {
+        final Socket peer;
+        final Socket server = new Socket();
+
+        /** The id of the peer; empty until its first request has arrived. */
+        volatile String sender = "";
+
+        Connection(Socket peer) {
+            this.peer = peer;
+        }
+
+        void end(boolean isReset) {
+            // The pumps end it too when they notice a reset, and must not turn that into a FIN.
+            if (!open.remove(this)) {
+                return;
+            }
+            for (Socket each : List.of(peer, server)) {
+                try (each) {
+                    each.setSoLinger(isReset, 0);
+                } catch (IOException _) {
+                    // It is closed already.
+                }
+            }
+        }
+    }
 
     /**
      * Starts to listen for the peers of a member.
@@ -40,38 +73,76 @@ final class PeerProxy implements AutoCloseable {
         this.network = network;
         this.member = member;
         this.targetPort = targetPort;
-        listener = new ServerSocket(port, 50, InetAddress.getLoopbackAddress());
-        var _ = Thread.ofVirtual().start(this::accept);
+        this.port = port;
+        listen();
     }
 
-    private void accept() {
+    /** Opens the port unless it is open. */
+    void listen() throws IOException {
+        if (listening == null) {
+            ServerSocket socket = new ServerSocket(port, 50, InetAddress.getLoopbackAddress());
+            listening = new Listening(socket, Thread.ofVirtual().start(() -> accept(socket)));
+        }
+    }
+
+    /** Closes the port until {@link #listen}, and resets all connections. */
+    void refuseAll() throws InterruptedException {
+        Listening last = listening;
+        closePort();
+        if (last != null) {
+            // Until this thread has left accept(), the port is not free and a connection may be
+            // added.
+            last.acceptor.join();
+        }
+        open.forEach(each -> each.end(true));
+    }
+
+    /** Resets a peer's connections until {@link #admit}. The port stays open for the others. */
+    void refuse(String peer) {
+        refused.add(peer);
+        open.stream().filter(this::isRefused).forEach(each -> each.end(true));
+    }
+
+    void admit(String peer) {
+        refused.remove(peer);
+    }
+
+    private boolean isRefused(Connection connection) {
+        return refused.contains(network.name(connection.sender));
+    }
+
+    private void accept(ServerSocket listener) {
         while (!listener.isClosed()) {
             try {
-                Socket peer = listener.accept();
-                open.add(peer);
-                var _ = Thread.ofVirtual().start(() -> connect(peer));
+                Connection connection = new Connection(listener.accept());
+                open.add(connection);
+                var _ = Thread.ofVirtual().start(() -> connect(connection));
             } catch (IOException _) {
-                // Either this proxy is closed, or the peer disconnected and will retry.
+                // Either the port is closed, or the peer disconnected and will retry.
             }
         }
     }
 
-    private void connect(Socket peer) {
-        Socket server = new Socket();
-        open.add(server);
+    private void connect(Connection connection) {
         try {
-            peer.setTcpNoDelay(true);
-            server.setTcpNoDelay(true);
+            connection.peer.setTcpNoDelay(true);
+            connection.server.setTcpNoDelay(true);
+            Socket peer = connection.peer;
             byte[] head = head(peer.getInputStream());
-            String sender = sender(head);
-            network.awaitOpen(sender, member, false);
-            server.connect(new InetSocketAddress(InetAddress.getLoopbackAddress(), targetPort));
+            connection.sender = sender(head);
+            if (isRefused(connection)) {
+                connection.end(true);
+                return;
+            }
+            network.awaitOpen(connection.sender, member, false);
+            connection.server.connect(
+                    new InetSocketAddress(InetAddress.getLoopbackAddress(), targetPort));
+            Socket server = connection.server;
             server.getOutputStream().write(head);
-            var _ = Thread.ofVirtual().start(() -> pump(server, peer, sender, true));
-            pump(peer, server, sender, false);
+            var _ = Thread.ofVirtual().start(() -> pump(connection, server, peer, true));
+            pump(connection, peer, server, false);
         } catch (IOException _) {
-            end(peer);
-            end(server);
+            connection.end(false);
         } catch (InterruptedException _) {
             Thread.currentThread().interrupt();
         }
@@ -99,13 +170,13 @@ final class PeerProxy implements AutoCloseable {
         return sender.find() ? sender.group(1) : "";
     }
 
-    private void pump(Socket from, Socket to, String sender, boolean isBack) {
+    private void pump(Connection connection, Socket from, Socket to, boolean isBack) {
         byte[] buffer = new byte[BUFFER_BYTES];
         try {
             InputStream in = from.getInputStream();
             OutputStream out = to.getOutputStream();
             for (int count = in.read(buffer); count >= 0; count = in.read(buffer)) {
-                network.awaitOpen(sender, member, isBack);
+                network.awaitOpen(connection.sender, member, isBack);
                 out.write(buffer, 0, count);
             }
         } catch (IOException _) {
@@ -113,26 +184,24 @@ final class PeerProxy implements AutoCloseable {
         } catch (InterruptedException _) {
             Thread.currentThread().interrupt();
         }
-        end(from);
-        end(to);
+        connection.end(false);
     }
 
-    private void end(Socket socket) {
-        open.remove(socket);
+    private void closePort() {
+        Listening last = listening;
+        listening = null;
         try {
-            socket.close();
+            if (last != null) {
+                last.socket.close();
+            }
         } catch (IOException _) {
-            // It is unusable either way.
+            // It accepts no more connections either way.
         }
     }
 
     @Override
     public void close() {
-        try {
-            listener.close();
-        } catch (IOException _) {
-            // It accepts no more connections either way.
-        }
-        open.forEach(this::end);
+        closePort();
+        open.forEach(each -> each.end(false));
     }
 }

@@ -116,6 +116,24 @@ public final class TortureCluster implements AutoCloseable {
         return network;
     }
 
+    /** Resets the peers' connections to a member, and closes the port at which they reach it. */
+    public void refuseIncoming(TortureMember member) throws InterruptedException {
+        proxies.get(members.indexOf(member)).refuseAll();
+    }
+
+    /**
+     * Resets the connections that a member has opened to its peers, and those that it opens later.
+     */
+    public void refuseOutgoing(TortureMember member) {
+        proxies.forEach(proxy -> proxy.refuse(member.name()));
+    }
+
+    /** Accepts connections from and to a member again. */
+    public void admit(TortureMember member) throws IOException {
+        proxies.forEach(proxy -> proxy.admit(member.name()));
+        proxies.get(members.indexOf(member)).listen();
+    }
+
     /** The leader; empty if no member says that it leads. */
     public Optional<TortureMember> leader() {
         return members.stream().filter(TortureMember::isLeader).findFirst();

@@ -14,7 +14,13 @@ import java.util.List;
 public final class ErrorCheck {
     private static final long AFTERMATH_NANOS = Duration.ofSeconds(10).toNanos();
     private static final List<String> EXCUSED =
-            List.of("UNAVAILABLE", "DEADLINE_EXCEEDED", "UNKNOWN: etcdserver: too many requests");
+            List.of(
+                    "UNAVAILABLE",
+                    "DEADLINE_EXCEEDED",
+                    "UNKNOWN: etcdserver: too many requests",
+                    // The lease ran out before its key was written. Whether it did so early is
+                    // checked apart.
+                    "NOT_FOUND: etcdserver: requested lease not found");
 
     private final FaultLog disturbances;
     private final Violations violations;

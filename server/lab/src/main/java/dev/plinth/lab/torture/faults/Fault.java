@@ -9,10 +9,19 @@ import java.util.Locale;
  * @param at time after the first call of the round
  * @param victim index of the member; {@link #LEADER} for whoever leads at that time
  * @param length how long it lasts
- * @param isOneWay for a partition: whether the member can still send, but receives nothing
+ * @param direction of a partition or a reset
  */
-public record Fault(Kind kind, Duration at, int victim, Duration length, boolean isOneWay) {
+public record Fault(Kind kind, Duration at, int victim, Duration length, Direction direction) {
     public static final int LEADER = -1;
+
+    /**
+     * Seen from the victim: which messages a partition stops, or which connections a reset hits.
+     */
+    public enum Direction {
+        BOTH,
+        INCOMING,
+        OUTGOING
+    }
 
     /** The kinds of faults. */
     public enum Kind {
@@ -27,7 +36,11 @@ public record Fault(Kind kind, Duration at, int victim, Duration length, boolean
         /** Remove the member and its data, and add a new member in its place. */
         REPLACE("replace", 3),
         /** Fill the file system that holds the data, for a while. */
-        FULL_DISK("full-disk", 1);
+        FULL_DISK("full-disk", 1),
+        /**
+         * Reset the member's peer connections and refuse new ones for a while. Its process lives.
+         */
+        RESET("reset", 2);
 
         private final String word;
         private final int membersMin;
@@ -51,10 +64,18 @@ public record Fault(Kind kind, Duration at, int victim, Duration length, boolean
     /** Describes the fault for people. {@code victimName} is the member that it hit. */
     String describe(String victimName) {
         String name = kind == Kind.ROLLING_RESTART ? "all members" : victimName;
-        String side = isOneWay ? " (sends, but receives nothing)" : "";
+        String side =
+                switch (direction) {
+                    case BOTH -> "";
+                    case INCOMING ->
+                            kind == Kind.RESET
+                                    ? " (incoming connections)"
+                                    : " (sends, but receives nothing)";
+                    case OUTGOING -> " (outgoing connections)";
+                };
         return switch (kind) {
             case ROLLING_RESTART, REPLACE -> "%s: %s".formatted(kind.word(), name);
-            case KILL, PAUSE, PARTITION, FULL_DISK ->
+            case KILL, PAUSE, PARTITION, FULL_DISK, RESET ->
                     String.format(
                             Locale.ROOT,
                             "%s: %s for %.1f s%s",

@@ -155,11 +155,24 @@ public final class FaultRunner {
                 }
             }
             case PARTITION -> {
-                cut(victim, fault.isOneWay());
+                cut(victim, fault.direction() == Fault.Direction.INCOMING);
                 try {
                     waitOut(fault);
                 } finally {
                     heal(victim);
+                }
+            }
+            case RESET -> {
+                try {
+                    if (fault.direction() != Fault.Direction.OUTGOING) {
+                        cluster.refuseIncoming(victim);
+                    }
+                    if (fault.direction() != Fault.Direction.INCOMING) {
+                        cluster.refuseOutgoing(victim);
+                    }
+                    waitOut(fault);
+                } finally {
+                    cluster.admit(victim);
                 }
             }
             case ROLLING_RESTART -> {

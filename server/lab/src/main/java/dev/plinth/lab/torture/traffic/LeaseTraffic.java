@@ -2,9 +2,7 @@ package dev.plinth.lab.torture.traffic;
 
 import dev.plinth.client.EtcdException;
 import dev.plinth.client.Lease;
-import dev.plinth.lab.torture.history.ChangeLog;
-import dev.plinth.lab.torture.history.KeyVersion;
-import dev.plinth.lab.torture.history.Violation;
+import dev.plinth.lab.torture.history.LeaseLedger;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
@@ -14,67 +12,88 @@ import java.util.concurrent.ConcurrentHashMap;
 import java.util.random.RandomGenerator;
 
 /**
- * Clients grant leases with one key each, and renew them, revoke them or let them expire. A key
- * must not disappear before the time that its last answered renewal allows, counted from when the
- * client sent that renewal. In the end, all keys must be gone. A step returns whether its calls
- * were answered.
+ * Clients grant leases with one key each, and renew them, revoke them or let them expire. A {@link
+ * LeaseLedger} checks that none ends early. In the end, all keys must be gone.
  */
-final class LeaseTraffic implements Traffic {
+public final class LeaseTraffic implements Traffic {
     private static final String ROOT = "lease/";
-    private static final String NOT_EARLY = "a lease never expires early";
-    private static final int LIVE_MAX = 6;
     private static final int TTL_MIN = 2;
     private static final int TTL_MAX = 6;
     private static final long STEP_MILLIS = 20;
     private static final Duration END_LIMIT = Duration.ofSeconds(60);
 
-    private final TrafficContext stage;
-    private final Map<Integer, List<Life>> live = new ConcurrentHashMap<>();
-    private final Map<String, Life> byKey = new ConcurrentHashMap<>();
-
-    /** What a client knows about its lease. */
-    private static final class Life {
-        final Lease lease;
-        final String key;
-
+    /** What the clients do with their leases. */
+    public enum Habit {
+        /** Many short lives. */
+        CHURN(6, 900, 950),
         /**
-         * Before this time the lease must not expire, in nanoseconds since the start of the round.
+         * One lease, renewed for as long as the member responds. A client that also grants and
+         * revokes would soon wait for a majority, and not renew at a leader that is cut off.
          */
-        volatile long livesUntil;
+        STEADY(1, 999, 999);
 
-        volatile boolean isRevoked;
+        private final int held;
 
-        Life(Lease lease, String key, long livesUntil) {
-            this.lease = lease;
-            this.key = key;
-            this.livesUntil = livesUntil;
+        // Of 1,000 steps, those below the first number renew a lease and those below the second
+        // revoke one. The rest leave one to expire.
+        private final int renewals;
+        private final int revocations;
+
+        Habit(int held, int renewals, int revocations) {
+            this.held = held;
+            this.renewals = renewals;
+            this.revocations = revocations;
         }
     }
 
-    LeaseTraffic(TrafficContext stage) {
+    private final Habit habit;
+    private final TrafficContext stage;
+    private final Map<Integer, List<Lease>> live = new ConcurrentHashMap<>();
+    private final LeaseLedger ledger = new LeaseLedger();
+
+    public LeaseTraffic(TrafficContext stage, Habit habit) {
+        this.habit = habit;
         this.stage = stage;
     }
 
     @Override
     public boolean step(RecordingClient caller) throws InterruptedException {
-        List<Life> own = live.computeIfAbsent(caller.number(), _ -> new ArrayList<>());
+        List<Lease> own = live.computeIfAbsent(caller.number(), _ -> new ArrayList<>());
         RandomGenerator random = caller.random();
         Thread.sleep(random.nextLong(STEP_MILLIS));
-        if (own.size() < LIVE_MAX) {
+        if (own.size() < habit.held) {
             return grant(caller, own);
         }
-        Life one = own.get(random.nextInt(own.size()));
-        int choice = random.nextInt(100);
-        if (choice < 90) {
-            return renew(caller, one, own);
+        Lease lease = own.get(random.nextInt(own.size()));
+        int choice = random.nextInt(1_000);
+        try {
+            if (choice < habit.renewals) {
+                long sent = caller.now();
+                Duration ttl = caller.client().leases().renewOnce(lease.id());
+                ledger.acknowledged(lease.id(), caller.member(), sent, ttl);
+                return true;
+            }
+            own.remove(lease);
+            if (choice < habit.revocations) {
+                ledger.revoking(lease.id(), caller.now());
+                lease.revoke();
+            }
+            return true;
+        } catch (EtcdException.LeaseNotFound _) {
+            own.remove(lease);
+            ledger.seenGone(lease.id(), caller.now());
+            return true;
+        } catch (EtcdException _) {
+            // Mostly give up, since a later renewal would hide that the last one was forgotten.
+            if (random.nextInt(4) > 0) {
+                own.remove(lease);
+            }
+            return false;
         }
-        own.remove(one);
-        // Of the leases that are given up, half are revoked and half expire.
-        return choice >= 95 || revoke(one);
     }
 
-    private boolean grant(RecordingClient caller, List<Life> own) {
-        long begin = caller.now();
+    private boolean grant(RecordingClient caller, List<Lease> own) {
+        long sent = caller.now();
         Lease lease;
         try {
             int seconds = caller.random().nextInt(TTL_MIN, TTL_MAX + 1);
@@ -82,47 +101,9 @@ final class LeaseTraffic implements Traffic {
         } catch (EtcdException _) {
             return false;
         }
-        String key = ROOT + "%016x".formatted(lease.id());
-        Life life = new Life(lease, key, begin + lease.ttl().toNanos());
-        byKey.put(key, life);
-        own.add(life);
-        return caller.put(key, lease.id());
-    }
-
-    private boolean renew(RecordingClient caller, Life life, List<Life> own) {
-        long begin = caller.now();
-        try {
-            Duration ttl = caller.client().leases().renewOnce(life.lease.id());
-            life.livesUntil = Math.max(life.livesUntil, begin + ttl.toNanos());
-            return true;
-        } catch (EtcdException.LeaseNotFound _) {
-            own.remove(life);
-            if (caller.now() < life.livesUntil) {
-                stage.broken(
-                        NOT_EARLY,
-                        String.format(
-                                Locale.ROOT,
-                                "%s was not found at %.3f s; it should have lived until %.3f s",
-                                life.key,
-                                caller.now() / 1e9,
-                                life.livesUntil / 1e9));
-            }
-            return true;
-        } catch (EtcdException _) {
-            return false;
-        }
-    }
-
-    private static boolean revoke(Life life) {
-        life.isRevoked = true;
-        try {
-            life.lease.revoke();
-            return true;
-        } catch (EtcdException.LeaseNotFound _) {
-            return true;
-        } catch (EtcdException _) {
-            return false;
-        }
+        ledger.acknowledged(lease.id(), caller.member(), sent, lease.ttl());
+        own.add(lease);
+        return caller.put(ROOT + "%016x".formatted(lease.id()), lease.id());
     }
 
     @Override
@@ -144,28 +125,6 @@ final class LeaseTraffic implements Traffic {
 
     @Override
     public void check() {
-        ChangeLog log = stage.log();
-        for (long revision = ChangeLog.FIRST_REVISION + 1; revision <= log.last(); revision++) {
-            for (KeyVersion item : log.at(revision)) {
-                Life life = byKey.get(item.key());
-                long reported = log.reportedAt(revision);
-                if (life != null
-                        && !item.exists()
-                        && !life.isRevoked
-                        && reported < life.livesUntil) {
-                    stage.violations()
-                            .add(
-                                    Violation.at(
-                                            reported,
-                                            NOT_EARLY,
-                                            String.format(
-                                                    Locale.ROOT,
-                                                    "%s was deleted at %.3f s or before; it should have lived until %.3f s",
-                                                    item.key(),
-                                                    reported / 1e9,
-                                                    life.livesUntil / 1e9)));
-                }
-            }
-        }
+        ledger.check(stage.log(), stage.violations());
     }
 }

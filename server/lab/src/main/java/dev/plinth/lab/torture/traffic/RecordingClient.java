@@ -73,6 +73,11 @@ public final class RecordingClient {
         return number;
     }
 
+    /** Name of the member that this client talks to. */
+    String member() {
+        return member;
+    }
+
     PlinthClient client() {
         return client;
     }

@@ -24,7 +24,7 @@ public enum TrafficKind {
         return switch (this) {
             case COUNTERS -> new CounterTraffic();
             case KUBERNETES -> new KubernetesTraffic(stage);
-            case LEASES -> new LeaseTraffic(stage);
+            case LEASES -> new LeaseTraffic(stage, LeaseTraffic.Habit.CHURN);
             case LOCKS -> new LockTraffic(stage);
             case LISTS -> new ListTraffic();
         };

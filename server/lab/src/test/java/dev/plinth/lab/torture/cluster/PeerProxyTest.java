@@ -1,13 +1,16 @@
 package dev.plinth.lab.torture.cluster;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import dev.plinth.server.harness.LoopbackPorts;
 import java.io.IOException;
 import java.io.InputStream;
+import java.net.ConnectException;
 import java.net.InetAddress;
 import java.net.ServerSocket;
 import java.net.Socket;
+import java.net.SocketException;
 import java.net.SocketTimeoutException;
 import java.nio.charset.StandardCharsets;
 import org.junit.jupiter.api.AfterEach;
@@ -50,12 +53,51 @@ class PeerProxyTest {
 
     @Test
     void forwardsBytesBothWays() throws IOException {
+        assertForwards();
+    }
+
+    private void assertForwards() throws IOException {
         try (Socket peer = peer();
                 Socket taken = member.accept()) {
             assertThat(read(taken.getInputStream(), HEAD.length())).isEqualTo(HEAD);
             send(taken, "answer");
             assertThat(read(peer.getInputStream(), 6)).isEqualTo("answer");
         }
+    }
+
+    @Test
+    void aClosedPortResetsConnectionsAndRefusesNewOnes() throws IOException, InterruptedException {
+        try (Socket peer = peer();
+                Socket taken = member.accept()) {
+            assertThat(read(taken.getInputStream(), HEAD.length())).isEqualTo(HEAD);
+            proxy.refuseAll();
+            assertIsReset(peer);
+            assertIsReset(taken);
+        }
+        assertThatThrownBy(this::peer).isInstanceOf(ConnectException.class);
+        proxy.listen();
+        assertForwards();
+    }
+
+    @Test
+    void onlyTheRefusedPeerIsReset() throws IOException {
+        proxy.refuse("m3");
+        try (Socket peer = peer();
+                Socket taken = member.accept()) {
+            assertThat(read(taken.getInputStream(), HEAD.length())).isEqualTo(HEAD);
+            proxy.refuse("m1");
+            assertIsReset(peer);
+        }
+        try (Socket later = peer()) {
+            assertIsReset(later);
+        }
+        proxy.admit("m1");
+        assertForwards();
+    }
+
+    private static void assertIsReset(Socket socket) {
+        assertThatThrownBy(() -> socket.getInputStream().read())
+                .isInstanceOf(SocketException.class);
     }
 
     @Test
@@ -69,7 +111,7 @@ class PeerProxyTest {
             send(taken, "answer");
             assertThat(read(peer.getInputStream(), 6)).isEqualTo("answer");
             taken.setSoTimeout(100);
-            org.assertj.core.api.Assertions.assertThatThrownBy(() -> taken.getInputStream().read())
+            assertThatThrownBy(() -> taken.getInputStream().read())
                     .isInstanceOf(SocketTimeoutException.class);
             network.heal("m1", "m2");
             taken.setSoTimeout(0);
