@@ -12,10 +12,6 @@ import io.grpc.Status;
 import io.grpc.StatusRuntimeException;
 import io.grpc.netty.NettyChannelBuilder;
 import java.io.IOException;
-import java.io.InputStream;
-import java.net.URI;
-import java.net.URL;
-import java.nio.charset.StandardCharsets;
 import java.util.concurrent.TimeUnit;
 
 /**
@@ -117,14 +113,6 @@ record Follower(PeerProcess process, PeerProcess leader, boolean isPaused) {
 
     /** How many snapshots the leader has sent to any follower so far. */
     long snapshotsSent() throws IOException {
-        URL metrics = URI.create("http://" + leader.endpoint() + "/metrics").toURL();
-        try (InputStream body = metrics.openStream()) {
-            return new String(body.readAllBytes(), StandardCharsets.UTF_8)
-                    .lines()
-                    .filter(line -> line.startsWith("etcd_network_snapshot_send_success{"))
-                    .mapToLong(line ->
-                            (long) Double.parseDouble(line.substring(line.lastIndexOf(' ') + 1)))
-                    .sum();
-        }
+        return leader.metrics().getOrDefault("etcd_network_snapshot_send_success", 0.0).longValue();
     }
 }

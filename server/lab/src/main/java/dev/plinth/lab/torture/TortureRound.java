@@ -53,6 +53,7 @@ final class TortureRound {
     private static final Duration QUIET_LIMIT = Duration.ofMinutes(3);
 
     private static final long AFTER_FAILURE_MILLIS = 20;
+    private static final long SAMPLE_MILLIS = 500;
 
     private final RoundPlan plan;
     private final Path folder;
@@ -193,6 +194,21 @@ final class TortureRound {
                 startCallers(
                         cluster, traffic, Math.max(CLIENTS_MIN, CLIENTS_PER_MEMBER * size), clock);
         threads.addAll(startCallers(cluster, leases, size, clock));
+        int callerCount = threads.size();
+        for (TortureMember member : cluster.members()) {
+            MemoryCheck check =
+                    new MemoryCheck(
+                            plan.limits().catchUpMebibytes(),
+                            traffic.entryBytesMax(),
+                            callerCount,
+                            text ->
+                                    violations.add(
+                                            Violation.at(
+                                                    clock.getAsLong(),
+                                                    "memory stays within its limits",
+                                                    member + ": " + text)));
+            threads.add(Thread.ofVirtual().start(() -> watchMemory(member, check)));
+        }
         return threads;
     }
 
@@ -224,6 +240,21 @@ final class TortureRound {
                         callers.size() + 1, member.name(), client, random.split(), clock);
         callers.add(caller);
         return caller;
+    }
+
+    private void watchMemory(TortureMember member, MemoryCheck check) {
+        try {
+            while (!isStopping) {
+                Thread.sleep(SAMPLE_MILLIS);
+                try {
+                    check.sample(member.metrics());
+                } catch (IOException _) {
+                    // The member is down.
+                }
+            }
+        } catch (InterruptedException _) {
+            Thread.currentThread().interrupt();
+        }
     }
 
     private void call(RecordingClient caller, Traffic traffic) {

@@ -43,12 +43,12 @@ class RoundPlanTest {
     void combinesEveryTrafficWithEverySizeAndUsesEveryFault() {
         Set<String> pairs = new HashSet<>();
         Set<Fault.Kind> kinds = EnumSet.noneOf(Fault.Kind.class);
-        for (int number = 1; number <= 15; number++) {
+        for (int number = 1; number <= 21; number++) {
             RoundPlan plan = draw(7, number, 60);
             pairs.add(plan.shape() + " " + plan.members());
             plan.faults().forEach(fault -> kinds.add(fault.kind()));
         }
-        assertThat(pairs).hasSize(15);
+        assertThat(pairs).hasSize(21);
         assertThat(kinds).isEqualTo(EnumSet.allOf(Fault.Kind.class));
     }
 

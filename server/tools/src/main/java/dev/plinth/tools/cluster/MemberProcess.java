@@ -10,14 +10,20 @@ import java.io.File;
 import java.io.IOException;
 import java.io.InputStream;
 import java.lang.ProcessBuilder.Redirect;
+import java.net.URI;
+import java.net.URLConnection;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
+import java.util.HashMap;
 import java.util.List;
 import java.util.Locale;
+import java.util.Map;
 import java.util.concurrent.TimeUnit;
+import java.util.regex.Matcher;
+import java.util.regex.Pattern;
 import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 
@@ -31,6 +37,9 @@ public class MemberProcess {
     private static final long POLL_MILLIS = 2;
 
     private static final int LOG_TAIL_BYTES = 64 << 10;
+    private static final int METRICS_LIMIT_MILLIS = 30_000;
+    private static final Pattern METRIC =
+            Pattern.compile("(?m)^(\\w+)(?:\\{.*})? (\\d+(?:\\.\\d+)?(?:[eE][-+]?\\d+)?)$");
 
     private final Path log;
     private final int clientPort;
@@ -277,6 +286,29 @@ public class MemberProcess {
         } finally {
             channel.shutdownNow();
         }
+    }
+
+    /** The port that serves metrics without TLS. */
+    protected int metricsPort() {
+        return clientPort;
+    }
+
+    /** Reads the member's metrics: the value for each name, summed over its labels. */
+    public final Map<String, Double> metrics() throws IOException {
+        URLConnection page =
+                URI.create("http://127.0.0.1:" + metricsPort() + "/metrics")
+                        .toURL()
+                        .openConnection();
+        page.setConnectTimeout(METRICS_LIMIT_MILLIS);
+        page.setReadTimeout(METRICS_LIMIT_MILLIS);
+        Map<String, Double> values = new HashMap<>();
+        try (InputStream body = page.getInputStream()) {
+            Matcher line = METRIC.matcher(new String(body.readAllBytes(), StandardCharsets.UTF_8));
+            while (line.find()) {
+                values.merge(line.group(1), Double.parseDouble(line.group(2)), Double::sum);
+            }
+        }
+        return values;
     }
 
     /** Whether the last process has logged this text. */

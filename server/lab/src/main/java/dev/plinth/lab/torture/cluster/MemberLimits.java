@@ -15,6 +15,7 @@ import java.util.random.RandomGenerator;
  * @param compactionBatch revisions that a compaction processes at once
  * @param logFiles number of old log files that are kept
  * @param electionMillis the election timeout
+ * @param catchUpMebibytes size of the entries that stay for slow followers
  */
 public record MemberLimits(
         int snapshotCount,
@@ -22,13 +23,15 @@ public record MemberLimits(
         int backendBatch,
         int compactionBatch,
         int logFiles,
-        int electionMillis) {
+        int electionMillis,
+        int catchUpMebibytes) {
     private static final int[] SNAPSHOT_COUNTS = {50, 300, 1_000, 10_000};
     private static final int[] CATCH_UP_ENTRIES = {10, 100, 1_000, 5_000};
     private static final int[] BACKEND_BATCHES = {1, 100, 10_000};
     private static final int[] COMPACTION_BATCHES = {10, 100, 1_000};
     private static final int[] LOG_FILES = {1, 5};
     private static final int[] ELECTION_MILLIS = {1_000, 1_000, 3_000};
+    private static final int[] CATCH_UP_MEBIBYTES = {4, 16};
 
     /** Chooses each limit at random. */
     public static MemberLimits draw(RandomGenerator random) {
@@ -38,7 +41,8 @@ public record MemberLimits(
                 one(BACKEND_BATCHES, random),
                 one(COMPACTION_BATCHES, random),
                 one(LOG_FILES, random),
-                one(ELECTION_MILLIS, random));
+                one(ELECTION_MILLIS, random),
+                one(CATCH_UP_MEBIBYTES, random));
     }
 
     private static int one(int[] values, RandomGenerator random) {
@@ -53,16 +57,18 @@ public record MemberLimits(
                 "--backend-batch-limit=" + backendBatch,
                 "--compaction-batch-limit=" + compactionBatch,
                 "--max-wals=" + logFiles,
-                "--election-timeout=" + electionMillis);
+                "--election-timeout=" + electionMillis,
+                "--snapshot-catchup-bytes=" + (catchUpMebibytes << 20));
     }
 
     @Override
     public String toString() {
         return String.format(
                 Locale.ROOT,
-                "snapshots every %,d entries, %,d kept for followers, batches of %,d, compaction by %,d, %d log files, election timeout %,d ms",
+                "snapshots every %,d entries, %,d or %d MiB kept for followers, batches of %,d, compaction by %,d, %d log files, election timeout %,d ms",
                 snapshotCount,
                 catchUpEntries,
+                catchUpMebibytes,
                 backendBatch,
                 compactionBatch,
                 logFiles,

@@ -19,7 +19,7 @@ public final class TortureCluster implements AutoCloseable {
     /** No member. */
     public static final int NONE = -1;
 
-    private static final int PORTS_PER_MEMBER = 3;
+    private static final int PORTS_PER_MEMBER = 4;
     private static final Duration START_LIMIT = Duration.ofMinutes(3);
     private static final Duration CHANGE_LIMIT = Duration.ofMinutes(1);
     private static final long RETRY_MILLIS = 200;

@@ -61,7 +61,7 @@ public final class TortureMember extends MemberProcess implements AutoCloseable 
      *
      * @param folder of the cluster
      * @param firstPort for clients. The next port is the one where the member listens for peers,
-     *     and the one after that is where the peers connect.
+     *     the third is where the peers connect, and the fourth serves metrics.
      * @param disk for the data; null to keep it in the cluster's folder
      * @param onDeath receives the end of the log if the process exits on its own
      */
@@ -113,6 +113,11 @@ public final class TortureMember extends MemberProcess implements AutoCloseable 
     }
 
     @Override
+    protected int metricsPort() {
+        return clientPort() + 3;
+    }
+
+    @Override
     public String peerUrl() {
         return url(peerPort());
     }
@@ -130,6 +135,7 @@ public final class TortureMember extends MemberProcess implements AutoCloseable 
         command.addAll(program.words());
         List<String> all = new ArrayList<>(program.supported(flags));
         all.add("--initial-cluster-state=" + state);
+        all.add("--listen-metrics-urls=http://127.0.0.1:" + metricsPort());
         start(command, cluster, all);
     }
 

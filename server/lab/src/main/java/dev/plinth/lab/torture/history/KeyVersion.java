@@ -18,7 +18,7 @@ public record KeyVersion(
 
     public static KeyVersion of(KeyValue item) {
         return new KeyVersion(
-                item.key().utf8(),
+                LongKeys.name(item.key()),
                 NumberedValues.number(item.value()),
                 item.createRevision(),
                 item.modRevision(),

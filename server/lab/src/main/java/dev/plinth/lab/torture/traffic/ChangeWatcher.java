@@ -10,6 +10,7 @@ import dev.plinth.client.WatchSpec;
 import dev.plinth.lab.torture.cluster.TortureMember;
 import dev.plinth.lab.torture.history.ChangeLog;
 import dev.plinth.lab.torture.history.KeyVersion;
+import dev.plinth.lab.torture.history.LongKeys;
 import dev.plinth.lab.torture.history.Violation;
 import dev.plinth.lab.torture.history.Violations;
 import java.time.Duration;
@@ -93,7 +94,7 @@ public final class ChangeWatcher implements AutoCloseable {
                         switch (items.get(next)) {
                             case WatchItem.Put put -> KeyVersion.of(put.now());
                             case WatchItem.Delete delete ->
-                                    KeyVersion.deletion(delete.key().utf8(), revision);
+                                    KeyVersion.deletion(LongKeys.name(delete.key()), revision);
                         });
             }
             log.reported(member, revision, changed, time);

@@ -4,6 +4,7 @@ import dev.plinth.client.Bytes;
 import dev.plinth.client.Cmp;
 import dev.plinth.client.Delete;
 import dev.plinth.client.EtcdException;
+import dev.plinth.client.Op;
 import dev.plinth.client.PlinthClient;
 import dev.plinth.client.Put;
 import dev.plinth.client.Range;
@@ -12,6 +13,7 @@ import dev.plinth.client.Reason;
 import dev.plinth.client.Txn;
 import dev.plinth.client.TxnResult;
 import dev.plinth.lab.torture.history.KeyVersion;
+import dev.plinth.lab.torture.history.LongKeys;
 import dev.plinth.lab.torture.history.NumberedValues;
 import dev.plinth.lab.torture.history.Observation;
 import dev.plinth.lab.torture.history.Operation;
@@ -103,12 +105,12 @@ public final class RecordingClient {
 
     /** Reads a key; empty if no response came. */
     Optional<KeyVersion> get(String key) {
-        return read(key, Range.key(Bytes.of(key)), "get " + key, false);
+        return read(key, Range.key(LongKeys.key(key)), "get " + key, false);
     }
 
     /** Reads a key from this member's own data, which may be stale. */
     Optional<KeyVersion> getSerializable(String key) {
-        return read(key, Range.key(Bytes.of(key)).serializable(), "get --local " + key, true);
+        return read(key, Range.key(LongKeys.key(key)).serializable(), "get --local " + key, true);
     }
 
     private Optional<KeyVersion> read(String key, Range range, String what, boolean mayBeStale) {
@@ -171,7 +173,29 @@ public final class RecordingClient {
         return write(
                 what,
                 changes,
-                () -> client.kv().put(Put.of(Bytes.of(key), NumberedValues.of(value)).lease(lease)),
+                () ->
+                        client.kv()
+                                .put(
+                                        Put.of(LongKeys.key(key), NumberedValues.of(value))
+                                                .lease(lease)),
+                result -> result.header().revision());
+    }
+
+    /**
+     * Writes a key in a transaction whose conditions always hold; returns false if no response
+     * came.
+     */
+    boolean putIf(String key, List<Cmp> conditions, Op neverRun) {
+        long value = ++lastValue;
+        Txn txn =
+                new Txn(
+                        conditions,
+                        List.of(Put.of(LongKeys.key(key), NumberedValues.of(value))),
+                        List.of(neverRun));
+        return write(
+                "slowly put " + key + " = #" + value,
+                List.of(new Change(key, value, NO_LEASE)),
+                () -> client.kv().txn(txn),
                 result -> result.header().revision());
     }
 
@@ -182,7 +206,7 @@ public final class RecordingClient {
         for (String key : keys) {
             long value = ++lastValue;
             changes.add(new Change(key, value, 0));
-            puts.add(Put.of(Bytes.of(key), NumberedValues.of(value)));
+            puts.add(Put.of(LongKeys.key(key), NumberedValues.of(value)));
         }
         String what =
                 String.format(Locale.ROOT, "put %d keys from %s on", keys.size(), keys.getFirst());
@@ -222,7 +246,7 @@ public final class RecordingClient {
                         what,
                         List.of(),
                         changes,
-                        () -> client.kv().delete(Bytes.of(key)),
+                        () -> client.kv().delete(LongKeys.key(key)),
                         (result, begin) -> {
                             boolean existed = result.deleted() > 0;
                             recordSuccess(
@@ -247,7 +271,7 @@ public final class RecordingClient {
         return sendConditional(
                 seen,
                 new Change(seen.key(), value, lease),
-                Put.of(Bytes.of(seen.key()), NumberedValues.of(value)).lease(lease));
+                Put.of(LongKeys.key(seen.key()), NumberedValues.of(value)).lease(lease));
     }
 
     /**
@@ -256,13 +280,12 @@ public final class RecordingClient {
      */
     Optional<KeyVersion> remove(KeyVersion seen) {
         return sendConditional(
-                seen, new Change(seen.key(), 0, 0), Delete.key(Bytes.of(seen.key())));
+                seen, new Change(seen.key(), 0, 0), Delete.key(LongKeys.key(seen.key())));
     }
 
-    private Optional<KeyVersion> sendConditional(
-            KeyVersion seen, Change change, dev.plinth.client.Op op) {
+    private Optional<KeyVersion> sendConditional(KeyVersion seen, Change change, Op op) {
         String key = seen.key();
-        Bytes name = Bytes.of(key);
+        Bytes name = LongKeys.key(key);
         String what =
                 String.format(
                         Locale.ROOT,

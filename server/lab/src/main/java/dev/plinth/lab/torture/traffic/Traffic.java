@@ -14,6 +14,11 @@ public interface Traffic extends AutoCloseable {
      */
     default void settle(RecordingClient caller) throws InterruptedException {}
 
+    /** A bound for the size of the log entries that this traffic causes. */
+    default int entryBytesMax() {
+        return 64 << 10;
+    }
+
     /** Checks what only this traffic knows. The change log is complete by then. */
     default void check() throws InterruptedException {}
 

@@ -13,11 +13,15 @@ public enum TrafficKind {
     /** Locks, using the client library's recipe. */
     LOCKS,
     /** Long lists of many keys. */
-    LISTS;
+    LISTS,
+    /** Transactions that take longer to apply than to log. */
+    SLOW_APPLY,
+    /** Keys of up to 500 KB, small writes and a slow read. */
+    LONG_KEYS;
 
     /** The name on the command line. */
     public String word() {
-        return name().toLowerCase(Locale.ROOT);
+        return name().toLowerCase(Locale.ROOT).replace('_', '-');
     }
 
     public Traffic traffic(TrafficContext stage) {
@@ -27,6 +31,8 @@ public enum TrafficKind {
             case LEASES -> new LeaseTraffic(stage, LeaseTraffic.Habit.CHURN);
             case LOCKS -> new LockTraffic(stage);
             case LISTS -> new ListTraffic();
+            case SLOW_APPLY -> new SlowApplyTraffic();
+            case LONG_KEYS -> new LongKeyTraffic();
         };
     }
 }

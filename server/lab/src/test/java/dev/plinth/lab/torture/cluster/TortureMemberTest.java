@@ -40,7 +40,7 @@ class TortureMemberTest {
                 new MemberProgram(
                         "shell", List.of("/bin/sh", "-c", SCRIPT, pipe.toString()), "", "");
         guardian = new ProcessGuardian();
-        int port = LoopbackPorts.free(3);
+        int port = LoopbackPorts.free(4);
         member = new TortureMember("m1", folder, port, program, guardian, null, death::complete);
         member.start(List.of(member), "new", List.of());
     }

@@ -1,0 +1,91 @@
+package dev.plinth.lab.torture;
+
+import java.util.HashMap;
+import java.util.HashSet;
+import java.util.Locale;
+import java.util.Map;
+import java.util.Set;
+import java.util.function.Consumer;
+
+/**
+ * Compares the bytes that one member holds with their limits, by its metrics. A metric that the
+ * member lacks counts as 0, so etcd always passes. Not thread-safe.
+ */
+final class MemoryCheck {
+    private static final double MEBIBYTE = 1 << 20;
+
+    /** The index has no flag. No traffic has more than 3 MiB of keys. */
+    private static final double INDEX_BYTES_MAX = 64 * MEBIBYTE;
+
+    /** Sixteen times the size at which the buffer is written to the file. */
+    private static final double BUFFERED_BYTES_MAX = 16 * MEBIBYTE;
+
+    /** A member frees memory a little after it could, and one sample is not taken in an instant. */
+    private static final int SAMPLES_IN_A_ROW = 8;
+
+    private final double logBytesMax;
+    private final int entryBytesMax;
+    private final Consumer<String> onExcess;
+    private final Map<String, Integer> excesses = new HashMap<>();
+    private final Set<String> reported = new HashSet<>();
+    private double lastApplied;
+
+    /**
+     * Creates the check of one member.
+     *
+     * @param clients each may have an entry in the log that is not committed yet
+     * @param onExcess gets a text, once for each limit
+     */
+    MemoryCheck(int catchUpMebibytes, int entryBytesMax, int clients, Consumer<String> onExcess) {
+        // The member allows itself an eighth more, and trims in steps.
+        this.logBytesMax = 1.5 * catchUpMebibytes * MEBIBYTE + (double) clients * entryBytesMax;
+        this.entryBytesMax = entryBytesMax;
+        this.onExcess = onExcess;
+    }
+
+    /** Takes the next sample: the value of each metric, summed over its labels. */
+    void sample(Map<String, Double> metrics) {
+        compare(metrics, "plinth_mvcc_index_memory_bytes", INDEX_BYTES_MAX, 1);
+        double applied = value(metrics, "etcd_server_proposals_applied_total");
+        if (applied == lastApplied) {
+            // A member that applies nothing has no occasion to free anything.
+            return;
+        }
+        lastApplied = applied;
+        double unapplied =
+                Math.max(0, value(metrics, "etcd_server_proposals_committed_total") - applied);
+        compare(
+                metrics,
+                "plinth_raft_log_memory_bytes",
+                logBytesMax + unapplied * entryBytesMax,
+                SAMPLES_IN_A_ROW);
+        compare(
+                metrics,
+                "plinth_disk_backend_buffered_bytes",
+                BUFFERED_BYTES_MAX,
+                SAMPLES_IN_A_ROW);
+        double budget = value(metrics, "plinth_memory_budget_bytes");
+        if (budget > 0) {
+            compare(metrics, "plinth_memory_charged_bytes", budget, SAMPLES_IN_A_ROW);
+        }
+    }
+
+    private static double value(Map<String, Double> metrics, String name) {
+        return metrics.getOrDefault(name, 0.0);
+    }
+
+    private void compare(Map<String, Double> metrics, String name, double limit, int inARow) {
+        double held = value(metrics, name);
+        if (held <= limit) {
+            excesses.remove(name);
+        } else if (excesses.merge(name, 1, Integer::sum) >= inARow && reported.add(name)) {
+            onExcess.accept(
+                    String.format(
+                            Locale.ROOT,
+                            "%s is %.1f MiB; at most %.1f MiB are explained",
+                            name,
+                            held / MEBIBYTE,
+                            limit / MEBIBYTE));
+        }
+    }
+}

@@ -1,0 +1,32 @@
+package dev.plinth.lab.torture.traffic;
+
+import java.util.Locale;
+import java.util.concurrent.atomic.AtomicInteger;
+import java.util.stream.IntStream;
+
+/**
+ * Thousands of keys for calls that should take long. The clients create them together. Thread-safe.
+ */
+final class ManyKeys {
+    static final String ROOT = "list/";
+    static final int COUNT = 8_000;
+    private static final int BATCH = 100;
+
+    private final AtomicInteger created = new AtomicInteger();
+
+    static String key(int number) {
+        return ROOT + String.format(Locale.ROOT, "%05d", number);
+    }
+
+    /** Whether keys remain to be created. */
+    boolean areMissing() {
+        return created.get() < COUNT;
+    }
+
+    /** Creates some more; returns false if no response came. */
+    boolean createSome(RecordingClient caller) {
+        int first = created.getAndAdd(BATCH) % COUNT;
+        return caller.putAll(
+                IntStream.range(first, first + BATCH).mapToObj(ManyKeys::key).toList());
+    }
+}

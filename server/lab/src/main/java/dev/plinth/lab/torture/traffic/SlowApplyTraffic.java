@@ -1,0 +1,42 @@
+package dev.plinth.lab.torture.traffic;
+
+import dev.plinth.client.Bytes;
+import dev.plinth.client.Cmp;
+import dev.plinth.client.KeyRange;
+import dev.plinth.client.Put;
+import java.util.Collections;
+import java.util.List;
+
+/**
+ * Transactions that take longer to apply than to log, so that the apply loop never rests. Each
+ * compares thousands of keys several times. Its log entry carries a large value in the branch that
+ * is not taken, so the log grows and the database does not.
+ */
+final class SlowApplyTraffic implements Traffic {
+    private static final int KEYS = 5;
+    private static final List<Cmp> ALWAYS_TRUE =
+            Collections.nCopies(
+                    4,
+                    Cmp.version(KeyRange.prefix(Bytes.of(ManyKeys.ROOT)))
+                            .isLessThan(Long.MAX_VALUE));
+    private static final Bytes BALLAST = Bytes.copyOf(new byte[60 << 10]);
+
+    /** Of 100 steps. The rest are reads, which must wait for the backlog. */
+    private static final int WRITES = 85;
+
+    private final ManyKeys compared = new ManyKeys();
+    private final ByteAllowance allowance = new ByteAllowance();
+
+    @Override
+    public boolean step(RecordingClient caller) {
+        if (compared.areMissing()) {
+            return compared.createSome(caller);
+        }
+        String key = "slow/" + caller.random().nextInt(KEYS);
+        if (caller.random().nextInt(100) >= WRITES) {
+            return caller.get(key).isPresent();
+        }
+        Bytes ballast = allowance.take(BALLAST.size(), caller.now()) ? BALLAST : Bytes.EMPTY;
+        return caller.putIf(key, ALWAYS_TRUE, Put.of(Bytes.of(key), ballast));
+    }
+}
