@@ -18,6 +18,7 @@ import dev.plinth.server.consensus.MessageReceiver;
 import dev.plinth.server.consensus.PeerTransport;
 import dev.plinth.server.member.ApplyResult;
 import dev.plinth.server.member.EntryProposal;
+import dev.plinth.server.member.Proposal;
 import dev.plinth.server.member.RefusedException;
 import dev.plinth.server.member.SnapshotSink;
 import dev.plinth.server.member.SnapshotSink.IncomingDatabase;
@@ -38,6 +39,7 @@ import java.util.OptionalLong;
 import java.util.Queue;
 import java.util.Random;
 import java.util.Set;
+import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.ConcurrentLinkedQueue;
 import java.util.concurrent.atomic.AtomicLong;
 import org.jspecify.annotations.Nullable;
@@ -68,6 +70,7 @@ final class Members implements AutoCloseable {
         @Nullable MessageReceiver inbox;
         @Nullable SnapshotSource states;
         @Nullable SnapshotSink received;
+        final Set<Loop> woken = ConcurrentHashMap.newKeySet();
         volatile boolean isCutOff;
         boolean hasSnapshotArrived;
 
@@ -161,7 +164,7 @@ final class Members implements AutoCloseable {
         } catch (StartException e) {
             throw new IllegalStateException(e);
         }
-        place.member().begin(_ -> {});
+        place.member().begin(place.woken::add);
     }
 
     private final class Sender implements PeerTransport {
@@ -213,9 +216,12 @@ final class Members implements AutoCloseable {
     }
 
     private void receive(int to, Message message) {
-        if (!places[to].inbox().receive(List.of(message), () -> {})) {
-            throw new IllegalStateException("too many messages");
-        }
+        member(to)
+                .onSocket(() -> {
+                    if (!places[to].inbox().receive(List.of(message), () -> {})) {
+                        throw new IllegalStateException("too many messages");
+                    }
+                });
     }
 
     private static void sendDatabase(Place from, Place to, Message message) {
@@ -252,7 +258,7 @@ final class Members implements AutoCloseable {
     private int round(int member, Set<Loop> still) {
         int done = 0;
         for (int i = 0; i < places.length; i++) {
-            for (Loop loop : List.of(Loop.RAFT, Loop.WAL, Loop.APPLY)) {
+            for (Loop loop : List.of(Loop.SOCKET, Loop.RAFT, Loop.WAL, Loop.APPLY)) {
                 if (i != member || !still.contains(loop)) {
                     done += turn(i, loop);
                 }
@@ -275,8 +281,25 @@ final class Members implements AutoCloseable {
         }
     }
 
+    /** Like {@link #settle}, but a loop only runs if it was woken, as its thread would. */
+    void settleWoken() {
+        boolean isBusy = true;
+        while (isBusy) {
+            isBusy = deliver() > 0;
+            for (int i = 0; i < places.length; i++) {
+                for (Loop loop : Loop.values()) {
+                    if (places[i].woken.contains(loop)) {
+                        turns(i, loop);
+                        isBusy = true;
+                    }
+                }
+            }
+        }
+    }
+
     /** Runs one turn of a loop. */
     int turn(int member, Loop loop) {
+        places[member].woken.remove(loop);
         return member(member).agent(loop).doWork();
     }
 
@@ -361,7 +384,7 @@ final class Members implements AutoCloseable {
         long id = member.nextRequestId();
         byte[] entry =
                 EntryWriter.encode(field, request, RequestHeader.newBuilder().setID(id).build());
-        member.propose(
+        Proposal proposal =
                 new EntryProposal(id, entry) {
                     @Override
                     public void applied(ApplyResult result) {}
@@ -370,7 +393,8 @@ final class Members implements AutoCloseable {
                     public void failed(RefusedException reason) {
                         throw new IllegalStateException(reason);
                     }
-                });
+                };
+        member(at).onSocket(() -> member.propose(proposal));
     }
 
     @Override

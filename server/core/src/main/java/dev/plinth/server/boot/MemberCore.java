@@ -50,6 +50,7 @@ import java.util.random.RandomGenerator;
  * connects these loops with the network and their threads.
  *
  * @param consensus the loops
+ * @param applier executes the committed entries
  * @param auth users, roles and tokens
  * @param quota limit for the size of the database
  * @param recorder records what was applied and read
@@ -58,6 +59,7 @@ import java.util.random.RandomGenerator;
  */
 record MemberCore(
         Consensus consensus,
+        Applier applier,
         AuthStore auth,
         BackendQuota quota,
         ApplyRecorder recorder,
@@ -162,7 +164,7 @@ record MemberCore(
                         recorder);
         consensus.applyWith(applier::apply);
         PinnedStates states = new PinnedStates(backend, consensus.applyLoop()::viewAt);
-        return new MemberCore(consensus, auth, quota, recorder, received, states);
+        return new MemberCore(consensus, applier, auth, quota, recorder, received, states);
     }
 
     /** Collects what the services for clients need. */

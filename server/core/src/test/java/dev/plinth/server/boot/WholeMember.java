@@ -5,6 +5,8 @@ import dev.plinth.mvcc.backend.Backend;
 import dev.plinth.mvcc.backend.BackendOptions;
 import dev.plinth.mvcc.lease.Lessor;
 import dev.plinth.server.agent.Agent;
+import dev.plinth.server.agent.RaftTurns;
+import dev.plinth.server.agent.SharedAgent;
 import dev.plinth.server.agent.Timers;
 import dev.plinth.server.api.OwnLeases;
 import dev.plinth.server.auth.Passwords;
@@ -62,7 +64,8 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * A complete member without sockets and threads, from opening its files to its end. The caller runs
- * its loops in turns, on one thread.
+ * its loops in turns. As in a server, the loop that brings work for raft may run raft's turn, and
+ * {@link ThreadRules} checks what each of them touches.
  */
 public final class WholeMember {
     /** The loops of a member. In a server, each has its own thread. */
@@ -73,7 +76,10 @@ public final class WholeMember {
         COMMITTER,
         COMPACTOR,
         WATCHES,
-        MAINTENANCE
+        MAINTENANCE,
+
+        /** Runs what {@link #onSocket} has left for later. */
+        SOCKET
     }
 
     /** Connects a member with the others. */
@@ -139,6 +145,8 @@ public final class WholeMember {
     private static final int MAP_BYTES = 256 << 10;
     private static final int REQUEST_BYTES_MAX = 1 << 20;
 
+    private final ThreadRules rules;
+    private final SharedAgent raft;
     private final RunningParts parts;
     private final Engine engine;
     private final Consensus consensus;
@@ -148,6 +156,7 @@ public final class WholeMember {
     private final Map<Loop, Agent> agents = new EnumMap<>(Loop.class);
 
     private WholeMember(
+            ThreadRules rules,
             RunningParts parts,
             Engine engine,
             Consensus consensus,
@@ -155,6 +164,14 @@ public final class WholeMember {
             LeaseCalls leases,
             ClusterCalls cluster,
             Timers timers) {
+        this.rules = rules;
+        this.raft =
+                new SharedAgent(
+                        consensus.raftLoop(),
+                        () -> rules.runAsGuest(consensus.raftLoop()::doWorkAsGuest),
+                        (name, cause) -> {
+                            throw new IllegalStateException(name + " failed on a guest", cause);
+                        });
         this.parts = parts;
         this.engine = engine;
         this.consensus = consensus;
@@ -214,8 +231,9 @@ public final class WholeMember {
                                 log)
                         .open(dir, plan, parts);
         FoundLog found = engine.found();
-        Engine seen = withLog(engine, around.logView().apply(found.log()));
-        return wired(config, around, dir, parts, seen, found.log());
+        ThreadRules rules = new ThreadRules();
+        Engine seen = withLog(engine, rules.guard(around.logView().apply(found.log())));
+        return wired(config, around, rules, dir, parts, seen, found.log());
     }
 
     private static ClusterPlan plan(ServerConfig config, @Nullable Joining joining)
@@ -253,6 +271,7 @@ public final class WholeMember {
     private static WholeMember wired(
             ServerConfig config,
             Surroundings around,
+            ThreadRules rules,
             DataDir dir,
             RunningParts parts,
             Engine engine,
@@ -269,6 +288,12 @@ public final class WholeMember {
                         new Passwords(4, new SecureRandom(), Runnable::run),
                         around.background(),
                         around.removal());
+        rules.aloneIf(() -> core.consensus().raftLoop().status().soleLeaderTerm() != 0);
+        core.consensus()
+                .applyWith((data, offset, length, isNewer) -> {
+                    rules.requireWorker(Loop.APPLY);
+                    core.applier().apply(data, offset, length, isNewer);
+                });
         PeerTransport transport =
                 around.network()
                         .connect(core.consensus().receiver(), core.states(), core.received());
@@ -306,7 +331,7 @@ public final class WholeMember {
                                 false, clock::monotonicNanos, () -> clock.wallMillis() / 1000));
         WholeMember made =
                 new WholeMember(
-                        parts, engine, core.consensus(), transport, leases, cluster, timers);
+                        rules, parts, engine, core.consensus(), transport, leases, cluster, timers);
         made.addAgents(Loops.Agents.of(engine, core.consensus(), clock, metrics));
         return made;
     }
@@ -330,7 +355,7 @@ public final class WholeMember {
     }
 
     private void addAgents(Loops.Agents loops) {
-        agents.put(Loop.RAFT, loops.raft());
+        agents.put(Loop.RAFT, raft);
         agents.put(Loop.WAL, loops.wal());
         agents.put(Loop.APPLY, loops.apply());
         agents.put(Loop.COMMITTER, loops.committer());
@@ -342,16 +367,46 @@ public final class WholeMember {
     public void begin(Consumer<Loop> waker) {
         engine.store().compactor().onWork(() -> waker.accept(Loop.COMPACTOR));
         engine.store().watchHub().onWork(() -> waker.accept(Loop.WATCHES));
+        Runnable wakeRaft = () -> waker.accept(Loop.RAFT);
+        SocketTasks socket = new SocketTasks(rules, () -> waker.accept(Loop.SOCKET));
+        agents.put(Loop.SOCKET, socket);
+        raft.wakeWith(wakeRaft);
         consensus.connect(
                 transport,
-                () -> waker.accept(Loop.RAFT),
+                new RaftTurns(raft, wakeRaft, List.of(socket)),
                 () -> waker.accept(Loop.WAL),
                 () -> waker.accept(Loop.APPLY));
         consensus.begin();
     }
 
     public Agent agent(Loop loop) {
-        return Objects.requireNonNull(agents.get(loop));
+        Agent agent = Objects.requireNonNull(agents.get(loop));
+        return new Agent() {
+            @Override
+            public String name() {
+                return agent.name();
+            }
+
+            @Override
+            public int doWork() {
+                return rules.runOn(loop, agent::doWork);
+            }
+
+            @Override
+            public long idleNanosMax() {
+                return agent.idleNanosMax();
+            }
+        };
+    }
+
+    /** Runs what a socket's thread would do with a request or a peer's message. */
+    public void onSocket(Runnable work) {
+        rules.runOn(
+                Loop.SOCKET,
+                () -> {
+                    work.run();
+                    return 0;
+                });
     }
 
     /** The member as its services see it. */
@@ -396,8 +451,9 @@ public final class WholeMember {
     /** Stops cleanly, like a server on a signal. */
     public void stop() {
         consensus.close();
+        raft.stop();
         backend().forceCommit();
-        var _ = consensus.walWriter().doWork();
+        var _ = agent(Loop.WAL).doWork();
         parts.close();
     }
 

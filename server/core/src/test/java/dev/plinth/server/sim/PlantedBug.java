@@ -1,6 +1,7 @@
 package dev.plinth.server.sim;
 
 import dev.plinth.mvcc.lease.Lessor;
+import dev.plinth.server.agent.Agent;
 import dev.plinth.server.consensus.WalWriter;
 import dev.plinth.server.member.Barrier;
 import dev.plinth.walio.io.DiskFile;
@@ -105,6 +106,19 @@ enum PlantedBug {
                     "dev.plinth.pagestore.DatabaseOpening",
                     "open",
                     withoutCallOf("makeFoundStateDurable"))),
+
+    /** In a cluster, raft's turns write the log, as they do on a single member. */
+    RAFT_TURN_WRITES_LOG(
+            in(
+                    "dev.plinth.server.consensus.TurnPolicy$2",
+                    "runs",
+                    atStart(code ->
+                            code.aload(1)
+                                    .invokeinterface(
+                                            ClassDesc.of(Agent.class.getName()),
+                                            "doWork",
+                                            MethodTypeDesc.of(ConstantDescs.CD_int))
+                                    .pop()))),
 
     /** A removed leader disconnects and exits before the others know of the removal. */
     REMOVED_LEADER_LEAVES_AT_ONCE(

@@ -14,6 +14,7 @@ import dev.plinth.walio.io.PosixException;
 import dev.plinth.walio.io.sim.PowerLossException;
 import dev.plinth.walio.io.sim.SimulatedDisk;
 import java.io.IOException;
+import java.io.UncheckedIOException;
 import java.util.ArrayList;
 import java.util.EnumMap;
 import java.util.List;
@@ -25,7 +26,7 @@ import org.jspecify.annotations.Nullable;
 /**
  * A slot for a member, which crashes and restarts on a simulated disk. Its event loops take turns:
  * a loop runs soon after it was woken or when its own timer fires. The log writer runs after the
- * time that a sync takes.
+ * time that a sync takes. Work from outside arrives on its socket's thread.
  */
 final class SimulatedMember implements SimulatedNetwork.Slot {
     private static final long NEVER = Long.MAX_VALUE;
@@ -449,17 +450,25 @@ final class SimulatedMember implements SimulatedNetwork.Slot {
             return;
         }
         try {
-            work.run();
+            member.onSocket(() -> runUnchecked(work));
         } catch (Violation e) {
             throw e;
         } catch (EndedException e) {
             return;
-        } catch (IOException | RuntimeException | Error e) {
+        } catch (RuntimeException | Error e) {
             failed(forLife, e);
             return;
         }
         if (forLife == life) {
             lookAtApplied();
+        }
+    }
+
+    private static void runUnchecked(SimulatedNetwork.Work work) {
+        try {
+            work.run();
+        } catch (IOException e) {
+            throw new UncheckedIOException(e);
         }
     }
 
