@@ -12,14 +12,11 @@ import dev.plinth.walio.io.Clock;
 
 /** What a member does when its raft loop, log writer or apply loop reports an event. */
 final class MemberHooks implements Consensus.Hooks {
-    private static final long MILLI = 1_000_000L;
-
     private final Lessor lessor;
     private final StorageVersionKeeper storageVersion;
     private final ClusterVersionMetric clusterVersion;
     private final Counter leaderChanges;
     private final Counter lateHeartbeats;
-    private final long electionNanos;
     private final Clock clock;
     private final Log log;
     private final Runnable removal;
@@ -48,16 +45,14 @@ final class MemberHooks implements Consensus.Hooks {
                         "etcd_server_heartbeat_send_failures_total",
                         "The total number of leader heartbeat send failures (likely overloaded from"
                                 + " slow disk).");
-        this.electionNanos = around.config().raft().electionMillis() * MILLI;
         this.clock = around.clock();
         this.log = around.log();
         this.removal = removal;
     }
 
     @Override
-    public void leadershipBegun(long term) {
-        // During the election, no one could renew leases. So they get that time in addition.
-        lessor.promote(term, electionNanos, clock.monotonicNanos());
+    public void leadershipBegun(long term, long extendNanos) {
+        lessor.promote(term, extendNanos, clock.monotonicNanos());
     }
 
     @Override

@@ -97,8 +97,10 @@ public final class Consensus implements AutoCloseable {
          * This member became leader of the term and has applied its first entry. Called on the
          * apply loop, while it applies that entry. The raft loop may report the loss of the same
          * leadership before or during this call.
+         *
+         * @param extendNanos how much time to add to every lease
          */
-        void leadershipBegun(long term);
+        void leadershipBegun(long term, long extendNanos);
 
         /** This member is no longer the leader of the term. Called on the raft loop. */
         void leadershipLost(long term);
@@ -128,6 +130,10 @@ public final class Consensus implements AutoCloseable {
     /** The clock, the source of randomness and the process log. */
     public record Surroundings(Clock clock, RandomGenerator random, Log log) {}
 
+    /** By how many ticks an etcd's raft loop may be late before it doubts its leadership. */
+    private static final int ETCD_LATE_TICKS = 3;
+
+    private final Settings settings;
     private final Parts parts;
     private final AppliedIndex applied = new AppliedIndex();
     private final WaitRegistry waiters = new WaitRegistry();
@@ -157,6 +163,7 @@ public final class Consensus implements AutoCloseable {
             Hooks hooks,
             Surroundings surroundings)
             throws RaftException {
+        this.settings = settings;
         this.parts = parts;
         Clock clock = surroundings.clock();
         Log log = surroundings.log();
@@ -212,7 +219,7 @@ public final class Consensus implements AutoCloseable {
                         inbox,
                         publisher,
                         wal,
-                        new EndedLeader(settings.isPreVote()),
+                        new EndedLeader(settings.isPreVote(), settings.electionTicks()),
                         departure,
                         clock);
         ProposalQueue proposals = new ProposalQueue(waiters, membership::isRemoved, clock);
@@ -273,6 +280,18 @@ public final class Consensus implements AutoCloseable {
         return storage.bytes();
     }
 
+    /**
+     * How much time a new leader adds to the leases. An election can be over in milliseconds, and
+     * the old leader may not hear of it. If that is an etcd, it goes on renewing leases until it
+     * has checked its quorum twice. A member that started alone has no such rival. Like etcd, it
+     * adds one election timeout for the time in which no one could renew.
+     */
+    private long leaseExtensionNanos(RaftStatus status) {
+        boolean hasNoRival = isSoleVoter && status.leaderChanges() == 1;
+        int ticks = settings.electionTicks();
+        return (hasNoRival ? ticks : 2L * ticks + ETCD_LATE_TICKS) * settings.tickNanos();
+    }
+
     private void listen(Hooks hooks) {
         parts.backend().onCheckpoint(snapshots::checkpointed);
         raft.onStatus(new LeadershipListener(hooks)::changed);
@@ -282,7 +301,7 @@ public final class Consensus implements AutoCloseable {
                     public void termBegun(long term) {
                         RaftStatus status = raft.status();
                         if (status.isLeader() && status.term() == term) {
-                            hooks.leadershipBegun(term);
+                            hooks.leadershipBegun(term, leaseExtensionNanos(status));
                         }
                     }
 

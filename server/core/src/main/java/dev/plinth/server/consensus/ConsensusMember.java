@@ -284,17 +284,24 @@ public final class ConsensusMember implements LocalMember {
 
     @Override
     public void ensureLeadership(Barrier barrier) {
-        long term = raft.status().term();
-        if (isSoleLeader()
-                || (raft.status().isLeader() && raft.hearsItsPeers() && !departure.isBegun())) {
+        RaftStatus status = raft.status();
+        if (isSoleLeader()) {
             barrier.passed();
             return;
         }
-        if (!raft.status().isLeader()) {
-            barrier.failed(RefusedException.of(EtcdError.NOT_LEADER));
+        if (!status.isLeader() || refusesRequests()) {
+            barrier.failed(
+                    RefusedException.of(
+                            status.isLeader() ? EtcdError.STOPPED : EtcdError.NOT_LEADER));
             return;
         }
-        readBarrier(
+        long term = status.term();
+        // Every successor adds at least an election timeout to the leases. Trusting a confirmation
+        // for half of that saves most rounds, and leaves room for clocks of different speeds.
+        long trustNanos = timeouts.electionNanos() / 2;
+        raft.confirmLeader(
+                term,
+                timeouts.clock().monotonicNanos() - trustNanos,
                 new Barrier() {
                     @Override
                     public void passed() {
@@ -310,7 +317,8 @@ public final class ConsensusMember implements LocalMember {
                     public void failed(RefusedException reason) {
                         barrier.failed(reason);
                     }
-                });
+                },
+                timeouts.deadline());
     }
 
     /** Fails requests that have waited too long. Any thread. */

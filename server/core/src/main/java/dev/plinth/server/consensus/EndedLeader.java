@@ -1,6 +1,8 @@
 package dev.plinth.server.consensus;
 
+import dev.plinth.raft.Bytes;
 import dev.plinth.raft.ConfState;
+import dev.plinth.raft.Message;
 import dev.plinth.raft.RawNode;
 import dev.plinth.raft.Role;
 import dev.plinth.raft.SoftState;
@@ -13,13 +15,25 @@ import dev.plinth.raft.SoftState;
  * another one, and new proposals wait for it instead of being sent to the old one and lost. The
  * followers campaign one after another, so that they do not split the votes.
  *
- * <p>A wrong report does no harm: the leader's next heartbeat makes it known again, and the other
- * members do not vote against a leader that they hear. Only the raft loop uses this.
+ * <p>The report can be wrong. If only this member got it, the leader's next heartbeat makes it
+ * known again, and the other members do not vote against a leader that they hear. If all got it,
+ * the old leader lives on beside the new one and may renew leases. A new leader allows for that,
+ * unless it is an etcd. So until the election timeout, this member only votes for candidates that
+ * say they do.
+ *
+ * <p>Only the raft loop uses this.
  */
 final class EndedLeader {
     private static final int TICKS_APART = 2;
 
+    /** In a request for votes. etcd ignores every context there but that of a transfer. */
+    private static final Bytes OUTLASTS_OLD_LEADER = Bytes.utf8("OutlastsOldLeader");
+
     private final boolean isPreVote;
+    private final int electionTicks;
+
+    /** For how many more ticks this member would follow the leader, but for the report. */
+    private int earlyTicks;
 
     /** Ticks until this member campaigns; 0 if it does not plan to. */
     private int ticksLeft;
@@ -29,7 +43,8 @@ final class EndedLeader {
      *     waits for the election timeout, because a campaign after a wrong report would depose the
      *     leader.
      */
-    EndedLeader(boolean isPreVote) {
+    EndedLeader(boolean isPreVote, int electionTicks) {
+        this.electionTicks = electionTicks;
         this.isPreVote = isPreVote;
     }
 
@@ -39,6 +54,7 @@ final class EndedLeader {
             return;
         }
         node.forgetLeader();
+        earlyTicks = electionTicks;
         long localId = node.basicStatus().id();
         if (isPreVote && members.voters().contains(localId)) {
             // The voters with lower ids campaign first.
@@ -53,11 +69,33 @@ final class EndedLeader {
 
     /** Whether this member should campaign now. Call this once per tick. */
     boolean tick(RawNode node) {
+        if (isEarly()) {
+            earlyTicks = node.basicStatus().softState().lead() == 0 ? earlyTicks - 1 : 0;
+        }
         if (ticksLeft == 0) {
             return false;
         }
         ticksLeft--;
         return ticksLeft == 0 && isWithoutLeader(node);
+    }
+
+    /** Whether this member has given up its leader and an etcd would not have yet. */
+    boolean isEarly() {
+        return earlyTicks > 0;
+    }
+
+    /** Whether raft may see this request for a vote or pre-vote. */
+    boolean mayConsider(Message request) {
+        return !isEarly() || request.context().length() > 0;
+    }
+
+    /**
+     * This member's request for a vote or pre-vote, in the form that {@link #mayConsider} needs.
+     */
+    static Message marked(Message request) {
+        return request.context().length() > 0
+                ? request
+                : request.toBuilder().context(OUTLASTS_OLD_LEADER).build();
     }
 
     /** Whether no leader is known and no election of this member is running. */

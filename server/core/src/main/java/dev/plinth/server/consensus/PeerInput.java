@@ -51,6 +51,7 @@ final class PeerInput implements MessageReceiver {
                             && !wal.isBehind();
             // Even an empty append needs a response from the log writer. raft repeats appends.
             case APP -> !wal.isBehind();
+            case PRE_VOTE, VOTE -> endedLeader.mayConsider(message);
             default -> true;
         };
     }

@@ -35,9 +35,6 @@ import java.util.function.LongConsumer;
  * <p>Any thread may read {@link #status} and {@link #committedIndex}.
  */
 public final class RaftLoop implements Agent {
-    /** If the loop is late by this many ticks, it counts as stalled. */
-    private static final int STALL_TICKS = 3;
-
     /**
      * How the loop measures time.
      *
@@ -57,7 +54,6 @@ public final class RaftLoop implements Agent {
     private final RawNode node;
     private final Clock clock;
     private final long tickNanos;
-    private final long electionNanos;
     private final RaftInbox inbox;
     private final PeerInput peers;
     private final ProposalQueue proposals;
@@ -73,8 +69,6 @@ public final class RaftLoop implements Agent {
     private LongConsumer ticked = _ -> {};
     private long nextTickNanos;
     private boolean isCampaignWanted;
-    private volatile long lastTickNanos;
-    private volatile long lastStallNanos;
 
     /** When the next turn is due even if nothing arrives. */
     private volatile long nextTurnNanos;
@@ -100,7 +94,6 @@ public final class RaftLoop implements Agent {
         this.confirmedIndex = node.appliedIndex();
         this.clock = timing.clock();
         this.tickNanos = timing.tickNanos();
-        this.electionNanos = timing.electionTicks() * tickNanos;
         this.inbox = input.inbox();
         this.peers = input.peers();
         this.proposals = input.proposals();
@@ -111,10 +104,9 @@ public final class RaftLoop implements Agent {
         this.wal = wal;
         this.applied = applied;
         this.log = log;
-        this.stalls = new StalledDiskHandover(wal::writingNanos, electionNanos, log);
-        this.lastTickNanos = clock.monotonicNanos();
-        this.lastStallNanos = lastTickNanos;
-        this.nextTickNanos = lastTickNanos + tickNanos;
+        this.stalls =
+                new StalledDiskHandover(wal::writingNanos, timing.electionTicks() * tickNanos, log);
+        this.nextTickNanos = clock.monotonicNanos() + tickNanos;
         this.nextTurnNanos = nextTickNanos;
     }
 
@@ -171,8 +163,21 @@ public final class RaftLoop implements Agent {
 
     /** Queues a read for the next read index round. */
     void read(Barrier barrier, long deadlineNanos) {
-        reads.add(barrier, deadlineNanos);
+        reads.add(barrier, deadlineNanos, /* needsEntries= */ true);
         inbox.requestArrived();
+    }
+
+    /**
+     * Passes when a quorum has confirmed the leader of the term in a round that began after {@code
+     * sinceNanos}, or any leader in the next round.
+     */
+    void confirmLeader(long term, long sinceNanos, Barrier barrier, long deadlineNanos) {
+        if (reads.isConfirmedSince(term, sinceNanos)) {
+            barrier.passed();
+        } else {
+            reads.add(barrier, deadlineNanos, /* needsEntries= */ false);
+            inbox.requestArrived();
+        }
     }
 
     /**
@@ -233,18 +238,6 @@ public final class RaftLoop implements Agent {
         inbox.add(target -> target.transferLeader(memberId));
     }
 
-    /**
-     * Whether this loop has run without a stall for two election timeouts. Any thread. If so, we
-     * can trust what it says about the leader: it has heard from a quorum in that time, or it would
-     * have stepped down. After a stall, the leadership must be confirmed first, because the first
-     * tick runs before the messages that arrived in the meantime.
-     */
-    boolean hearsItsPeers() {
-        long now = clock.monotonicNanos();
-        return now - lastTickNanos < STALL_TICKS * tickNanos
-                && now - lastStallNanos > 2 * electionNanos;
-    }
-
     // --- called by the loop's thread ---
 
     @Override
@@ -297,10 +290,6 @@ public final class RaftLoop implements Agent {
         if (!isStoringVote()) {
             node.tick();
         }
-        if (now - lastTickNanos >= STALL_TICKS * tickNanos) {
-            lastStallNanos = now;
-        }
-        lastTickNanos = now;
         output.tick();
         stalls.tick(node);
         publisher.publishProgress();

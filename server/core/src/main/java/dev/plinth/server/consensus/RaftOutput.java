@@ -1,7 +1,6 @@
 package dev.plinth.server.consensus;
 
 import dev.plinth.raft.Message;
-import dev.plinth.raft.MessageType;
 import dev.plinth.walio.io.Clock;
 import java.util.ArrayList;
 import java.util.List;
@@ -52,21 +51,27 @@ final class RaftOutput {
 
     void distribute(List<Message> messages, TurnPolicy policy) {
         for (Message message : messages) {
-            if (message.type() == MessageType.STORAGE_APPEND) {
-                wal.append(message);
-                hasAppended |= urgency.isUrgent(message) || !policy.collectsWork;
-                hasDeferred = !hasAppended;
-            } else if (message.type() == MessageType.STORAGE_APPLY) {
-                apply.apply(message);
-                applying += message.entries().size();
-            } else {
-                if (message.type() == MessageType.HEARTBEAT) {
+            switch (message.type()) {
+                case STORAGE_APPEND -> {
+                    wal.append(message);
+                    hasAppended |= urgency.isUrgent(message) || !policy.collectsWork;
+                    hasDeferred = !hasAppended;
+                }
+                case STORAGE_APPLY -> {
+                    apply.apply(message);
+                    applying += message.entries().size();
+                }
+                case HEARTBEAT -> {
                     heartbeats.sent(message.to(), clock.monotonicNanos());
-                } else if (message.type() == MessageType.SNAP) {
+                    outgoing.add(message);
+                }
+                case SNAP -> {
                     // Do this now, so that the log keeps the entries that follow the snapshot.
                     publisher.publishProgress();
+                    outgoing.add(message);
                 }
-                outgoing.add(message);
+                case PRE_VOTE, VOTE -> outgoing.add(EndedLeader.marked(message));
+                default -> outgoing.add(message);
             }
         }
         if (!outgoing.isEmpty()) {

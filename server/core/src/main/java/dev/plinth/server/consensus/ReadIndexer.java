@@ -27,13 +27,16 @@ import org.jspecify.annotations.Nullable;
  * then no longer matches any round. We also ignore a response from another term than its request,
  * and one with an index lower than what this member knew to be committed when the round began.
  *
- * <p>Only the raft loop uses this, except for {@link #add}.
+ * <p>Only the raft loop uses this, except where a method says so.
  */
 final class ReadIndexer {
     private static final int WAITING_MAX = 1 << 15;
     private static final long RETRY_NANOS = 500_000_000L;
 
-    private record Reader(Barrier barrier, long deadlineNanos) {}
+    private record Reader(Barrier barrier, long deadlineNanos, boolean needsEntries) {}
+
+    /** At this time, there was no leader of a later term. */
+    private record Confirmation(long term, long nanos) {}
 
     /** Reads that wait for the same response. Once the round has an id, no more reads can join. */
     private static final class Round {
@@ -41,6 +44,7 @@ final class ReadIndexer {
         final Set<Long> ids = new HashSet<>();
         long askedTerm;
         long committedIndex;
+        long begunNanos;
         long askedNanos;
     }
 
@@ -50,15 +54,26 @@ final class ReadIndexer {
     private final LongAdder slowRounds = new LongAdder();
     private final LongAdder failedReaders = new LongAdder();
     private @Nullable Round round;
+    private volatile Confirmation confirmation = new Confirmation(0, 0);
 
     ReadIndexer(RequestIds ids, AppliedIndex applied) {
         this.ids = ids;
         this.applied = applied;
     }
 
-    /** Adds a read to the next round. Any thread. */
-    void add(Barrier barrier, long deadlineNanos) {
-        if (!arriving.offer(new Reader(barrier, deadlineNanos))) {
+    /** Whether a round that began after this time has confirmed the term's leader. Any thread. */
+    boolean isConfirmedSince(long term, long nanos) {
+        Confirmation last = confirmation;
+        return last.term() == term && last.nanos() - nanos > 0;
+    }
+
+    /**
+     * Adds a read to the next round. Any thread.
+     *
+     * @param needsEntries false if it only needs the confirmation, and nothing that is applied
+     */
+    void add(Barrier barrier, long deadlineNanos, boolean needsEntries) {
+        if (!arriving.offer(new Reader(barrier, deadlineNanos, needsEntries))) {
             barrier.failed(RefusedException.of(EtcdError.TOO_MANY_REQUESTS));
         }
     }
@@ -92,6 +107,7 @@ final class ReadIndexer {
                 next.readers.add(reader);
             }
             next.committedIndex = committedIndex;
+            next.begunNanos = nowNanos;
             round = next;
             ask(next, node, status, nowNanos);
             return 1;
@@ -132,9 +148,10 @@ final class ReadIndexer {
                     && out.ids.contains(idOf(state))
                     && state.index() >= out.committedIndex) {
                 round = null;
+                confirmation = new Confirmation(term, out.begunNanos);
                 for (Reader reader : out.readers) {
                     applied.await(
-                            state.index(),
+                            reader.needsEntries() ? state.index() : 0,
                             reader.deadlineNanos(),
                             EtcdError.TIMEOUT,
                             reader.barrier());

@@ -75,8 +75,8 @@ public interface LocalMember {
     void awaitApplied(long index, long timeoutNanos, Barrier barrier);
 
     /**
-     * Passes if this member is certainly still the leader: either it has run without a stall, so it
-     * would have noticed the loss, or a majority confirms it now. Fails otherwise.
+     * Passes if this member is the leader, and a majority confirms that it had no successor half an
+     * election timeout ago. Fails otherwise.
      */
     void ensureLeadership(Barrier barrier);
 }

@@ -2,6 +2,7 @@ package dev.plinth.server.consensus;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import dev.plinth.raft.Message;
 import dev.plinth.raft.MessageType;
 import java.nio.file.Path;
 import org.junit.jupiter.api.AfterEach;
@@ -58,6 +59,74 @@ final class EndedLeaderTest {
         assertThat(cluster.wire).noneMatch(sent -> sent.is(MessageType.PROP));
         cluster.pass(SOON_NANOS);
         assertThat(write.result).isNotNull();
+    }
+
+    private MemberCluster.Read ensureLeadership() {
+        MemberCluster.Read confirmation = new MemberCluster.Read();
+        cluster.at(leader).consensus.member().ensureLeadership(confirmation);
+        return confirmation;
+    }
+
+    @Test
+    void leaderIsTrustedForHalfAnElectionTimeoutAfterAQuorumHasConfirmedIt() {
+        MemberCluster.Read first = ensureLeadership();
+        assertThat(first.outcome).isEqualTo("open");
+        cluster.settle();
+        assertThat(first.outcome).isEqualTo("passed");
+
+        cluster.pass(4 * OneMember.TICK_NANOS);
+        assertThat(ensureLeadership().outcome).isEqualTo("passed");
+        cluster.pass(OneMember.TICK_NANOS);
+        assertThat(ensureLeadership().outcome).isEqualTo("open");
+    }
+
+    @Test
+    void leaderIsConfirmedWhileItsApplyLoopIsBehind() {
+        cluster.at(leader).isApplyStalled = true;
+        OneMember.Outcome write = cluster.at(leader).propose();
+        cluster.settle();
+        MemberCluster.Read confirmation = ensureLeadership();
+        cluster.settle();
+        assertThat(write.isOpen()).isTrue();
+        assertThat(confirmation.outcome).isEqualTo("passed");
+    }
+
+    @Test
+    void newLeaderProlongsLeasesUntilAnEtcdWouldHaveSteppedDown() {
+        cluster.stop(leader);
+        reportEnded();
+        cluster.pass(SOON_NANOS);
+        assertThat(cluster.at(cluster.leaderSeenBy(follower)).leaseExtensionNanos)
+                .isGreaterThan(20 * OneMember.TICK_NANOS);
+    }
+
+    /** An etcd that wins so early would end leases that the old leader still renews. */
+    @Test
+    void etcdGetsNoVoteBeforeTheElectionTimeout() {
+        int etcd = (leader + 2) % 3;
+        cluster.stop(leader);
+        cluster.stop(etcd);
+        reportEnded();
+        cluster.pass(SOON_NANOS);
+        assertThat(getsPreVote(etcd)).isFalse();
+        cluster.pass(SOON_NANOS);
+        assertThat(getsPreVote(etcd)).isTrue();
+    }
+
+    private boolean getsPreVote(int candidate) {
+        ConsensusMember voter = cluster.at(follower).consensus.member();
+        Message request =
+                Message.of(MessageType.PRE_VOTE)
+                        .from(OneMember.id(candidate))
+                        .to(voter.memberId())
+                        .term(voter.raftTerm() + 1)
+                        .logTerm(voter.raftTerm())
+                        .index(voter.committedIndex())
+                        .build();
+        cluster.wire.add(new MemberCluster.Sent(candidate, follower, request));
+        cluster.settle();
+        return cluster.wire.stream()
+                .anyMatch(sent -> sent.is(MessageType.PRE_VOTE_RESP) && !sent.message().reject());
     }
 
     @Test

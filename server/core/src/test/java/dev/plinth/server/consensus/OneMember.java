@@ -114,9 +114,13 @@ final class OneMember implements AutoCloseable {
     final List<Long> appliedIds = new ArrayList<>();
     final List<Snapshot> snapshotFiles = new ArrayList<>();
     int termsBegun;
+    long leaseExtensionNanos;
 
     /** Whether the member was removed from the cluster. A server would exit now. */
     boolean hasLeft;
+
+    /** Whether the apply loop gets no turns. */
+    boolean isApplyStalled;
 
     /** Runs in the apply loop before each entry takes effect. */
     Runnable beforeApplying = () -> {};
@@ -202,7 +206,8 @@ final class OneMember implements AutoCloseable {
             public void leaderChanged() {}
 
             @Override
-            public void leadershipBegun(long term) {
+            public void leadershipBegun(long term, long extendNanos) {
+                leaseExtensionNanos = extendNanos;
                 termsBegun++;
             }
 
@@ -285,7 +290,7 @@ final class OneMember implements AutoCloseable {
     int turn() {
         return consensus.raftLoop().doWork()
                 + consensus.walWriter().doWork()
-                + consensus.applyLoop().doWork();
+                + (isApplyStalled ? 0 : consensus.applyLoop().doWork());
     }
 
     /** Runs only the raft loop, once. */

@@ -80,12 +80,6 @@ final class StalledLeaderTest {
     }
 
     @Test
-    void leadershipIsConfirmedWhilePeersAnswer() {
-        ensureLeadership();
-        assertThat(responses).containsExactly("passed");
-    }
-
-    @Test
     void leadershipIsNotConfirmedByTheFirstTickAfterAStall() {
         member.stall(5 * ELECTION_TICKS * OneMember.TICK_NANOS);
         member.raftTurn();

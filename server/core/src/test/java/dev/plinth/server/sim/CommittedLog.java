@@ -29,11 +29,29 @@ final class CommittedLog {
     private final Map<Long, Long> revisions = new TreeMap<>();
     private final Map<Place, Long> loggedNanos = new HashMap<>();
 
+    private final TreeMap<Long, Long> electedNanos = new TreeMap<>();
     private final Quorums quorums = new Quorums();
 
     /** Tells whether an entry is durable on a majority. */
     Quorums quorums() {
         return quorums;
+    }
+
+    /** Records that a member leads this term. */
+    void led(long term, long now) {
+        electedNanos.putIfAbsent(term, now);
+    }
+
+    boolean isNewestLeader(long term) {
+        return electedNanos.higherKey(term) == null;
+    }
+
+    /** For how long there has been a leader of a later term; 0 if there is none. */
+    long deposedNanos(long term, long now) {
+        return electedNanos.tailMap(term, false).values().stream()
+                .mapToLong(elected -> now - elected)
+                .max()
+                .orElse(0);
     }
 
     /** Identifies an entry in any log, committed or not. */

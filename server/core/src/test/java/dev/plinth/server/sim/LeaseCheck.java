@@ -1,9 +1,7 @@
 package dev.plinth.server.sim;
 
 import dev.plinth.api.etcdserverpb.InternalRaftRequest;
-import dev.plinth.api.etcdserverpb.LeaseGrantRequest;
 import dev.plinth.api.etcdserverpb.LeaseGrantResponse;
-import dev.plinth.api.etcdserverpb.LeaseKeepAliveRequest;
 import dev.plinth.server.sim.CommittedLog.Committed;
 import java.util.HashSet;
 import java.util.List;
@@ -11,8 +9,8 @@ import java.util.Objects;
 import java.util.Set;
 
 /**
- * Checks that no lease expired early. Its TTL counts from the last acknowledged grant or renewal,
- * on the fastest clock.
+ * Checks that no lease expired early. Its TTL counts from the last grant or renewal that any member
+ * has acknowledged, even after the revocation, on the fastest clock.
  */
 final class LeaseCheck {
     private final SimulationOptions options;
@@ -35,20 +33,37 @@ final class LeaseCheck {
             if (request != null
                     && request.hasLeaseRevoke()
                     && !asked.contains(request.getHeader().getID())) {
-                checkEnd(request.getLeaseRevoke().getID(), committed.loggedNanos(entry));
+                long lease = request.getLeaseRevoke().getID();
+                checkEnd(lease, committed.loggedNanos(entry), grantedAgain(lease, entry));
                 expired++;
             }
         }
         return expired;
     }
 
-    private void checkEnd(long lease, long at) {
+    /** Until when a client may rely on its lease after a grant or renewal. */
+    static long acknowledgedUntil(Operation operation, long ttlSeconds, SimulationOptions options) {
+        return operation.begin
+                + (long) (ttlSeconds * SimulationOptions.SECOND / (1 + options.drift()));
+    }
+
+    /** When a client's retry granted the same id again, which makes it another lease. */
+    private long grantedAgain(long lease, Committed revocation) {
+        return committed.all().stream()
+                .skip(revocation.index())
+                .filter(later ->
+                        later.request() != null && later.request().getLeaseGrant().getID() == lease)
+                .mapToLong(committed::loggedNanos)
+                .findFirst()
+                .orElse(Operation.NEVER);
+    }
+
+    private void checkEnd(long lease, long at, long until) {
         for (Operation operation : operations) {
-            if (operation.end < at && operation.refusal == null && leaseOf(operation) == lease) {
+            if (operation.end < until && operation.refusal == null && operation.lease() == lease) {
                 long ttl =
                         ((LeaseGrantResponse) Objects.requireNonNull(operation.response)).getTTL();
-                long whole = (long) (ttl * SimulationOptions.SECOND / (1 + options.drift()));
-                if (at < operation.begin + whole) {
+                if (at < acknowledgedUntil(operation, ttl, options)) {
                     throw new Violation(
                             "lease",
                             "lease %d is revoked at %.6f, too early for %s"
@@ -56,13 +71,5 @@ final class LeaseCheck {
                 }
             }
         }
-    }
-
-    private static long leaseOf(Operation operation) {
-        return switch (operation.kind) {
-            case GRANT -> ((LeaseGrantRequest) operation.request).getID();
-            case RENEW -> ((LeaseKeepAliveRequest) operation.request).getID();
-            default -> 0;
-        };
     }
 }

@@ -65,6 +65,9 @@ final class Nemesis {
             kinds.add(this::partition);
             kinds.add(this::partition);
         }
+        if (faults.refusal()) {
+            kinds.add(this::refuse);
+        }
         if (faults.pause()) {
             kinds.add(this::pause);
         }
@@ -196,6 +199,29 @@ final class Nemesis {
                         network.setCut(b, a, isCut);
                     }
                 }
+            }
+        }
+    }
+
+    /**
+     * Resets the connections to a member whose process lives, as when a proxy in front of it
+     * restarts. Mostly, its port then refuses new ones for a while. Its own connections to the
+     * others may stay, and some of the others may not be affected.
+     */
+    private void refuse() {
+        int victim = victim().index();
+        boolean isOneWay = random.nextInt(3) == 0;
+        boolean isForAll = random.nextInt(4) != 0;
+        long nanos =
+                random.nextInt(4) == 0
+                        ? options.delayNanos()
+                        : random.nextLong(6 * options.electionNanos());
+        time.tell(() ->
+                "member %d: refuses connections for %.3f s%s"
+                        .formatted(victim, nanos / 1e9, isOneWay ? ", one way" : ""));
+        for (int other = 0; other < members.length; other++) {
+            if (other != victim && (isForAll || random.nextBoolean())) {
+                network.refuse(victim, other, isOneWay, nanos);
             }
         }
     }

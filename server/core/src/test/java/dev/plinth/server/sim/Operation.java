@@ -1,6 +1,8 @@
 package dev.plinth.server.sim;
 
 import com.google.protobuf.Message;
+import dev.plinth.api.etcdserverpb.LeaseGrantRequest;
+import dev.plinth.api.etcdserverpb.LeaseKeepAliveRequest;
 import dev.plinth.server.error.EtcdError;
 import org.jspecify.annotations.Nullable;
 
@@ -60,6 +62,15 @@ final class Operation {
         this.kind = kind;
         this.request = request;
         this.begin = begin;
+    }
+
+    /** The lease that this grants or renews; 0 for other requests. */
+    long lease() {
+        return switch (kind) {
+            case GRANT -> ((LeaseGrantRequest) request).getID();
+            case RENEW -> ((LeaseKeepAliveRequest) request).getID();
+            default -> 0;
+        };
     }
 
     boolean isAnswered() {

@@ -120,6 +120,20 @@ enum PlantedBug {
                                             MethodTypeDesc.of(ConstantDescs.CD_int))
                                     .pop()))),
 
+    /**
+     * A new leader prolongs leases by half of what it must, although the old one may be an etcd.
+     */
+    LEASES_PROLONGED_TOO_LITTLE(
+            in("dev.plinth.server.boot.MemberHooks", "leadershipBegun", withSecondLongHalved())),
+
+    /** A leader renews leases until it steps down, and its successor does not wait that long. */
+    FAST_FAILOVER_ENDS_LEASES(
+            in("dev.plinth.server.boot.MemberHooks", "leadershipBegun", withSecondLongHalved()),
+            in(
+                    "dev.plinth.server.consensus.RaftLoop",
+                    "confirmLeader",
+                    returning("isConfirmedSince", 1))),
+
     /** A removed leader disconnects and exits before the others know of the removal. */
     REMOVED_LEADER_LEAVES_AT_ONCE(
             in(
@@ -245,6 +259,10 @@ enum PlantedBug {
 
     private static CodeTransform withFirstLongOneMore() {
         return atStart(code -> code.lload(1).lconst_1().ladd().lstore(1));
+    }
+
+    private static CodeTransform withSecondLongHalved() {
+        return atStart(code -> code.lload(3).iconst_1().lshr().lstore(3));
     }
 
     private static CodeTransform returningTrue() {

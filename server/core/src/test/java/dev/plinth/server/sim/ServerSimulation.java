@@ -53,6 +53,7 @@ final class ServerSimulation {
     private final History history;
     private final List<SimulatedClient> clients = new ArrayList<>();
     private final List<SimulatedWatcher> watchers = new ArrayList<>();
+    private final SimulatedClient holder;
     private final Nemesis nemesis;
     private final Operator operator;
     private int expiredLeases;
@@ -83,8 +84,12 @@ final class ServerSimulation {
         this.history = new History(committed);
         Workload workload = new Workload(options, history);
         for (int i = 0; i < options.clients(); i++) {
-            clients.add(new SimulatedClient(i, time, options, members, workload, history));
+            clients.add(new SimulatedClient(i, time, options, members, workload, history, false));
         }
+        this.holder =
+                new SimulatedClient(
+                        clients.size(), time, options, members, workload, history, true);
+        clients.add(holder);
         for (int i = 0; i < options.watchers(); i++) {
             watchers.add(new SimulatedWatcher(i, time, options, members, history));
         }
@@ -135,6 +140,7 @@ final class ServerSimulation {
             time.tell(() -> "no more faults");
             nemesis.stop();
             operator.stop();
+            holder.stop();
             int calm = history.answered() + CALM_RESPONSES;
             await("requests are answered", () -> history.answered() >= calm);
             await("added members run and removed ones do not", operator::isSettled);

@@ -27,6 +27,8 @@ import dev.plinth.server.member.Proposal;
 import dev.plinth.server.member.RefusedException;
 import dev.plinth.server.member.ResponseBody;
 import java.io.IOException;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionStage;
 import java.util.random.RandomGenerator;
 import org.jspecify.annotations.Nullable;
 
@@ -44,6 +46,10 @@ final class SimulatedClient {
     private final SimulatedMember[] members;
     private final Workload workload;
     private final History history;
+
+    /** Whether this client only keeps a lease alive, at the leader, like the holder of a lock. */
+    private final boolean isHolder;
+
     private boolean isStopped;
     private int preferred;
 
@@ -59,7 +65,9 @@ final class SimulatedClient {
             SimulationOptions options,
             SimulatedMember[] members,
             Workload workload,
-            History history) {
+            History history,
+            boolean isHolder) {
+        this.isHolder = isHolder;
         this.number = number;
         this.time = time;
         this.options = options;
@@ -84,26 +92,33 @@ final class SimulatedClient {
     }
 
     private void next(long pause) {
-        time.after(pause, this::ask);
+        time.after(isHolder ? options.electionNanos() / 10 : pause, this::ask);
     }
 
     private void ask() {
         if (isStopped) {
             return;
         }
-        if (random.nextInt(10) == 0) {
+        if (!isHolder && random.nextInt(10) == 0) {
             preferred = SimulatedMember.any(members, random).index();
         }
         Operation failed = isRetrying ? last : null;
         isRetrying = false;
-        Operation operation =
-                failed == null
-                        ? workload.next(number, random, time.now())
-                        : workload.again(failed, time.now());
+        Operation operation;
+        if (isHolder) {
+            operation = workload.hold(number, last, random, time.now());
+        } else if (failed == null) {
+            operation = workload.next(number, random, time.now());
+        } else {
+            operation = workload.again(failed, time.now());
+        }
         last = operation;
         SimulatedMember member = members[preferred];
         if (operation.kind == Operation.Kind.RENEW) {
             member = leaderAsSeenBy(member);
+        }
+        if (isHolder) {
+            preferred = member.index();
         }
         SimulatedMember asked = member;
         pending = operation;
@@ -118,7 +133,9 @@ final class SimulatedClient {
                     asked.onEnd(() -> abandon(operation));
                     asked.call(asked.life(), () -> execute(operation, asked));
                 });
-        time.after(options.giveUpNanos(), () -> abandon(operation));
+        time.after(
+                isHolder ? options.electionNanos() : options.giveUpNanos(),
+                () -> abandon(operation));
     }
 
     /** Members forward lease renewals to the leader that they know. */
@@ -162,19 +179,32 @@ final class SimulatedClient {
                                         }
                                     });
             case SERIALIZABLE_RANGE -> range(operation, asked);
-            case RENEW -> {
-                var _ =
-                        asked.up()
-                                .leases()
-                                .renew(((LeaseKeepAliveRequest) operation.request).getID())
-                                .whenComplete((ttl, failure) -> renewed(operation, ttl, failure));
-            }
+            case RENEW -> renew(operation, asked);
             default -> propose(operation, asked);
         }
     }
 
+    private void renew(Operation operation, SimulatedMember asked) {
+        long lease = ((LeaseKeepAliveRequest) operation.request).getID();
+        long ttlSeconds = options.renewsLikeEtcd() ? asked.renewLikeEtcd(lease) : 0;
+        CompletionStage<Long> renewal =
+                ttlSeconds > 0
+                        ? CompletableFuture.completedStage(ttlSeconds)
+                        : asked.up().leases().renew(lease);
+        var _ = renewal.whenComplete((ttl, failure) -> renewed(operation, ttl, failure));
+    }
+
     private void renewed(Operation operation, Long ttl, Throwable failure) {
         if (failure == null) {
+            long until = LeaseCheck.acknowledgedUntil(operation, ttl, options);
+            // Not within this call, whose future would swallow the violation.
+            time.after(
+                    0,
+                    () -> {
+                        for (SimulatedMember member : members) {
+                            member.requireLeaseUntil(operation.lease(), until);
+                        }
+                    });
             answered(operation, 0, LeaseGrantResponse.newBuilder().setTTL(ttl).build());
         } else if (RefusedException.of(failure).error() == EtcdError.LEASE_NOT_FOUND) {
             refused(operation, 0, EtcdError.LEASE_NOT_FOUND);

@@ -1,5 +1,7 @@
 package dev.plinth.server.sim;
 
+import dev.plinth.mvcc.lease.LeaseTimeToLive;
+import dev.plinth.mvcc.lease.Lessor;
 import dev.plinth.raft.Entry;
 import dev.plinth.server.agent.Agent;
 import dev.plinth.server.boot.WholeMember;
@@ -232,6 +234,46 @@ final class SimulatedMember implements SimulatedNetwork.Slot {
 
     boolean isLeader() {
         return member != null && member.member().leaderId() == member.member().memberId();
+    }
+
+    /**
+     * Renews a lease as an etcd would, which asks no one as long as it takes itself for the leader.
+     * That can last for two election timeouts after its successor was elected.
+     *
+     * @return the lease's TTL; 0 if it was not renewed
+     */
+    long renewLikeEtcd(long lease) {
+        long deposed = committed.deposedNanos(up().member().raftTerm(), time.now());
+        Lessor lessor = up().lessor();
+        if (!lessor.isPrimary() || !lessor.exists(lease) || deposed > 2 * options.electionNanos()) {
+            return 0;
+        }
+        return lessor.renew(lease, clock.monotonicNanos(), () -> {})
+                        instanceof Lessor.Renewal.Renewed(long ttlSeconds)
+                ? ttlSeconds
+                : 0;
+    }
+
+    /**
+     * Throws if this is the newest leader and would end the lease before an acknowledged time. The
+     * log alone seldom shows that, because each further election prolongs the lease.
+     */
+    void requireLeaseUntil(long lease, long acknowledgedNanos) {
+        if (!isLeader()
+                || !up().lessor().isPrimary()
+                || !committed.isNewestLeader(up().member().raftTerm())) {
+            return;
+        }
+        long left = (long) ((acknowledgedNanos - time.now()) * (1 - options.drift()));
+        // The lessor rounds down to whole seconds, so ask what is left one second earlier.
+        long before = clock.monotonicNanos() + left - SimulationOptions.SECOND;
+        LeaseTimeToLive found = up().lessor().timeToLive(lease, false, before);
+        if (left > 0 && found != null && found.remainingSeconds() < 1) {
+            throw new Violation(
+                    "lease",
+                    "member %d would end lease %d before the acknowledged time %.6f"
+                            .formatted(index, lease, acknowledgedNanos / 1e9));
+        }
     }
 
     @Override
@@ -578,6 +620,9 @@ final class SimulatedMember implements SimulatedNetwork.Slot {
         WholeMember present = member;
         if (present == null) {
             return;
+        }
+        if (isLeader()) {
+            committed.led(present.member().raftTerm(), time.now());
         }
         long applied = present.member().appliedIndex();
         committed.quorums().applied(applied, present.view());

@@ -87,6 +87,7 @@ final class SimulatedNetwork {
         }
     }
 
+    private static final long REDIAL_NANOS = 100 * SimulationOptions.MILLI;
     private static final long TOLD_REMOVED_NANOS = 1_000_000_000L;
 
     /** One in this many snapshots is announced with the index that raft has in memory. */
@@ -170,6 +171,37 @@ final class SimulatedNetwork {
     /** Cuts or restores one direction between two slots. */
     void setCut(int from, int to, boolean isCut) {
         cut[from][to] = isCut;
+    }
+
+    /**
+     * For a while, a member's port refuses the connections over which another one reads its
+     * messages. The other one takes that for the end of the process.
+     *
+     * @param isOneWay whether the refusing member still gets the other one's messages
+     */
+    void refuse(int refusing, int other, boolean isOneWay, long nanos) {
+        cut[refusing][other] = true;
+        cut[other][refusing] |= !isOneWay;
+        time.after(delay(), () -> tellRefused(refusing, other));
+        time.after(
+                nanos,
+                () -> {
+                    cut[refusing][other] = false;
+                    cut[other][refusing] = false;
+                });
+    }
+
+    private void tellRefused(int refusing, int other) {
+        Connected end = connected[other];
+        if (end != null && slots[other].wasAwakeAt(time.now())) {
+            long member = memberIn(refusing);
+            if (member != 0) {
+                slots[other].run(end.life, () -> end.receiver.ended(member));
+            }
+        }
+        if (cut[refusing][other]) {
+            time.after(REDIAL_NANOS, () -> tellRefused(refusing, other));
+        }
     }
 
     PeerTransport connect(

@@ -30,6 +30,7 @@ import java.util.random.RandomGeneratorFactory;
  * @param faultPauseNanos mean time between two faults
  * @param operatorPauseNanos mean time between two actions of the operator
  * @param faults which kinds of faults happen
+ * @param renewsLikeEtcd whether a deposed leader renews leases for as long as an etcd can
  */
 record SimulationOptions(
         long seed,
@@ -55,7 +56,8 @@ record SimulationOptions(
         double drift,
         long faultPauseNanos,
         long operatorPauseNanos,
-        Faults faults) {
+        Faults faults,
+        boolean renewsLikeEtcd) {
     static final long MICRO = 1_000L;
     static final long MILLI = 1_000_000L;
     static final long SECOND = 1_000_000_000L;
@@ -68,7 +70,12 @@ record SimulationOptions(
 
     /** Kinds of faults. */
     record Faults(
-            boolean crash, boolean partition, boolean pause, boolean hang, boolean diskError) {}
+            boolean crash,
+            boolean partition,
+            boolean pause,
+            boolean hang,
+            boolean diskError,
+            boolean refusal) {}
 
     /** Draws the options of a seed. */
     static SimulationOptions draw(long seed) {
@@ -105,7 +112,9 @@ record SimulationOptions(
                         !isCalm && random.nextInt(2) == 0,
                         !isCalm && random.nextInt(2) == 0,
                         !isCalm && random.nextInt(3) == 0,
-                        !isCalm && random.nextInt(2) == 0));
+                        !isCalm && random.nextInt(2) == 0,
+                        !isCalm && random.nextInt(2) == 0),
+                random.nextInt(3) == 0);
     }
 
     private static Limits limits(RandomGenerator random) {

@@ -16,6 +16,7 @@ import dev.plinth.server.sim.Operation.Kind;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.random.RandomGenerator;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Creates the clients' requests. Registers ({@code r…}) only get simple puts with unique values and
@@ -23,6 +24,7 @@ import java.util.random.RandomGenerator;
  */
 final class Workload {
     private static final int REGISTERS = 3;
+    private static final int RENEWALS_PER_LEASE = 50;
     private static final int VALUE_BYTES_MAX = 600;
 
     private static final ByteString[] REGISTER_KEYS = keys("r%d", REGISTERS);
@@ -108,6 +110,19 @@ final class Workload {
                         ? put.toBuilder().setValue(ByteString.copyFromUtf8("v" + ++values)).build()
                         : failed.request;
         return new Operation(failed.client, failed.kind, request, now);
+    }
+
+    /**
+     * The next request of a lock's holder. It renews its lease until that fails, then leaves it to
+     * expire and takes a new one.
+     */
+    Operation hold(int client, @Nullable Operation last, RandomGenerator random, long now) {
+        if (last != null && last.response != null && random.nextInt(RENEWALS_PER_LEASE) != 0) {
+            Message renewal = LeaseKeepAliveRequest.newBuilder().setID(last.lease()).build();
+            return new Operation(client, Kind.RENEW, renewal, now);
+        }
+        Message grant = LeaseGrantRequest.newBuilder().setID(++leaseIds).setTTL(1).build();
+        return new Operation(client, Kind.GRANT, grant, now);
     }
 
     private ByteString register(RandomGenerator random) {
