@@ -16,7 +16,7 @@ import java.nio.charset.StandardCharsets;
 /**
  * The checks at the start of every call. The cluster must have agreed on a version, a learner only
  * supports a few methods, the metadata must be valid, and if the caller requires a leader, there
- * must be one.
+ * must be one, or an election that will soon bring one.
  */
 public final class CallGuard {
     /** Whether a learner may handle this request. */
@@ -79,7 +79,7 @@ public final class CallGuard {
         if (version != null && !isUtf8(version)) {
             throw RefusedException.of(EtcdError.INVALID_CLIENT_API_VERSION);
         }
-        if (wantsLeader(headers) && member.leaderId() == 0) {
+        if (wantsLeader(headers) && !member.expectsLeader()) {
             throw RefusedException.of(EtcdError.NO_LEADER);
         }
     }

@@ -11,7 +11,7 @@ import java.util.concurrent.TimeUnit;
 /**
  * Ends streams that require a leader when there has been none for a while.
  *
- * <p>It checks once per election timeout. If there is no leader at three checks in a row, it ends
+ * <p>It checks once per election timeout. If a leader is overdue at three checks in a row, it ends
  * all these streams.
  */
 public final class LeaderWatch {
@@ -43,7 +43,7 @@ public final class LeaderWatch {
     }
 
     void look() {
-        if (member.leaderId() != 0) {
+        if (member.expectsLeader()) {
             looksWithoutLeader = 0;
             return;
         }

@@ -128,6 +128,11 @@ public final class ConsensusMember implements LocalMember {
     }
 
     @Override
+    public boolean expectsLeader() {
+        return raft.status().expectsLeader(timeouts.clock());
+    }
+
+    @Override
     public boolean isLearner() {
         ClusterMember self = membership.view().members().get(memberId());
         return self != null && self.isLearner();

@@ -87,6 +87,11 @@ final class PeerInput implements MessageReceiver {
         });
     }
 
+    /** Whether the leader was given up before the election timeout. Only for the raft loop. */
+    boolean isLeaderLostEarly() {
+        return endedLeader.isEarly();
+    }
+
     /** Returns whether this member should campaign now. Only for the raft loop. */
     boolean tick(RawNode node, long nowNanos) {
         deliveries.tick(node, publisher.progress(), nowNanos);

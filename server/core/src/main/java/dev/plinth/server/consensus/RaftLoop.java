@@ -54,6 +54,7 @@ public final class RaftLoop implements Agent {
     private final RawNode node;
     private final Clock clock;
     private final long tickNanos;
+    private final long electionNanos;
     private final RaftInbox inbox;
     private final PeerInput peers;
     private final ProposalQueue proposals;
@@ -94,6 +95,7 @@ public final class RaftLoop implements Agent {
         this.confirmedIndex = node.appliedIndex();
         this.clock = timing.clock();
         this.tickNanos = timing.tickNanos();
+        this.electionNanos = timing.electionTicks() * tickNanos;
         this.inbox = input.inbox();
         this.peers = input.peers();
         this.proposals = input.proposals();
@@ -104,8 +106,7 @@ public final class RaftLoop implements Agent {
         this.wal = wal;
         this.applied = applied;
         this.log = log;
-        this.stalls =
-                new StalledDiskHandover(wal::writingNanos, timing.electionTicks() * tickNanos, log);
+        this.stalls = new StalledDiskHandover(wal::writingNanos, electionNanos, log);
         this.nextTickNanos = clock.monotonicNanos() + tickNanos;
         this.nextTurnNanos = nextTickNanos;
     }
@@ -384,9 +385,11 @@ public final class RaftLoop implements Agent {
     private void leaderMayHaveChanged(SoftState soft) {
         output.roleOrLeaderChanged();
         pacer = new ProposalPacer();
+        // An etcd would keep its clients waiting for the old leader, so ours get no error yet.
+        boolean isEarly = peers.isLeaderLostEarly();
         if (soft.lead() != status().leaderId()) {
-            reads.leaderChanged();
+            reads.leaderChanged(isEarly);
         }
-        publisher.roleOrLeaderChanged(soft);
+        publisher.roleOrLeaderChanged(soft, isEarly ? 2 * electionNanos : electionNanos);
     }
 }

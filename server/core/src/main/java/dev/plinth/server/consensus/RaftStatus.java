@@ -1,5 +1,7 @@
 package dev.plinth.server.consensus;
 
+import dev.plinth.walio.io.Clock;
+
 /**
  * What the raft loop publishes for the rest of the server. Immutable.
  *
@@ -12,6 +14,7 @@ package dev.plinth.server.consensus;
  *     anything beyond it that this member has not applied
  * @param lastLeaderLossNanos when a leader was last lost, as monotonic time; Long.MIN_VALUE if
  *     never
+ * @param leaderDueNanos while there is no leader: until when an ordinary election would bring one
  * @param leaderChanges how many times there was a new leader
  */
 public record RaftStatus(
@@ -21,6 +24,14 @@ public record RaftStatus(
         long soleLeaderTerm,
         long soleSinceIndex,
         long lastLeaderLossNanos,
+        long leaderDueNanos,
         long leaderChanges) {
-    static final RaftStatus INITIAL = new RaftStatus(0, 0, false, 0, 0, Long.MIN_VALUE, 0);
+    static final RaftStatus INITIAL = new RaftStatus(0, 0, false, 0, 0, Long.MIN_VALUE, 0, 0);
+
+    /** Whether there is a leader, or its successor is not overdue yet. */
+    boolean expectsLeader(Clock clock) {
+        return leaderId != 0
+                || (lastLeaderLossNanos != Long.MIN_VALUE
+                        && leaderDueNanos - clock.monotonicNanos() > 0);
+    }
 }

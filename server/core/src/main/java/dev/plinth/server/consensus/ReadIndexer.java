@@ -167,14 +167,19 @@ final class ReadIndexer {
                 : 0;
     }
 
-    /** Handles a change of leader: requests to the previous one will not be answered any more. */
-    void leaderChanged() {
+    /**
+     * Handles a change of leader: requests to the previous one will get no response.
+     *
+     * @param asksAgain whether their reads wait for the next leader instead of failing
+     */
+    void leaderChanged(boolean asksAgain) {
         Round out = round;
         if (out == null) {
             return;
         }
-        if (out.ids.isEmpty()) {
-            // There was no leader to ask. This makes the next turn ask the new one.
+        if (asksAgain || out.ids.isEmpty()) {
+            // This makes the next turn ask the new leader.
+            out.ids.clear();
             out.askedNanos -= RETRY_NANOS;
         } else {
             failRound(RefusedException.of(EtcdError.LEADER_CHANGED));

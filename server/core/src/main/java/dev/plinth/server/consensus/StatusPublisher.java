@@ -25,6 +25,7 @@ final class StatusPublisher {
     private final Log log;
     private final List<Consumer<RaftStatus>> listeners = new ArrayList<>();
     private ConfState members;
+    private long leaderDueNanos;
     private volatile RaftStatus status = RaftStatus.INITIAL;
     private volatile SortedMap<Long, ProgressStatus> progress = Collections.emptySortedMap();
 
@@ -58,10 +59,14 @@ final class StatusPublisher {
         return members;
     }
 
-    void roleOrLeaderChanged(SoftState soft) {
+    /**
+     * @param electionNanos if the leader was lost: how long to expect the next one
+     */
+    void roleOrLeaderChanged(SoftState soft, long electionNanos) {
         long term = node.basicStatus().hardState().term();
         if (soft.lead() != status.leaderId()) {
             logLeader(status.leaderId(), soft.lead(), term);
+            leaderDueNanos = clock.monotonicNanos() + electionNanos;
         }
         publish(term, soft.lead(), soft.role() == Role.LEADER);
     }
@@ -108,6 +113,7 @@ final class StatusPublisher {
                         soleTerm,
                         wasSole ? old.soleSinceIndex() : node.basicStatus().hardState().commit(),
                         isLost ? clock.monotonicNanos() : old.lastLeaderLossNanos(),
+                        leaderDueNanos,
                         old.leaderChanges() + (isNewLeader ? 1 : 0));
         listeners.forEach(listener -> listener.accept(status));
     }

@@ -129,7 +129,7 @@ public final class StatusEndpoints {
                 return;
             }
         }
-        if (!serializable && member.leaderId() == 0) {
+        if (!serializable && !member.expectsLeader()) {
             unhealthy(response, "RAFT NO LEADER");
             return;
         }

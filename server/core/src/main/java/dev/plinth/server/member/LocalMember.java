@@ -24,6 +24,12 @@ public interface LocalMember {
     /** The leader's id, as far as this member knows; 0 if there is none. */
     long leaderId();
 
+    /**
+     * Whether there is a leader, or it was lost so recently that an ordinary election will bring
+     * the next one. Requests wait for it in the meantime, so none should be refused.
+     */
+    boolean expectsLeader();
+
     /** Whether this member has no vote. */
     boolean isLearner();
 

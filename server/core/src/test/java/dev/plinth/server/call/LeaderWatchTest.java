@@ -8,6 +8,23 @@ import java.util.List;
 import org.junit.jupiter.api.Test;
 
 final class LeaderWatchTest {
+    @Test
+    void checksDuringAnOrdinaryElectionDoNotCount() {
+        FakeMember member = new FakeMember();
+        member.leader = 0;
+        member.isElecting = true;
+        LeaderWatch watch = new LeaderWatch(member);
+        List<String> ended = new ArrayList<>();
+        var _ = watch.join(() -> ended.add("stream"));
+        watch.look();
+        member.isElecting = false;
+        watch.look();
+        watch.look();
+        assertThat(ended).isEmpty();
+        watch.look();
+        assertThat(ended).containsExactly("stream");
+    }
+
     /** Otherwise, the other streams would wait for a leader for ever. */
     @Test
     void streamThatCannotBeEndedDoesNotAffectTheOthers() {

@@ -61,6 +61,30 @@ final class EndedLeaderTest {
         assertThat(write.result).isNotNull();
     }
 
+    @Test
+    void readOnItsWayToTheOldLeaderWaitsForTheNextOne() {
+        cluster.stop(leader);
+        MemberCluster.Read read = cluster.read(follower);
+        cluster.settle();
+        reportEnded();
+        cluster.pass(SOON_NANOS);
+        assertThat(read.outcome).isEqualTo("passed");
+    }
+
+    /** An etcd follows a silent leader for up to two election timeouts. */
+    @Test
+    void leaderIsExpectedForTwoElectionTimeouts() {
+        ConsensusMember member = cluster.at(follower).consensus.member();
+        cluster.stop(leader);
+        cluster.stop((leader + 2) % 3);
+        reportEnded();
+        cluster.pass(19 * OneMember.TICK_NANOS);
+        assertThat(member.leaderId()).isZero();
+        assertThat(member.expectsLeader()).isTrue();
+        cluster.pass(OneMember.TICK_NANOS);
+        assertThat(member.expectsLeader()).isFalse();
+    }
+
     private MemberCluster.Read ensureLeadership() {
         MemberCluster.Read confirmation = new MemberCluster.Read();
         cluster.at(leader).consensus.member().ensureLeadership(confirmation);

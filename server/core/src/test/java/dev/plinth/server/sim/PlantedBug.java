@@ -134,6 +134,13 @@ enum PlantedBug {
                     "confirmLeader",
                     returning("isConfirmedSince", 1))),
 
+    /** Calls that require a leader are refused as soon as the old one is given up. */
+    FAST_FAILOVER_REFUSES_CALLS(
+            in(
+                    "dev.plinth.server.consensus.RaftStatus",
+                    "expectsLeader",
+                    readAs("lastLeaderLossNanos", Long.MIN_VALUE))),
+
     /** A removed leader disconnects and exits before the others know of the removal. */
     REMOVED_LEADER_LEAVES_AT_ONCE(
             in(

@@ -112,6 +112,7 @@ final class SimulatedMember implements SimulatedNetwork.Slot {
     private boolean isErrorExpected;
     private End endWithinCall = End.POWER_LOSS;
     private long seenApplied;
+    private long leaderExpectedUntil;
     private int crashes;
 
     SimulatedMember(
@@ -378,6 +379,7 @@ final class SimulatedMember implements SimulatedNetwork.Slot {
             turns.put(loop, new Turns());
         }
         isErrorExpected = false;
+        leaderExpectedUntil = 0;
         hangNanos = 0;
         disk.makeDurableDirectory(config.identity().dataDir());
         SimulatedDisk ownDisk = disk;
@@ -616,11 +618,23 @@ final class SimulatedMember implements SimulatedNetwork.Slot {
         return loop == Loop.COMMITTER || loop == Loop.COMPACTOR ? IDLE_TURNS : 1;
     }
 
+    /** An etcd refuses no call for lack of a leader within an election timeout of having one. */
+    private void checkLeaderIsExpected(ConsensusMember raft) {
+        if (raft.leaderId() != 0) {
+            leaderExpectedUntil =
+                    time.now() + (long) (options.electionNanos() / (1 + options.drift()));
+        } else if (time.now() < leaderExpectedUntil && !raft.expectsLeader()) {
+            throw new Violation(
+                    "leader", "member " + index + " refuses calls during an ordinary election");
+        }
+    }
+
     private void lookAtApplied() {
         WholeMember present = member;
         if (present == null) {
             return;
         }
+        checkLeaderIsExpected(present.member());
         if (isLeader()) {
             committed.led(present.member().raftTerm(), time.now());
         }

@@ -17,6 +17,7 @@ public final class FakeMember implements LocalMember {
 
     public final List<Proposal> proposals = new ArrayList<>();
     public volatile long leader = 1;
+    public volatile boolean isElecting;
     public volatile boolean learner;
 
     /** Whether entries are still to be applied. Those who wait for them are in {@link #late}. */
@@ -52,6 +53,11 @@ public final class FakeMember implements LocalMember {
     @Override
     public long raftTerm() {
         return 3;
+    }
+
+    @Override
+    public boolean expectsLeader() {
+        return leader != 0 || isElecting;
     }
 
     @Override
