@@ -101,7 +101,13 @@ final class Assembly {
         ExecutorService transfers = pools.transfers();
         MemberCore core =
                 MemberCore.wire(
-                        around, opened, random, passwords, transfers, this::removedFromCluster);
+                        around,
+                        opened,
+                        Runtime.getRuntime().maxMemory(),
+                        random,
+                        passwords,
+                        transfers,
+                        this::removedFromCluster);
         // Raft deletes entries that it no longer needs. The parts below would keep all of them.
         Engine engine = opened.withoutEntries();
         Consensus consensus = core.consensus();

@@ -68,12 +68,16 @@ record MemberCore(
     private static final long MILLI = 1_000_000L;
     private static final long DEFAULT_TOKEN_SECONDS = 300;
 
-    /** By default, one part in this many of the heap may hold entries for slow followers. */
-    private static final int CATCH_UP_HEAP_SHARE = 8;
+    /**
+     * One part in this many of the heap may hold proposals that wait for the log. Another one may
+     * hold the log: first the entries that are not applied yet, then those for slow followers.
+     */
+    private static final int HEAP_PARTS = 8;
 
     /**
      * Connects the parts of an opened member. Nothing runs yet.
      *
+     * @param heapBytes maximum size of the heap
      * @param random source of randomness, also for tokens
      * @param passwords runs password hashing
      * @param transfers runs tasks that may wait for the disk for a long time
@@ -82,6 +86,7 @@ record MemberCore(
     static MemberCore wire(
             Surroundings around,
             Engine engine,
+            long heapBytes,
             RandomGenerator random,
             Passwords passwords,
             Executor transfers,
@@ -145,7 +150,8 @@ record MemberCore(
                         new ClusterVersionMetric(around.metrics(), engine.membership()),
                         around,
                         removal);
-        Consensus consensus = consensus(engine, around, parts, hooks, random);
+        Consensus consensus =
+                consensus(engine, around, parts, hooks, heapBytes / HEAP_PARTS, random);
         // Since 3.6, etcd shows the root role with permission for everything.
         boolean isRootRightShown = config.compat() != CompatVersion.V3_5;
         Applier applier =
@@ -262,6 +268,7 @@ record MemberCore(
             Surroundings around,
             Consensus.Parts parts,
             MemberHooks hooks,
+            long heapPartBytes,
             RandomGenerator random)
             throws StartException {
         ServerConfig config = around.config();
@@ -279,11 +286,13 @@ record MemberCore(
                             raft.requestTimeoutNanos(),
                             config.compat().release(),
                             drivesWorkers,
+                            /* waitingBytesMax= */ heapPartBytes,
+                            /* backlogBytesMax= */ heapPartBytes,
                             new SnapshotKeeper.Settings(
                                     engine.membership().localId(),
                                     raft.snapshotCount(),
                                     raft.catchUpEntries(),
-                                    catchUpBytes(raft))),
+                                    raft.catchUpBytes() > 0 ? raft.catchUpBytes() : heapPartBytes)),
                     new Consensus.Recovered(
                             found.snapshotIndex(),
                             found.snapshotTerm(),
@@ -296,11 +305,5 @@ record MemberCore(
         } catch (RaftException e) {
             throw new StartException("raft: " + e.getMessage(), e);
         }
-    }
-
-    private static long catchUpBytes(ServerConfig.Raft raft) {
-        return raft.catchUpBytes() > 0
-                ? raft.catchUpBytes()
-                : Runtime.getRuntime().maxMemory() / CATCH_UP_HEAP_SHARE;
     }
 }

@@ -101,7 +101,14 @@ final class ScratchMember implements AutoCloseable {
         Passwords passwords =
                 new Passwords(config.flags().number("bcrypt-cost"), random, pools.passwords());
         MemberCore core =
-                MemberCore.wire(around, engine, random, passwords, pools.transfers(), () -> {});
+                MemberCore.wire(
+                        around,
+                        engine,
+                        Runtime.getRuntime().maxMemory(),
+                        random,
+                        passwords,
+                        pools.transfers(),
+                        () -> {});
         CallThreads threads = pools.calls();
         // If a loop fails, calls get no response, and the warm-up ends at its time limit.
         new Loops(clock, metrics, new Lifecycle(log, () -> {}, _ -> {}), parts, 1)

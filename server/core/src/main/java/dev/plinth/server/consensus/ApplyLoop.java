@@ -235,7 +235,13 @@ public final class ApplyLoop implements Agent {
 
     private int applyQueued() {
         int done = 0;
-        for (Work work = queue.poll(); work != null; work = queue.poll()) {
+        // Work that arrives in the meantime is for the next turn. Otherwise a busy loop would never
+        // get to the end of this one, where the log in memory is trimmed.
+        for (int left = queue.size(); left > 0; left--) {
+            Work work = queue.poll();
+            if (work == null) {
+                break;
+            }
             switch (work) {
                 case Work.Entries(Message message) -> done += applyAll(message);
                 case Work.Install(Snapshot snapshot, Runnable installed) -> {

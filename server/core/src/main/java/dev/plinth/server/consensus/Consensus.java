@@ -22,6 +22,7 @@ import dev.plinth.server.cluster.ClusterView;
 import dev.plinth.server.cluster.Membership;
 import dev.plinth.server.member.RequestIds;
 import dev.plinth.server.observe.Log;
+import dev.plinth.server.observe.RaftLoggerAdapter;
 import dev.plinth.walio.io.Clock;
 import java.util.List;
 import java.util.function.Supplier;
@@ -45,6 +46,8 @@ public final class Consensus implements AutoCloseable {
      * @param serverVersion the version to announce to other members
      * @param drivesWorkers whether the raft loop runs the workers itself when this member is the
      *     only voter
+     * @param waitingBytesMax limit for the proposals that wait to enter the log
+     * @param backlogBytesMax limit for the entries in the log that are not applied yet
      * @param snapshots when to take snapshots
      */
     public record Settings(
@@ -55,6 +58,8 @@ public final class Consensus implements AutoCloseable {
             long requestTimeoutNanos,
             String serverVersion,
             boolean drivesWorkers,
+            long waitingBytesMax,
+            long backlogBytesMax,
             SnapshotKeeper.Settings snapshots) {}
 
     /**
@@ -142,6 +147,7 @@ public final class Consensus implements AutoCloseable {
     private final WalWriter wal;
     private final ApplyLoop apply;
     private final MemberChanges changes;
+    private final ProposalQueue proposals;
     private final PeerInput peers;
     private final RaftLoop raft;
     private final SnapshotKeeper snapshots;
@@ -214,15 +220,19 @@ public final class Consensus implements AutoCloseable {
                 new ApplyLoop(
                         parts.backend(), membership, applied, changes, parts.installer(), log);
         departure = new Departure(inbox, hooks::removedFromCluster);
+        Backlog backlog = new Backlog(node, recovered.entries(), settings.backlogBytesMax());
         peers =
                 new PeerInput(
                         inbox,
                         publisher,
                         wal,
+                        backlog,
                         new EndedLeader(settings.isPreVote(), settings.electionTicks()),
                         departure,
                         clock);
-        ProposalQueue proposals = new ProposalQueue(waiters, membership::isRemoved, clock);
+        proposals =
+                new ProposalQueue(
+                        waiters, membership::isRemoved, clock, settings.waitingBytesMax());
         LateHeartbeats heartbeats =
                 new LateHeartbeats(settings.tickNanos(), hooks::heartbeatLate, log);
         raft =
@@ -230,8 +240,8 @@ public final class Consensus implements AutoCloseable {
                         node,
                         storage.hardState().commit(),
                         new RaftLoop.Timing(clock, settings.tickNanos(), settings.electionTicks()),
-                        new RaftLoop.Input(inbox, peers, proposals, changes, reads),
-                        new RaftOutput(wal, apply, publisher, heartbeats, clock),
+                        new RaftLoop.Input(inbox, peers, proposals, backlog, changes, reads),
+                        new RaftOutput(wal, backlog, apply, publisher, heartbeats, clock),
                         publisher,
                         wal,
                         applied,
@@ -273,6 +283,11 @@ public final class Consensus implements AutoCloseable {
     /** How many reads failed because no read index request was answered. Any thread. */
     public long failedReadIndexes() {
         return reads.failedReaders();
+    }
+
+    /** Size of the proposals that wait to enter the log. Any thread. */
+    public long waitingProposalBytes() {
+        return proposals.bytes();
     }
 
     /** Size of the log entries in memory. Any thread. */

@@ -10,6 +10,7 @@ final class PeerInput implements MessageReceiver {
     private final RaftInbox inbox;
     private final StatusPublisher publisher;
     private final WalWriter wal;
+    private final Backlog backlog;
     private final EndedLeader endedLeader;
     private final Departure departure;
     private final Clock clock;
@@ -19,12 +20,14 @@ final class PeerInput implements MessageReceiver {
             RaftInbox inbox,
             StatusPublisher publisher,
             WalWriter wal,
+            Backlog backlog,
             EndedLeader endedLeader,
             Departure departure,
             Clock clock) {
         this.inbox = inbox;
         this.publisher = publisher;
         this.wal = wal;
+        this.backlog = backlog;
         this.endedLeader = endedLeader;
         this.departure = departure;
         this.clock = clock;
@@ -48,9 +51,10 @@ final class PeerInput implements MessageReceiver {
         return switch (message.type()) {
             case PROP ->
                     clock.monotonicNanos() - receivedNanos < PROPOSAL_WAIT_NANOS_MAX
-                            && !wal.isBehind();
+                            && !wal.isBehind()
+                            && backlog.admitsProposal(message);
             // Even an empty append needs a response from the log writer. raft repeats appends.
-            case APP -> !wal.isBehind();
+            case APP -> !wal.isBehind() && backlog.admitsAppend(message);
             case PRE_VOTE, VOTE -> endedLeader.mayConsider(message);
             default -> true;
         };

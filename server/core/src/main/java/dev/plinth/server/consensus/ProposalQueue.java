@@ -16,8 +16,8 @@ import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.BooleanSupplier;
 
 /**
- * Proposals waiting to enter the log. While there is no leader or leadership is being transferred,
- * they wait here until raft accepts them or they time out.
+ * Proposals waiting to enter the log. While there is no leader, leadership is being transferred or
+ * the {@link Backlog} is full, they wait here until raft accepts them or they time out.
  *
  * <p>A proposal whose caller has already received an error must never enter the log. The caller may
  * have written something else since, and the old value would overwrite it. So we check each
@@ -29,12 +29,6 @@ final class ProposalQueue {
     private static final int PROPOSALS_MAX = 1 << 14;
     private static final int APPEND_ENTRIES_MAX = 4096;
     private static final long APPEND_BYTES_MAX = 4L << 20;
-
-    /**
-     * New proposals are refused while the waiting ones take an eighth of the heap or more. If the
-     * disk of a sole member hangs, they stay here after their callers have timed out.
-     */
-    private static final int HEAP_PARTS = 8;
 
     private final WaitRegistry waiters;
     private final BooleanSupplier isRemoved;
@@ -52,11 +46,9 @@ final class ProposalQueue {
      * Creates an empty queue.
      *
      * @param isRemoved whether this member was removed from the cluster
+     * @param waitingBytesMax new proposals are refused while the waiting ones take this much. If
+     *     the disk of a sole member hangs, they stay here after their callers have timed out
      */
-    ProposalQueue(WaitRegistry waiters, BooleanSupplier isRemoved, Clock clock) {
-        this(waiters, isRemoved, clock, Runtime.getRuntime().maxMemory() / HEAP_PARTS);
-    }
-
     ProposalQueue(
             WaitRegistry waiters, BooleanSupplier isRemoved, Clock clock, long waitingBytesMax) {
         this.waiters = waiters;
@@ -75,6 +67,11 @@ final class ProposalQueue {
         }
         waitingBytes.addAndGet(proposal.entryLength());
         return true;
+    }
+
+    /** Size of the waiting proposals. Any thread. */
+    long bytes() {
+        return waitingBytes.get();
     }
 
     /** Number of waiting proposals. */
@@ -99,7 +96,7 @@ final class ProposalQueue {
      * Passes the waiting proposals, up to a limit, to raft as a single append. Returns how many
      * have left the queue, including those that were too late.
      */
-    int append(RawNode node) {
+    int append(RawNode node, long roomBytes) {
         if (queue.isEmpty() || !node.takesProposals()) {
             return 0;
         }
@@ -107,7 +104,8 @@ final class ProposalQueue {
         long bytes = 0;
         long takenBytes = 0;
         int taken = 0;
-        while (entries.size() < APPEND_ENTRIES_MAX && bytes < APPEND_BYTES_MAX) {
+        while (entries.size() < APPEND_ENTRIES_MAX
+                && bytes < Math.min(roomBytes, APPEND_BYTES_MAX)) {
             Proposal proposal = queue.poll();
             if (proposal == null) {
                 break;

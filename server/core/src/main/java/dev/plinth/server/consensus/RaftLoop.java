@@ -48,6 +48,7 @@ public final class RaftLoop implements Agent {
             RaftInbox inbox,
             PeerInput peers,
             ProposalQueue proposals,
+            Backlog backlog,
             MemberChanges changes,
             ReadIndexer reads) {}
 
@@ -58,6 +59,7 @@ public final class RaftLoop implements Agent {
     private final RaftInbox inbox;
     private final PeerInput peers;
     private final ProposalQueue proposals;
+    private final Backlog backlog;
     private final MemberChanges changes;
     private final ReadIndexer reads;
     private final RaftOutput output;
@@ -99,6 +101,7 @@ public final class RaftLoop implements Agent {
         this.inbox = input.inbox();
         this.peers = input.peers();
         this.proposals = input.proposals();
+        this.backlog = input.backlog();
         this.changes = input.changes();
         this.reads = input.reads();
         this.output = output;
@@ -284,6 +287,7 @@ public final class RaftLoop implements Agent {
             }
             done += 1 + inbox.runAll();
         }
+        backlog.turnEnded();
         return done;
     }
 
@@ -312,7 +316,7 @@ public final class RaftLoop implements Agent {
         if (delay > 0 || wal.isBehind()) {
             return 0;
         }
-        int taken = proposals.append(node);
+        int taken = proposals.append(node, backlog.room());
         if (isPaced && node.lastIndex() > last) {
             pacer.appended(node.lastIndex(), now);
         }

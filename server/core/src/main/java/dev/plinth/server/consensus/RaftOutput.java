@@ -15,6 +15,7 @@ final class RaftOutput {
     private static final int APPLY_HERE_MAX = 64;
 
     private final WalWriter wal;
+    private final Backlog backlog;
     private final ApplyLoop apply;
     private final StatusPublisher publisher;
     private final LateHeartbeats heartbeats;
@@ -34,11 +35,13 @@ final class RaftOutput {
 
     RaftOutput(
             WalWriter wal,
+            Backlog backlog,
             ApplyLoop apply,
             StatusPublisher publisher,
             LateHeartbeats heartbeats,
             Clock clock) {
         this.wal = wal;
+        this.backlog = backlog;
         this.apply = apply;
         this.publisher = publisher;
         this.heartbeats = heartbeats;
@@ -54,6 +57,7 @@ final class RaftOutput {
             switch (message.type()) {
                 case STORAGE_APPEND -> {
                     wal.append(message);
+                    backlog.appended(message);
                     hasAppended |= urgency.isUrgent(message) || !policy.collectsWork;
                     hasDeferred = !hasAppended;
                 }

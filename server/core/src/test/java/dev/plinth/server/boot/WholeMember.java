@@ -6,6 +6,7 @@ import dev.plinth.mvcc.backend.BackendOptions;
 import dev.plinth.mvcc.lease.Lessor;
 import dev.plinth.server.agent.Agent;
 import dev.plinth.server.agent.RaftTurns;
+import dev.plinth.server.agent.RaftWaker;
 import dev.plinth.server.agent.SharedAgent;
 import dev.plinth.server.agent.Timers;
 import dev.plinth.server.api.OwnLeases;
@@ -123,13 +124,15 @@ public final class WholeMember {
      * @param flushOperations number of changes after which they are written to the database's pages
      * @param checkpointNanos longest time between two checkpoints of the database
      * @param checkpointBytes bytes of changes that trigger an earlier checkpoint
+     * @param heapBytes the size of the heap, from which the limits for entries in memory follow
      */
     public record Limits(
             long segmentBytes,
             int logBufferBytes,
             int flushOperations,
             long checkpointNanos,
-            long checkpointBytes) {
+            long checkpointBytes,
+            long heapBytes) {
         /** Small files; otherwise the values of a server. */
         public static final Limits USUAL =
                 new Limits(
@@ -137,7 +140,8 @@ public final class WholeMember {
                         32 << 10,
                         BackendOptions.DEFAULT.flushOperations(),
                         BackendOptions.DEFAULT.checkpointIntervalNanos(),
-                        BackendOptions.DEFAULT.checkpointBytes());
+                        BackendOptions.DEFAULT.checkpointBytes(),
+                        1 << 30);
     }
 
     private static final long MILLI = 1_000_000L;
@@ -154,6 +158,7 @@ public final class WholeMember {
     private final LeaseCalls leases;
     private final ClusterCalls cluster;
     private final Map<Loop, Agent> agents = new EnumMap<>(Loop.class);
+    private Runnable afterBatch = () -> {};
 
     private WholeMember(
             ThreadRules rules,
@@ -284,6 +289,7 @@ public final class WholeMember {
                         new dev.plinth.server.boot.Surroundings(
                                 config, dir, around.disk(), clock, metrics, around.log()),
                         engine,
+                        around.limits().heapBytes(),
                         around.random(),
                         new Passwords(4, new SecureRandom(), Runnable::run),
                         around.background(),
@@ -373,10 +379,47 @@ public final class WholeMember {
         raft.wakeWith(wakeRaft);
         consensus.connect(
                 transport,
-                new RaftTurns(raft, wakeRaft, List.of(socket)),
+                withBatchHook(new RaftTurns(raft, wakeRaft, List.of(socket))),
                 () -> waker.accept(Loop.WAL),
                 () -> waker.accept(Loop.APPLY));
         consensus.begin();
+    }
+
+    /** Sets what runs on the apply loop after each batch of a cluster, while it holds no lock. */
+    public void afterEachBatch(Runnable action) {
+        afterBatch = action;
+    }
+
+    private RaftWaker withBatchHook(RaftWaker turns) {
+        return new RaftWaker() {
+            @Override
+            public void wake() {
+                turns.wake();
+            }
+
+            @Override
+            public void runSoon() {
+                turns.runSoon();
+            }
+
+            @Override
+            public void runNow() {
+                if (rules.isOn(Loop.APPLY)) {
+                    afterBatch.run();
+                }
+                turns.runNow();
+            }
+        };
+    }
+
+    /** Size of the log entries in memory. */
+    public long logMemoryBytes() {
+        return consensus.logMemoryBytes();
+    }
+
+    /** Size of the proposals that wait to enter the log. */
+    public long waitingProposalBytes() {
+        return consensus.waitingProposalBytes();
     }
 
     public Agent agent(Loop loop) {

@@ -36,6 +36,8 @@ import org.jspecify.annotations.Nullable;
 final class OneMember implements AutoCloseable {
     static final long TICK_NANOS = 100_000_000L;
     static final long TIMEOUT_NANOS = 7_000_000_000L;
+    static final long WAITING_BYTES = 1 << 30;
+    static final long BACKLOG_BYTES = 32 << 20;
     static final long CATCH_UP_BYTES = 1 << 20;
 
     /** A proposal and its outcome. */
@@ -178,6 +180,8 @@ final class OneMember implements AutoCloseable {
                                     TIMEOUT_NANOS,
                                     "3.7.1",
                                     drivesWorkers,
+                                    WAITING_BYTES,
+                                    BACKLOG_BYTES,
                                     new SnapshotKeeper.Settings(localId, 10, 5, CATCH_UP_BYTES)),
                             new Consensus.Recovered(
                                     0, 0, log.durableState(), log.durableEntries(), peers),

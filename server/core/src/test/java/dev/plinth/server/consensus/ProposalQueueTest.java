@@ -57,7 +57,7 @@ final class ProposalQueueTest {
     void proposalsInTheLogMakeRoom() throws RaftException {
         RawNode leader = leader();
         fill();
-        assertThat(queue.append(leader)).isEqualTo(2);
+        assertThat(queue.append(leader, Long.MAX_VALUE)).isEqualTo(2);
         fill();
     }
 

@@ -8,6 +8,7 @@ import java.io.IOException;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.TreeMap;
+import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -43,6 +44,13 @@ final class LogRecord {
         return found == null ? null : found.entry;
     }
 
+    /** The entries between two indexes, without these. */
+    List<Entry> between(long after, long before) {
+        return kept.subMap(after, false, Math.max(after, before), false).values().stream()
+                .map(found -> found.entry)
+                .toList();
+    }
+
     /** Whether the entry, or a snapshot that covers it, would survive a power loss now. */
     boolean isDurable(Entry entry) {
         if (entry.index() <= durableSnapshot) {
@@ -66,10 +74,11 @@ final class LogRecord {
     }
 
     /** Wraps the member's log to record what is written and synced. */
-    EntryLog view(EntryLog log, Runnable beforeSync) {
+    EntryLog view(EntryLog log, Consumer<List<Entry>> beforeAppend, Runnable beforeSync) {
         return new EntryLog() {
             @Override
             public void append(List<Entry> entries) throws IOException {
+                beforeAppend.accept(entries);
                 log.append(entries);
                 kept.tailMap(entries.getFirst().index(), true).clear();
                 for (Entry entry : entries) {

@@ -74,6 +74,9 @@ final class Nemesis {
         if (faults.hang()) {
             kinds.add(this::hang);
         }
+        if (faults.slowApply()) {
+            kinds.add(this::slowApply);
+        }
         if (faults.diskError()) {
             kinds.add(this::diskError);
         }
@@ -251,6 +254,17 @@ final class Nemesis {
     private void pause(SimulatedMember victim, long nanos) {
         time.tell(() -> "member %d: paused for %.3f s".formatted(victim.index(), nanos / 1e9));
         victim.pause(nanos);
+    }
+
+    /** Makes an apply loop slower than the log, or just slow enough that it is never idle. */
+    private void slowApply() {
+        SimulatedMember victim = victim();
+        long batchNanos = random.nextLong(4 * options.pauseNanos());
+        long entryNanos = random.nextBoolean() ? 0 : random.nextLong(4 * options.pauseNanos());
+        long nanos = random.nextLong(8 * SimulationOptions.SECOND);
+        time.tell(() ->
+                "member %d: applies slowly for %.3f s".formatted(victim.index(), nanos / 1e9));
+        victim.slowDownApply(entries -> batchNanos + entries * entryNanos, nanos);
     }
 
     private void hang() {

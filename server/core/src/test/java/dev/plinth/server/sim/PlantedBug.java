@@ -141,6 +141,17 @@ enum PlantedBug {
                     "expectsLeader",
                     readAs("lastLeaderLossNanos", Long.MIN_VALUE))),
 
+    /** The apply loop trims the log in memory only when it has nothing else to do. */
+    BUSY_APPLY_LOOP_NEVER_TRIMS(
+            in(
+                    "dev.plinth.server.consensus.ApplyLoop",
+                    "applyQueued",
+                    returning("size", Integer.MAX_VALUE))),
+
+    /** A member accepts entries however many bytes of them it has not applied yet. */
+    BACKLOG_UNBOUNDED(
+            in("dev.plinth.server.consensus.Backlog", "appended", atStart(CodeBuilder::return_))),
+
     /** A removed leader disconnects and exits before the others know of the removal. */
     REMOVED_LEADER_LEAVES_AT_ONCE(
             in(

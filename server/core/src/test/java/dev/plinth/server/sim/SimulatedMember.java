@@ -22,6 +22,7 @@ import java.util.EnumMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
+import java.util.function.LongUnaryOperator;
 import java.util.random.RandomGenerator;
 import org.jspecify.annotations.Nullable;
 
@@ -109,6 +110,11 @@ final class SimulatedMember implements SimulatedNetwork.Slot {
 
     private long hangNanos;
     private boolean isHanging;
+    private int blockedLoops;
+    private long slowUntil;
+    private LongUnaryOperator batchNanos = _ -> 0;
+    private long batchEnd;
+    private @Nullable MemoryCheck memory;
     private boolean isErrorExpected;
     private End endWithinCall = End.POWER_LOSS;
     private long seenApplied;
@@ -345,6 +351,16 @@ final class SimulatedMember implements SimulatedNetwork.Slot {
         hangNanos = nanos;
     }
 
+    /**
+     * Slows down the apply loop for a while.
+     *
+     * @param nanosOfEntries how long a batch with so many entries takes
+     */
+    void slowDownApply(LongUnaryOperator nanosOfEntries, long nanos) {
+        batchNanos = nanosOfEntries;
+        slowUntil = time.now() + nanos;
+    }
+
     /** The disk, to inject errors. From now on, an injected error may end the member. */
     SimulatedDisk faultyDisk() {
         isErrorExpected = true;
@@ -360,6 +376,7 @@ final class SimulatedMember implements SimulatedNetwork.Slot {
     /** Cancels all planned faults. */
     void heal() {
         disk.faults().forgetPlans();
+        slowUntil = 0;
         hangNanos = 0;
         for (Loop loop : Loop.values()) {
             if (member != null) {
@@ -396,6 +413,9 @@ final class SimulatedMember implements SimulatedNetwork.Slot {
         committed.quorums().has(memberId, record);
         network[0].assign(index, memberId);
         seenApplied = started.backend().consistentIndex();
+        batchEnd = seenApplied;
+        memory = new MemoryCheck(index, started, record, options);
+        started.afterEachBatch(() -> afterBatch(ownLife));
         time.tell(() ->
                 "member %d: started, applied %d, revision %d"
                         .formatted(index, seenApplied, started.store().currentRevision()));
@@ -420,7 +440,9 @@ final class SimulatedMember implements SimulatedNetwork.Slot {
                 random,
                 QuietLog.create(),
                 task -> time.after(random.nextLong(1_000_000), () -> call(ownLife, task::run)),
-                log -> logChange.of(record.view(log, () -> beforeSync(ownLife))),
+                log ->
+                        logChange.of(
+                                record.view(log, this::beforeAppend, () -> beforeSync(ownLife))),
                 options.limits(),
                 () -> time.after(0, () -> leave(ownLife)),
                 (receiver, states, sink) -> network[0].connect(index, receiver, states, sink));
@@ -429,6 +451,34 @@ final class SimulatedMember implements SimulatedNetwork.Slot {
     private void leave(int ownLife) {
         if (ownLife == life && member != null) {
             retire();
+        }
+    }
+
+    private void beforeAppend(List<Entry> entries) {
+        Objects.requireNonNull(memory).appending(entries);
+    }
+
+    private void afterBatch(int ownLife) {
+        long entries = up().member().appliedIndex() - batchEnd;
+        batchEnd += entries;
+        if (time.now() < slowUntil) {
+            block(ownLife, Math.min(slowUntil, time.now() + batchNanos.applyAsLong(entries)));
+        }
+    }
+
+    /** Holds the current loop in the middle of its turn, while everything else goes on. */
+    private void block(int ownLife, long until) {
+        blockedLoops++;
+        try {
+            time.passUntil(until);
+            while (life == ownLife && time.now() < pausedUntil) {
+                time.passUntil(pausedUntil);
+            }
+        } finally {
+            blockedLoops--;
+        }
+        if (life != ownLife || member == null) {
+            throw new EndedException();
         }
     }
 
@@ -441,12 +491,9 @@ final class SimulatedMember implements SimulatedNetwork.Slot {
         isHanging = true;
         time.tell(() -> "member %d: a sync hangs until %.3f".formatted(index, until / 1e9));
         try {
-            time.passUntil(until);
+            block(ownLife, until);
         } finally {
             isHanging = false;
-        }
-        if (life != ownLife || member == null) {
-            throw new EndedException();
         }
         time.tell(() -> "member " + index + ": the sync goes on");
     }
@@ -458,13 +505,17 @@ final class SimulatedMember implements SimulatedNetwork.Slot {
             return;
         }
         time.tell(() -> "member %d: %s".formatted(index, end));
-        if (end == End.STOP && !isHanging && time.now() >= pausedUntil) {
-            run(life, present::stop);
-            if (member == null) {
-                return;
-            }
+        if (end == End.STOP && (blockedLoops > 0 || time.now() < pausedUntil)) {
+            // It does not get to its shutdown.
+            ended(End.KILL);
+            return;
         }
-        ended(end);
+        if (end == End.STOP) {
+            run(life, present::stop);
+        }
+        if (member != null) {
+            ended(end);
+        }
     }
 
     private void ended(End end) {

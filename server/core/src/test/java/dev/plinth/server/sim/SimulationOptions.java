@@ -75,7 +75,8 @@ record SimulationOptions(
             boolean pause,
             boolean hang,
             boolean diskError,
-            boolean refusal) {}
+            boolean refusal,
+            boolean slowApply) {}
 
     /** Draws the options of a seed. */
     static SimulationOptions draw(long seed) {
@@ -113,6 +114,7 @@ record SimulationOptions(
                         !isCalm && random.nextInt(2) == 0,
                         !isCalm && random.nextInt(3) == 0,
                         !isCalm && random.nextInt(2) == 0,
+                        !isCalm && random.nextInt(2) == 0,
                         !isCalm && random.nextInt(2) == 0),
                 random.nextInt(3) == 0);
     }
@@ -123,7 +125,8 @@ record SimulationOptions(
                 (2 + random.nextInt(6)) * BLOCK,
                 random.nextInt(3) == 0 ? 10_000 : 1 + random.nextInt(50),
                 (100 + random.nextInt(3000)) * MILLI,
-                random.nextInt(2) == 0 ? 64L << 20 : 1_000 + random.nextInt(20_000));
+                random.nextInt(2) == 0 ? 64L << 20 : 1_000 + random.nextInt(20_000),
+                random.nextInt(3) == 0 ? 1 << 30 : 16_000 + random.nextInt(64_000));
     }
 
     /**

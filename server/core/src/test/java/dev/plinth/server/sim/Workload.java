@@ -48,6 +48,11 @@ final class Workload {
         return keys;
     }
 
+    /** No request takes more in the log. */
+    static long entryBytesMax() {
+        return 3L * VALUE_BYTES_MAX;
+    }
+
     static ByteString register(int number) {
         return REGISTER_KEYS[number];
     }

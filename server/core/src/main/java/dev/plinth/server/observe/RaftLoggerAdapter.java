@@ -1,7 +1,6 @@
-package dev.plinth.server.consensus;
+package dev.plinth.server.observe;
 
 import dev.plinth.raft.RaftLogger;
-import dev.plinth.server.observe.Log;
 
 /** Writes raft's log lines to the server log, under the same name as etcd. */
 public record RaftLoggerAdapter(Log log) implements RaftLogger {

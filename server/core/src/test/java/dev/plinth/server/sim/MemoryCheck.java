@@ -1,0 +1,74 @@
+package dev.plinth.server.sim;
+
+import dev.plinth.raft.Entry;
+import dev.plinth.server.boot.WholeMember;
+import java.util.List;
+
+/** Checks the bytes that one process of a member holds against its limits. */
+final class MemoryCheck {
+    /**
+     * The waiting proposals and the entries that are not applied each get this part of the heap.
+     */
+    private static final int HEAP_PARTS = 8;
+
+    /** Own proposals, forwarded ones and the current append may each exceed a limit by an entry. */
+    private static final int EXCESS_ENTRIES = 3;
+
+    /**
+     * Beyond the limit for slow followers, the log holds the backlog and what was applied since the
+     * last trim, and that trim had to keep the backlog and what raft had not confirmed yet.
+     */
+    private static final int BACKLOGS_IN_LOG = 4;
+
+    private final int index;
+    private final WholeMember member;
+    private final LogRecord record;
+    private final SimulationOptions options;
+    private final long limitBytes;
+
+    /** A start reads the whole log since the last snapshot. */
+    private final long foundBytes;
+
+    private long largestBacklogBytes;
+
+    MemoryCheck(int index, WholeMember member, LogRecord record, SimulationOptions options) {
+        this.index = index;
+        this.member = member;
+        this.record = record;
+        this.options = options;
+        this.limitBytes =
+                options.limits().heapBytes() / HEAP_PARTS
+                        + EXCESS_ENTRIES * Workload.entryBytesMax();
+        this.foundBytes = member.logMemoryBytes();
+        this.largestBacklogBytes = foundBytes;
+    }
+
+    /** Call this before entries are appended to the log. */
+    void appending(List<Entry> entries) {
+        List<Entry> backlog =
+                record.between(member.member().appliedIndex(), entries.getFirst().index());
+        long dataBytes = backlog.stream().mapToLong(Entry::dataLength).sum();
+        require("entries that are not applied", dataBytes, limitBytes + foundBytes);
+        largestBacklogBytes = Math.max(largestBacklogBytes, sizeOf(backlog) + sizeOf(entries));
+
+        long catchUpBytes = options.catchUpBytes() * 9L / 8;
+        require(
+                "log entries",
+                member.logMemoryBytes(),
+                catchUpBytes + BACKLOGS_IN_LOG * largestBacklogBytes);
+        require("waiting proposals", member.waitingProposalBytes(), limitBytes);
+    }
+
+    private static long sizeOf(List<Entry> entries) {
+        return entries.stream().mapToLong(Entry::encodedSize).sum();
+    }
+
+    private void require(String what, long bytes, long bytesMax) {
+        if (bytes > bytesMax) {
+            throw new Violation(
+                    "memory",
+                    "member %d holds %d bytes of %s, more than %d"
+                            .formatted(index, bytes, what, bytesMax));
+        }
+    }
+}
