@@ -308,6 +308,10 @@ public final class Applier {
     }
 
     private ApplyResult txn(TxnRequest request) throws RefusedException {
+        if (TxnRanges.hasAny(request)) {
+            // It may take long, and the responses to earlier entries must not wait for it.
+            waiters.release();
+        }
         checkNotCorrupt();
         long charge = BackendQuota.charge(request);
         // Without puts, a transaction can only free space.

@@ -440,7 +440,7 @@ public final class Consensus implements AutoCloseable {
     public void connect(
             PeerTransport sender, RaftWaker wakeRaft, Runnable wakeWal, Runnable wakeApply) {
         transport = sender;
-        raft.connect(transport, wakeRaft, member::expire);
+        raft.connect(transport, wakeRaft, this::expire);
         wal.connect(raft::step, transport::send, apply::install, wakeWal);
         apply.connect(raft, wakeApply);
     }
@@ -461,10 +461,12 @@ public final class Consensus implements AutoCloseable {
     }
 
     /**
-     * Fails requests that have waited too long. The raft loop does the same with each tick, but on
-     * a member that is alone it also writes the log and may be waiting for the disk. Any thread.
+     * Sends held responses, and fails requests that have waited too long. The raft loop does the
+     * same with each tick, but on a member that is alone it also writes the log and may be waiting
+     * for the disk. Any thread.
      */
     public void expire(long nowNanos) {
+        responses.releaseFromOutside();
         member.expire(nowNanos);
     }
 

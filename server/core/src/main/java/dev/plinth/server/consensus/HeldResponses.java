@@ -2,8 +2,8 @@ package dev.plinth.server.consensus;
 
 import dev.plinth.server.apply.Waiters;
 import dev.plinth.server.member.ApplyResult;
-import java.util.ArrayList;
-import java.util.List;
+import java.util.concurrent.atomic.AtomicReferenceArray;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Collects the results of a batch of entries, and completes their waiters in groups. If each
@@ -11,7 +11,9 @@ import java.util.List;
  * transaction.
  *
  * <p>A waiter stays registered while its result is held, so its deadline and a shutdown still reach
- * it. Only for the apply loop, which calls {@link #release} at the end of each batch.
+ * it. Only for the apply loop, which calls {@link #release} at the end of each batch and before an
+ * entry that may be slow. For entries that are slow unexpectedly, there is {@link
+ * #releaseFromOutside}.
  */
 final class HeldResponses implements Waiters {
     static final int GROUP_MAX = 64;
@@ -21,7 +23,12 @@ final class HeldResponses implements Waiters {
 
     private final Waiters waiters;
     private final long[] ids = new long[GROUP_MAX];
-    private final List<ApplyResult> results = new ArrayList<>(GROUP_MAX);
+
+    /** Whoever takes a result out of its slot completes the waiter. */
+    private final AtomicReferenceArray<@Nullable ApplyResult> results =
+            new AtomicReferenceArray<>(GROUP_MAX);
+
+    private int count;
     private long firstStartNanos;
 
     HeldResponses(Waiters waiters) {
@@ -41,21 +48,36 @@ final class HeldResponses implements Waiters {
 
     @Override
     public void completeSoon(long requestId, ApplyResult result, long startNanos) {
-        if (results.isEmpty()) {
+        if (count == 0) {
             firstStartNanos = startNanos;
         }
-        ids[results.size()] = requestId;
-        results.add(result);
-        if (results.size() == GROUP_MAX || startNanos - firstStartNanos >= HOLD_NANOS_MAX) {
+        ids[count] = requestId;
+        results.setRelease(count++, result);
+        if (count == GROUP_MAX || startNanos - firstStartNanos >= HOLD_NANOS_MAX) {
             release();
         }
     }
 
     @Override
     public void release() {
-        for (int i = 0; i < results.size(); i++) {
-            waiters.complete(ids[i], results.get(i));
+        for (int i = 0; i < count; i++) {
+            ApplyResult result = results.getAndSet(i, null);
+            if (result != null) {
+                waiters.complete(ids[i], result);
+            }
         }
-        results.clear();
+        count = 0;
+    }
+
+    /** Completes the held waiters while the apply loop is busy with a later entry. Any thread. */
+    void releaseFromOutside() {
+        for (int i = 0; i < GROUP_MAX; i++) {
+            ApplyResult result = results.get(i);
+            long id = ids[i];
+            // Each entry has its own result. If that is still there, the id belongs to it.
+            if (result != null && results.compareAndSet(i, result, null)) {
+                waiters.complete(id, result);
+            }
+        }
     }
 }

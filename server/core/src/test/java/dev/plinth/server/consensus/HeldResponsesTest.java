@@ -61,6 +61,17 @@ class HeldResponsesTest {
         assertThat(completed).containsExactly(1L, 2L);
     }
 
+    @Test
+    void resultsReleasedFromOutsideDoNotGoOutAgain() {
+        hold(1, 0);
+        responses.releaseFromOutside();
+        assertThat(completed).containsExactly(1L);
+        hold(2, 0);
+        responses.release();
+        responses.releaseFromOutside();
+        assertThat(completed).containsExactly(1L, 2L);
+    }
+
     private void hold(long id, long startNanos) {
         responses.completeSoon(id, resultOf(id), startNanos);
     }
