@@ -38,7 +38,7 @@ final class MemoryCheck {
         this.options = options;
         this.limitBytes =
                 options.limits().heapBytes() / HEAP_PARTS
-                        + EXCESS_ENTRIES * Workload.entryBytesMax();
+                        + EXCESS_ENTRIES * Workload.entryBytesMax(options);
         this.foundBytes = member.logMemoryBytes();
         this.largestBacklogBytes = foundBytes;
     }

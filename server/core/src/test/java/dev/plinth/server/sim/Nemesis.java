@@ -4,9 +4,12 @@ import dev.plinth.raft.MessageType;
 import dev.plinth.server.sim.SimulatedMember.End;
 import dev.plinth.walio.io.Errno;
 import dev.plinth.walio.io.sim.CallKind;
+import dev.plinth.walio.io.sim.DiskFaults;
 import dev.plinth.walio.io.sim.SimulatedDisk;
+import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.function.Predicate;
 import java.util.random.RandomGenerator;
 
 /** Injects random faults and repairs them later, until it is stopped. */
@@ -42,15 +45,21 @@ final class Nemesis {
     private final RandomGenerator random;
     private final SimulatedMember[] members;
     private final SimulatedNetwork network;
+    private final Runnable flood;
     private final List<Runnable> kinds = new ArrayList<>();
     private boolean isOver;
     private int done;
 
+    /**
+     * @param flood sends many writes without waiting for their responses
+     */
     Nemesis(
             Timeline time,
             SimulationOptions options,
             SimulatedMember[] members,
-            SimulatedNetwork network) {
+            SimulatedNetwork network,
+            Runnable flood) {
+        this.flood = flood;
         this.time = time;
         this.options = options;
         this.random = SimulationOptions.generator(options.seed(), 2);
@@ -67,6 +76,7 @@ final class Nemesis {
         }
         if (faults.refusal()) {
             kinds.add(this::refuse);
+            kinds.add(this::refuse);
         }
         if (faults.pause()) {
             kinds.add(this::pause);
@@ -79,6 +89,7 @@ final class Nemesis {
         }
         if (faults.diskError()) {
             kinds.add(this::diskError);
+            kinds.add(this::failCheckpointTwice);
         }
     }
 
@@ -117,7 +128,11 @@ final class Nemesis {
     }
 
     private SimulatedMember victim() {
-        if (random.nextInt(2) == 0) {
+        return victim(/* leaderPercent= */ 50);
+    }
+
+    private SimulatedMember victim(int leaderPercent) {
+        if (random.nextInt(100) < leaderPercent) {
             for (SimulatedMember member : members) {
                 if (member.isLeader()) {
                     return member;
@@ -152,8 +167,12 @@ final class Nemesis {
     /** Restarts a member after a while, also when it ends again later. */
     private void restartLater(SimulatedMember victim) {
         int most = random.nextInt(4) == 0 ? LONG_ABSENCE : ABSENCE;
+        restartWithin(victim, most * options.electionNanos());
+    }
+
+    private void restartWithin(SimulatedMember victim, long nanos) {
         time.after(
-                random.nextLong(most * options.electionNanos()),
+                random.nextLong(nanos),
                 () -> {
                     if (!isOver && !victim.isUp()) {
                         victim.start();
@@ -212,7 +231,7 @@ final class Nemesis {
      * others may stay, and some of the others may not be affected.
      */
     private void refuse() {
-        int victim = victim().index();
+        int victim = victim(/* leaderPercent= */ 90).index();
         boolean isOneWay = random.nextInt(3) == 0;
         boolean isForAll = random.nextInt(4) != 0;
         long nanos =
@@ -265,6 +284,7 @@ final class Nemesis {
         time.tell(() ->
                 "member %d: applies slowly for %.3f s".formatted(victim.index(), nanos / 1e9));
         victim.slowDownApply(entries -> batchNanos + entries * entryNanos, nanos);
+        flood.run();
     }
 
     private void hang() {
@@ -284,6 +304,30 @@ final class Nemesis {
                         restartLater(victim);
                     }
                 });
+    }
+
+    /**
+     * Fails a sync of the database, and cuts the power during one of the next process's first ones.
+     * Until then, that process sees pages that the disk has lost. Random calls seldom hit this,
+     * because nearly all syncs are the log's.
+     */
+    private void failCheckpointTwice() {
+        SimulatedMember victim = victim();
+        if (!victim.isUp()) {
+            return;
+        }
+        time.tell(() -> "member " + victim.index() + ": a sync of the database will fail");
+        Predicate<Path> isDatabase = path -> path.endsWith("db");
+        // A checkpoint syncs its pages, then its meta page.
+        victim.faultyDisk().faults().fail(CallKind.SYNC, isDatabase, 2, Errno.EIO);
+        victim.onEnd(() -> {
+            if (!isOver) {
+                DiskFaults next = victim.faultyDisk().faults();
+                next.stall(CallKind.SYNC, isDatabase, 1 + random.nextInt(2), next::losePower);
+                restartWithin(victim, options.electionNanos() / 10);
+            }
+        });
+        victim.call(victim.life(), () -> victim.up().backend().forceCommit());
     }
 
     private void diskError() {

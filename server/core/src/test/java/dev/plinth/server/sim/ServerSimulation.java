@@ -93,7 +93,7 @@ final class ServerSimulation {
         for (int i = 0; i < options.watchers(); i++) {
             watchers.add(new SimulatedWatcher(i, time, options, members, history));
         }
-        this.nemesis = new Nemesis(time, options, members, network);
+        this.nemesis = new Nemesis(time, options, members, network, clients.getFirst()::flood);
         this.operator = new Operator(time, options, members, committed.quorums());
     }
 

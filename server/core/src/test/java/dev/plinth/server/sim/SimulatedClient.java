@@ -38,6 +38,7 @@ import org.jspecify.annotations.Nullable;
  */
 final class SimulatedClient {
     private static final long ON_THE_WAY_NANOS = 400_000;
+    private static final int FLOOD_PUTS = 50;
 
     private final int number;
     private final Timeline time;
@@ -85,6 +86,22 @@ final class SimulatedClient {
     /** Sends no request after the current one. */
     void stop() {
         isStopped = true;
+    }
+
+    /** Sends large puts to one member at a fixed rate, whether it responds or not. */
+    void flood() {
+        SimulatedMember asked = SimulatedMember.any(members, random);
+        for (int i = 0; i < FLOOD_PUTS; i++) {
+            time.after(
+                    i * options.pauseNanos(),
+                    () -> {
+                        if (!isStopped && asked.isUp()) {
+                            Operation put = workload.largePut(number, random, time.now());
+                            history.began(put);
+                            asked.call(asked.life(), () -> execute(put, asked));
+                        }
+                    });
+        }
     }
 
     boolean isIdle() {

@@ -31,6 +31,7 @@ import java.util.random.RandomGeneratorFactory;
  * @param operatorPauseNanos mean time between two actions of the operator
  * @param faults which kinds of faults happen
  * @param renewsLikeEtcd whether a deposed leader renews leases for as long as an etcd can
+ * @param longKeyBytes length of the prefix that two of the keys have in common; 0 if all are short
  */
 record SimulationOptions(
         long seed,
@@ -57,7 +58,8 @@ record SimulationOptions(
         long faultPauseNanos,
         long operatorPauseNanos,
         Faults faults,
-        boolean renewsLikeEtcd) {
+        boolean renewsLikeEtcd,
+        int longKeyBytes) {
     static final long MICRO = 1_000L;
     static final long MILLI = 1_000_000L;
     static final long SECOND = 1_000_000_000L;
@@ -116,7 +118,8 @@ record SimulationOptions(
                         !isCalm && random.nextInt(2) == 0,
                         !isCalm && random.nextInt(2) == 0,
                         !isCalm && random.nextInt(2) == 0),
-                random.nextInt(3) == 0);
+                random.nextBoolean(),
+                random.nextInt(6) == 0 ? 1 << (8 + random.nextInt(7)) : 0);
     }
 
     private static Limits limits(RandomGenerator random) {

@@ -25,6 +25,7 @@ import org.jspecify.annotations.Nullable;
 final class Workload {
     private static final int REGISTERS = 3;
     private static final int RENEWALS_PER_LEASE = 50;
+    private static final long KEYS_PER_REQUEST_MAX = 6;
     private static final int VALUE_BYTES_MAX = 600;
 
     private static final ByteString[] REGISTER_KEYS = keys("r%d", REGISTERS);
@@ -37,6 +38,11 @@ final class Workload {
 
     Workload(SimulationOptions options, History history) {
         this.keys = keys("k%02d", options.keys());
+        if (options.longKeyBytes() > 0) {
+            String prefix = "k00" + ".".repeat(options.longKeyBytes());
+            keys[0] = ByteString.copyFromUtf8(prefix + 0);
+            keys[1] = ByteString.copyFromUtf8(prefix + 1);
+        }
         this.history = history;
     }
 
@@ -49,8 +55,8 @@ final class Workload {
     }
 
     /** No request takes more in the log. */
-    static long entryBytesMax() {
-        return 3L * VALUE_BYTES_MAX;
+    static long entryBytesMax(SimulationOptions options) {
+        return 3L * VALUE_BYTES_MAX + KEYS_PER_REQUEST_MAX * options.longKeyBytes();
     }
 
     static ByteString register(int number) {
@@ -106,6 +112,16 @@ final class Workload {
             return new Operation(client, Kind.COMPACT, compaction(random), now);
         }
         return lease(client, random, now);
+    }
+
+    Operation largePut(int client, RandomGenerator random, long now) {
+        String text = "v" + ++values + ".".repeat(VALUE_BYTES_MAX);
+        Message put =
+                PutRequest.newBuilder()
+                        .setKey(key(random))
+                        .setValue(ByteString.copyFromUtf8(text))
+                        .build();
+        return new Operation(client, Kind.PUT, put, now);
     }
 
     /** Retries a failed request. A put gets a new value, to tell the two apart. */

@@ -65,8 +65,13 @@ public final class DiskFaults {
      * Runs an action just before the nth call of a kind takes effect, without holding the disk's
      * locks. A test can use this to stall a sync or to advance a simulated clock.
      */
-    public synchronized void stall(CallKind kind, int nth, Runnable action) {
-        rules.add(new Rule(kind, path -> true, nth, null, action));
+    public void stall(CallKind kind, int nth, Runnable action) {
+        stall(kind, path -> true, nth, action);
+    }
+
+    /** Runs an action just before the nth call of a kind on certain paths takes effect. */
+    public synchronized void stall(CallKind kind, Predicate<Path> paths, int nth, Runnable action) {
+        rules.add(new Rule(kind, paths, nth, null, action));
     }
 
     /**
