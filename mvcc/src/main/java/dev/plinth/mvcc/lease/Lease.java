@@ -21,6 +21,9 @@ final class Lease {
     /** Remaining lifetime according to the last checkpoint; 0 means the full lifetime. */
     long remainingTtlSeconds;
 
+    /** When the primary asked for a checkpoint that is not applied yet; {@link #NEVER} if none. */
+    long checkpointAskedNanos = NEVER;
+
     /** When the lease expires; {@link #NEVER} on members that are not primary. */
     long expiryNanos = NEVER;
 
@@ -46,6 +49,11 @@ final class Lease {
     /** Starts the lifetime again, and adds {@code extendNanos} to it. */
     void refresh(long nowNanos, long extendNanos) {
         expiryNanos = later(later(nowNanos, lifetimeSeconds() * NANOS_PER_SECOND), extendNanos);
+    }
+
+    /** Whether the log has, or may soon have, less than the full lifetime for a new primary. */
+    boolean isCheckpointed() {
+        return remainingTtlSeconds > 0 || checkpointAskedNanos != NEVER;
     }
 
     boolean isExpired(long nowNanos) {

@@ -213,6 +213,12 @@ public final class Lessor {
                     continue;
                 }
                 lease.remainingTtlSeconds = checkpoint.remainingTtlSeconds();
+                // A renewal's checkpoint can overtake the one that we asked for, unless that is
+                // lost.
+                if (lease.remainingTtlSeconds > 0
+                        || lease.checkpointAskedNanos <= nowNanos - options.expiredRetryNanos()) {
+                    lease.checkpointAskedNanos = Lease.NEVER;
+                }
                 if (persists) {
                     persist(lease);
                 }
@@ -342,7 +348,7 @@ public final class Lessor {
                 lease.waiters.add(settled);
                 return new Renewal.Expired();
             }
-            if (lease.remainingTtlSeconds > 0 && options.checkpointIntervalNanos() > 0) {
+            if (lease.isCheckpointed() && options.checkpointIntervalNanos() > 0) {
                 return new Renewal.NeedsCheckpoint(new LeaseCheckpoint(id, 0));
             }
             lease.refresh(Math.max(nowNanos, otherRenewsUntilNanos), 0);
@@ -562,6 +568,7 @@ public final class Lessor {
         List<Runnable> told = new ArrayList<>();
         for (Lease lease : leases.values()) {
             lease.expiryNanos = Lease.NEVER;
+            lease.checkpointAskedNanos = Lease.NEVER;
             told.addAll(lease.waiters);
             lease.waiters = new ArrayList<>(0);
         }
@@ -627,6 +634,7 @@ public final class Lessor {
             scheduleCheckpoint(lease, nowNanos);
             long remaining = Math.ceilDiv(lease.remainingNanos(nowNanos), NANOS_PER_SECOND);
             if (remaining < lease.ttlSeconds) {
+                lease.checkpointAskedNanos = nowNanos;
                 due.add(new LeaseCheckpoint(id, remaining));
             }
         }

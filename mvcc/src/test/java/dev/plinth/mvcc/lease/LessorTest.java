@@ -21,6 +21,8 @@ import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicInteger;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 
 class LessorTest {
     private static final long SECOND = 1_000_000_000L;
@@ -263,6 +265,39 @@ class LessorTest {
             });
             assertThat(lessor.renew(1, 0, () -> {})).isEqualTo(new Renewal.Renewed(1000));
         }
+    }
+
+    /** Otherwise the next leader would go by a remaining time from before the renewal. */
+    @ParameterizedTest
+    @ValueSource(booleans = {false, true})
+    void renewalWaitsUntilACheckpointOnItsWayIsAppliedOrLost(boolean isLost) {
+        LessorOptions options = new LessorOptions(2, 7 * SECOND, 500, 300 * SECOND, () -> true);
+        try (TestMember member = member(options)) {
+            Lessor lessor = member.lessor();
+            lessor.promote(1, 0, 0);
+            grant(member, 1, 1000, 0);
+            LeaseCheckpoint asked = lessor.round(300 * SECOND).checkpoints().getFirst();
+            LeaseCheckpoint full = new LeaseCheckpoint(1, 0);
+            Renewal postponed = new Renewal.NeedsCheckpoint(full);
+
+            assertThat(lessor.renew(1, 300 * SECOND, () -> {})).isEqualTo(postponed);
+            checkpoint(member, full, 301 * SECOND);
+            assertThat(lessor.renew(1, 301 * SECOND, () -> {})).isEqualTo(postponed);
+
+            long now = (isLost ? 307 : 302) * SECOND;
+            if (!isLost) {
+                checkpoint(member, asked, now);
+            }
+            checkpoint(member, full, now);
+            assertThat(lessor.renew(1, now, () -> {})).isEqualTo(new Renewal.Renewed(1000));
+        }
+    }
+
+    private static void checkpoint(TestMember member, LeaseCheckpoint checkpoint, long nowNanos) {
+        member.apply(s -> {
+            s.lessor().checkpoint(List.of(checkpoint), nowNanos);
+            return s;
+        });
     }
 
     @Test
