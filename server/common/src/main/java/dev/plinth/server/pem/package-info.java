@@ -1,5 +1,5 @@
 /**
- * Keys and certificates in PEM and DER. The JDK reads only some of these formats and writes none.
+ * Keys and certificates in PEM files. The JDK parses what is inside the blocks.
  *
  * <p>The server, the Java client and the tools use this package, so it is in the module that all of
  * them depend on. Everything is immutable and thread-safe.

@@ -1,9 +1,8 @@
 package dev.plinth.server.tls;
 
-import dev.plinth.server.pem.Der;
 import dev.plinth.server.pem.PemKeys;
+import java.io.IOException;
 import java.math.BigInteger;
-import java.net.InetAddress;
 import java.security.GeneralSecurityException;
 import java.security.KeyPair;
 import java.security.KeyPairGenerator;
@@ -12,43 +11,44 @@ import java.security.interfaces.ECPrivateKey;
 import java.security.spec.ECGenParameterSpec;
 import java.time.Instant;
 import java.time.ZoneOffset;
-import java.util.ArrayList;
-import java.util.Arrays;
+import java.util.Date;
 import java.util.List;
+import java.util.Locale;
 import java.util.random.RandomGenerator;
+import org.bouncycastle.asn1.ASN1Encodable;
+import org.bouncycastle.asn1.ASN1Encoding;
+import org.bouncycastle.asn1.ASN1Integer;
+import org.bouncycastle.asn1.DERBitString;
+import org.bouncycastle.asn1.DERSequence;
+import org.bouncycastle.asn1.sec.SECObjectIdentifiers;
+import org.bouncycastle.asn1.x500.X500Name;
+import org.bouncycastle.asn1.x509.AlgorithmIdentifier;
+import org.bouncycastle.asn1.x509.BasicConstraints;
+import org.bouncycastle.asn1.x509.ExtendedKeyUsage;
+import org.bouncycastle.asn1.x509.Extension;
+import org.bouncycastle.asn1.x509.Extensions;
+import org.bouncycastle.asn1.x509.ExtensionsGenerator;
+import org.bouncycastle.asn1.x509.GeneralName;
+import org.bouncycastle.asn1.x509.GeneralNames;
+import org.bouncycastle.asn1.x509.KeyPurposeId;
+import org.bouncycastle.asn1.x509.KeyUsage;
+import org.bouncycastle.asn1.x509.SubjectPublicKeyInfo;
+import org.bouncycastle.asn1.x509.TBSCertificate;
+import org.bouncycastle.asn1.x509.Time;
+import org.bouncycastle.asn1.x509.V3TBSCertificateGenerator;
+import org.bouncycastle.asn1.x9.X9ObjectIdentifiers;
+import org.bouncycastle.util.IPAddress;
 
 /**
  * The certificate that {@code --auto-tls} and {@code --peer-auto-tls} generate: self-signed, with a
  * P-521 key, for the given hosts. As in etcd, its organization is "etcd".
  *
- * <pre>
- *  Certificate    = SEQUENCE { toBeSigned, algorithm, BIT STRING signature }
- *  toBeSigned     = SEQUENCE { [0] version 3, serial, algorithm, issuer, { from, until }, subject,
- *                              publicKey, [3] { extensions } }
- *  ECPrivateKey   = SEQUENCE { 1, OCTET STRING key, [0] curve, [1] BIT STRING publicKey }
- * </pre>
- *
  * @param certificate PEM
  * @param key PEM, SEC 1
  */
 record SelfSigned(String certificate, String key) {
-    private static final String CURVE = "secp521r1";
-    private static final String CURVE_OID = "1.3.132.0.35";
-    private static final int KEY_BYTES = 66;
-
-    /** ECDSA with SHA-512. */
-    private static final byte[] ALGORITHM = Der.sequence(Der.oid("1.2.840.10045.4.3.4"));
-
-    /** The attribute is the organization. */
-    private static final byte[] ISSUER =
-            Der.sequence(Der.set(Der.sequence(Der.oid("2.5.4.10"), Der.text("etcd"))));
-
-    private static final int SERIAL_BITS = 127;
-
-    /**
-     * The bit string for digitalSignature, keyEncipherment and keyCertSign, as defined in X.690.
-     */
-    private static final byte[] KEY_USAGE = {0x03, 0x02, 0x02, (byte) 0xA4};
+    private static final int KEY_BITS = 521;
+    private static final int SERIAL_BYTES = 16;
 
     /**
      * Generates a key and its certificate.
@@ -57,97 +57,63 @@ record SelfSigned(String certificate, String key) {
      * @param now start of the validity period
      */
     static SelfSigned make(List<String> hosts, Instant now, long years, RandomGenerator random)
-            throws GeneralSecurityException {
+            throws GeneralSecurityException, IOException {
         KeyPairGenerator generator = KeyPairGenerator.getInstance("EC");
-        generator.initialize(new ECGenParameterSpec(CURVE));
+        generator.initialize(new ECGenParameterSpec("secp521r1"));
         KeyPair pair = generator.generateKeyPair();
-        byte[] publicKey = pair.getPublic().getEncoded();
-        byte[] toBeSigned =
-                Der.sequence(
-                        Der.tagged(0, true, Der.integer(BigInteger.TWO)),
-                        Der.integer(serial(random)),
-                        ALGORITHM,
-                        ISSUER,
-                        Der.sequence(
-                                Der.time(now),
-                                Der.time(now.atZone(ZoneOffset.UTC).plusYears(years).toInstant())),
-                        ISSUER,
-                        publicKey,
-                        Der.tagged(3, true, extensions(hosts)));
+        var publicKey = SubjectPublicKeyInfo.getInstance(pair.getPublic().getEncoded());
+        var algorithm = new AlgorithmIdentifier(X9ObjectIdentifiers.ecdsa_with_SHA512);
+        X500Name name = new X500Name("O=etcd");
+        byte[] serial = new byte[SERIAL_BYTES];
+        random.nextBytes(serial);
+
+        V3TBSCertificateGenerator fields = new V3TBSCertificateGenerator();
+        fields.setSerialNumber(new ASN1Integer(new BigInteger(1, serial).setBit(0)));
+        fields.setSignature(algorithm);
+        fields.setIssuer(name);
+        fields.setSubject(name);
+        fields.setStartDate(time(now));
+        fields.setEndDate(time(now.atZone(ZoneOffset.UTC).plusYears(years).toInstant()));
+        fields.setSubjectPublicKeyInfo(publicKey);
+        fields.setExtensions(extensions(hosts));
+        TBSCertificate content = fields.generateTBSCertificate();
+
         Signature signature = Signature.getInstance("SHA512withECDSA");
         signature.initSign(pair.getPrivate());
-        signature.update(toBeSigned);
-        byte[] certificate = Der.sequence(toBeSigned, ALGORITHM, Der.bits(signature.sign()));
+        signature.update(content.getEncoded(ASN1Encoding.DER));
+        ASN1Encodable[] signed = {content, algorithm, new DERBitString(signature.sign())};
+        var sec1 =
+                new org.bouncycastle.asn1.sec.ECPrivateKey(
+                        KEY_BITS,
+                        ((ECPrivateKey) pair.getPrivate()).getS(),
+                        publicKey.getPublicKeyData(),
+                        SECObjectIdentifiers.secp521r1);
         return new SelfSigned(
-                PemKeys.text("CERTIFICATE", certificate),
-                PemKeys.text("EC PRIVATE KEY", sec1((ECPrivateKey) pair.getPrivate(), publicKey)));
+                PemKeys.text("CERTIFICATE", new DERSequence(signed).getEncoded()),
+                PemKeys.text("EC PRIVATE KEY", sec1.getEncoded(ASN1Encoding.DER)));
     }
 
-    /** A positive number. */
-    private static BigInteger serial(RandomGenerator random) {
-        byte[] bytes = new byte[(SERIAL_BITS + 1) / 8];
-        random.nextBytes(bytes);
-        return new BigInteger(1, bytes).clearBit(SERIAL_BITS).setBit(0);
+    private static Time time(Instant instant) {
+        return new Time(Date.from(instant), Locale.ROOT);
     }
 
-    private static byte[] extensions(List<String> hosts) {
-        byte[] serverAuth = Der.oid("1.3.6.1.5.5.7.3.1");
-        byte[] clientAuth = Der.oid("1.3.6.1.5.5.7.3.2");
+    private static Extensions extensions(List<String> hosts) throws IOException {
+        ExtensionsGenerator all = new ExtensionsGenerator();
+        int usages = KeyUsage.digitalSignature | KeyUsage.keyEncipherment | KeyUsage.keyCertSign;
+        all.addExtension(Extension.keyUsage, true, new KeyUsage(usages));
+        KeyPurposeId[] purposes = {KeyPurposeId.id_kp_serverAuth, KeyPurposeId.id_kp_clientAuth};
+        all.addExtension(Extension.extendedKeyUsage, false, new ExtendedKeyUsage(purposes));
         // The certificate signs itself, and RFC 5280 lets only authorities sign certificates.
-        byte[] isAuthority = Der.yes();
-        String keyUsage = "2.5.29.15";
-        String extendedKeyUsage = "2.5.29.37";
-        String basicConstraints = "2.5.29.19";
-        String alternativeNames = "2.5.29.17";
-        return Der.sequence(
-                extension(keyUsage, true, KEY_USAGE),
-                extension(extendedKeyUsage, false, Der.sequence(serverAuth, clientAuth)),
-                extension(basicConstraints, true, Der.sequence(isAuthority)),
-                extension(alternativeNames, false, Der.sequence(names(hosts))));
-    }
-
-    private static byte[] extension(String oid, boolean isCritical, byte[] value) {
-        return isCritical
-                ? Der.sequence(Der.oid(oid), Der.yes(), Der.octets(value))
-                : Der.sequence(Der.oid(oid), Der.octets(value));
-    }
-
-    /** Addresses have the tag 7, host names the tag 2. */
-    private static byte[][] names(List<String> hosts) {
-        List<byte[]> names = new ArrayList<>();
-        for (String host : hosts) {
-            byte[] name;
-            try {
-                name = Der.tagged(7, false, InetAddress.ofLiteral(host).getAddress());
-            } catch (IllegalArgumentException _) {
-                name =
-                        Der.tagged(
-                                2,
-                                false,
-                                host.getBytes(java.nio.charset.StandardCharsets.US_ASCII));
-            }
-            names.add(name);
+        all.addExtension(Extension.basicConstraints, true, new BasicConstraints(true));
+        GeneralName[] names = hosts.stream().map(SelfSigned::name).toArray(GeneralName[]::new);
+        if (names.length > 0) {
+            all.addExtension(Extension.subjectAlternativeName, false, new GeneralNames(names));
         }
-        return names.toArray(byte[][]::new);
+        return all.generate();
     }
 
-    /** Encodes the key in the format of etcd's file. The JDK only has PKCS #8. */
-    private static byte[] sec1(ECPrivateKey key, byte[] publicKey) {
-        byte[] number = key.getS().toByteArray();
-        byte[] padded = new byte[KEY_BYTES];
-        int digits = Math.min(number.length, KEY_BYTES);
-        System.arraycopy(number, number.length - digits, padded, KEY_BYTES - digits, digits);
-        // The encoded public key ends with the point: 04, x, y.
-        int point = 1 + 2 * KEY_BYTES;
-        return Der.sequence(
-                Der.integer(BigInteger.ONE),
-                Der.octets(padded),
-                Der.tagged(0, true, Der.oid(CURVE_OID)),
-                Der.tagged(
-                        1,
-                        true,
-                        Der.bits(
-                                Arrays.copyOfRange(
-                                        publicKey, publicKey.length - point, publicKey.length))));
+    private static GeneralName name(String host) {
+        return new GeneralName(
+                IPAddress.isValid(host) ? GeneralName.iPAddress : GeneralName.dNSName, host);
     }
 }

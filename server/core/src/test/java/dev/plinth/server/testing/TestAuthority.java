@@ -1,49 +1,38 @@
 package dev.plinth.server.testing;
 
-import dev.plinth.server.pem.Der;
 import dev.plinth.server.pem.PemKeys;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.math.BigInteger;
-import java.net.InetAddress;
-import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.security.GeneralSecurityException;
-import java.security.KeyPair;
-import java.security.KeyPairGenerator;
-import java.security.Signature;
-import java.time.Duration;
 import java.time.Instant;
-import java.util.ArrayList;
-import java.util.List;
+import java.util.Date;
+import java.util.function.Consumer;
+import org.bouncycastle.asn1.ASN1Encodable;
+import org.bouncycastle.asn1.ASN1Integer;
+import org.bouncycastle.asn1.x509.AlgorithmIdentifier;
+import org.bouncycastle.asn1.x509.CRLReason;
+import org.bouncycastle.asn1.x509.KeyPurposeId;
+import org.bouncycastle.asn1.x509.Time;
+import org.bouncycastle.asn1.x509.V2TBSCertListGenerator;
 
 /** A certificate authority that writes server and client certificates to a folder. */
 public final class TestAuthority {
-    private static final byte[] ALGORITHM = Der.sequence(Der.oid("1.2.840.10045.4.3.2"));
-
     /** A certificate and its key as PEM files. */
     public record Identity(Path certificate, Path key, BigInteger serial) {}
 
     private final Path folder;
-    private final byte[] name;
-    private final KeyPair keys;
+    private final TestCertificate root;
     private final Path certificate;
     private long lastSerial = 1;
 
     /** Creates an authority and writes its {@link #certificate}. */
     public TestAuthority(Path folder, String name) {
         this.folder = folder;
-        this.name = name(name);
-        this.keys = keyPair();
+        this.root = named(name).authority();
         this.certificate = folder.resolve(name + "-authority.pem");
-        byte[] extensions =
-                Der.sequence(
-                        Der.sequence(
-                                Der.oid("2.5.29.19"),
-                                Der.yes(),
-                                Der.octets(Der.sequence(Der.yes()))));
-        write(certificate, "CERTIFICATE", signed(BigInteger.ONE, this.name, keys, extensions));
+        write(certificate, root.pem(root));
     }
 
     public Path certificate() {
@@ -52,106 +41,49 @@ public final class TestAuthority {
 
     /** Issues a certificate under this file name. Replaces existing files. */
     public Identity issue(String file, String commonName, String... hosts) {
-        KeyPair pair = keyPair();
+        return issue(file, commonName, leaf -> leaf.names(hosts));
+    }
+
+    /** Issues a certificate for servers and clients, after the caller has changed it. */
+    public Identity issue(String file, String commonName, Consumer<TestCertificate> change) {
         lastSerial++;
-        BigInteger serial = BigInteger.valueOf(lastSerial);
+        TestCertificate leaf =
+                named(commonName)
+                        .serial(lastSerial)
+                        .purposes(KeyPurposeId.id_kp_serverAuth, KeyPurposeId.id_kp_clientAuth);
+        change.accept(leaf);
         Path made = folder.resolve(file + ".pem");
         Path key = folder.resolve(file + "-key.pem");
-        write(key, "PRIVATE KEY", pair.getPrivate().getEncoded());
-        write(made, "CERTIFICATE", signed(serial, name(commonName), pair, extensions(hosts)));
-        return new Identity(made, key, serial);
+        write(key, leaf.keyPem());
+        write(made, leaf.pem(root));
+        return new Identity(made, key, BigInteger.valueOf(lastSerial));
     }
 
     /** Writes a revocation list with these certificates. */
     public void revoke(Path list, BigInteger... serials) {
-        Instant now = Instant.now();
-        List<byte[]> entries = new ArrayList<>();
+        write(list, PemKeys.text("X509 CRL", root.sign("SHA256", how -> revoked(how, serials))));
+    }
+
+    private ASN1Encodable revoked(AlgorithmIdentifier algorithm, BigInteger... serials) {
+        Time now = new Time(Date.from(Instant.now()));
+        V2TBSCertListGenerator list = new V2TBSCertListGenerator();
+        list.setSignature(algorithm);
+        list.setIssuer(root.subject());
+        list.setThisUpdate(now);
         for (BigInteger serial : serials) {
-            entries.add(Der.sequence(Der.integer(serial), Der.time(now)));
+            list.addCRLEntry(new ASN1Integer(serial), now, CRLReason.unspecified);
         }
-        byte[] content =
-                entries.isEmpty()
-                        ? Der.sequence(Der.integer(BigInteger.ONE), ALGORITHM, name, Der.time(now))
-                        : Der.sequence(
-                                Der.integer(BigInteger.ONE),
-                                ALGORITHM,
-                                name,
-                                Der.time(now),
-                                Der.sequence(entries.toArray(byte[][]::new)));
-        write(list, "X509 CRL", Der.sequence(content, ALGORITHM, Der.bits(sign(content))));
+        return list.generateTBSCertList();
     }
 
-    private static byte[] extensions(String... hosts) {
-        List<byte[]> names = new ArrayList<>();
-        for (String host : hosts) {
-            names.add(
-                    Character.isDigit(host.charAt(0))
-                            ? Der.tagged(7, false, InetAddress.ofLiteral(host).getAddress())
-                            : Der.tagged(2, false, host.getBytes(StandardCharsets.US_ASCII)));
-        }
-        byte[] usage =
-                Der.sequence(
-                        Der.oid("2.5.29.37"),
-                        Der.octets(
-                                Der.sequence(
-                                        Der.oid("1.3.6.1.5.5.7.3.1"),
-                                        Der.oid("1.3.6.1.5.5.7.3.2"))));
-        return names.isEmpty()
-                ? Der.sequence(usage)
-                : Der.sequence(
-                        usage,
-                        Der.sequence(
-                                Der.oid("2.5.29.17"),
-                                Der.octets(Der.sequence(names.toArray(byte[][]::new)))));
+    private static TestCertificate named(String common) {
+        return new TestCertificate(
+                common.isEmpty() ? "O=nobody" : "CN=" + common, TestCertificate.newKeys("EC", 256));
     }
 
-    private byte[] signed(BigInteger serial, byte[] subject, KeyPair pair, byte[] extensions) {
-        Instant now = Instant.now();
-        byte[] content =
-                Der.sequence(
-                        Der.tagged(0, true, Der.integer(BigInteger.TWO)),
-                        Der.integer(serial),
-                        ALGORITHM,
-                        name,
-                        Der.sequence(
-                                Der.time(now.minus(Duration.ofHours(1))),
-                                Der.time(now.plus(Duration.ofDays(30)))),
-                        subject,
-                        pair.getPublic().getEncoded(),
-                        Der.tagged(3, true, extensions));
-        return Der.sequence(content, ALGORITHM, Der.bits(sign(content)));
-    }
-
-    private byte[] sign(byte[] content) {
+    private static void write(Path file, String text) {
         try {
-            Signature signature = Signature.getInstance("SHA256withECDSA");
-            signature.initSign(keys.getPrivate());
-            signature.update(content);
-            return signature.sign();
-        } catch (GeneralSecurityException e) {
-            throw new AssertionError(e);
-        }
-    }
-
-    private static KeyPair keyPair() {
-        try {
-            KeyPairGenerator generator = KeyPairGenerator.getInstance("EC");
-            generator.initialize(256);
-            return generator.generateKeyPair();
-        } catch (GeneralSecurityException e) {
-            throw new AssertionError(e);
-        }
-    }
-
-    private static byte[] name(String common) {
-        return common.isEmpty()
-                ? Der.sequence(Der.set(Der.sequence(Der.oid("2.5.4.10"), Der.text("nobody"))))
-                : Der.sequence(Der.set(Der.sequence(Der.oid("2.5.4.3"), Der.text(common))));
-    }
-
-    private static void write(Path file, String label, byte[] content) {
-        try {
-            Files.writeString(file, PemKeys.text(label, content));
+            Files.writeString(file, text);
         } catch (IOException e) {
             throw new UncheckedIOException(e);
         }
