@@ -5,8 +5,8 @@ import java.nio.file.Path;
 import org.jspecify.annotations.Nullable;
 
 /**
- * TLS settings. The files are read when the client is built. Changed files of the client
- * certificate are read again for new connections.
+ * TLS settings. The files are read when the client is built. New connections use the files as they
+ * are then, or their last usable content. Certificates are checked by the rules of etcdctl.
  *
  * @param authorities PEM file with the trusted certificate authorities; null for those of the
  *     system

@@ -29,7 +29,6 @@ import dev.plinth.tools.client.EtcdClient;
 import io.grpc.Channel;
 import io.grpc.ClientInterceptors;
 import io.grpc.ServerServiceDefinition;
-import io.netty.handler.ssl.JdkSslContext;
 import java.io.IOException;
 import java.net.InetAddress;
 import java.net.InetSocketAddress;
@@ -306,10 +305,7 @@ final class GrpcProxyCommand {
         TlsFiles tls = parts.tls().cluster();
         try {
             return MemberMetricsReader.ofOne(
-                    parts.cluster().settings().endpoints(),
-                    tls == null ? null : (JdkSslContext) tls.context(),
-                    tls != null && tls.skipsVerification(),
-                    RandomGenerator.getDefault());
+                    parts.cluster().settings().endpoints(), tls, RandomGenerator.getDefault());
         } catch (GeneralSecurityException e) {
             throw new IOException(e.getMessage(), e);
         }

@@ -1,13 +1,15 @@
 package dev.plinth.proxy;
 
+import dev.plinth.client.engine.TlsFiles;
 import dev.plinth.server.gateway.GeneratedPages.Page;
+import dev.plinth.server.handshake.TlsSide;
 import dev.plinth.tools.client.PageConnection;
-import io.netty.handler.ssl.JdkSslContext;
 import java.io.IOException;
 import java.io.InputStream;
 import java.net.URI;
 import java.net.URLConnection;
 import java.nio.charset.StandardCharsets;
+import java.security.GeneralSecurityException;
 import java.util.List;
 import java.util.random.RandomGenerator;
 import org.jspecify.annotations.Nullable;
@@ -16,29 +18,26 @@ import org.jspecify.annotations.Nullable;
  * Reads the metrics of one member, which is chosen at the start as in etcd.
  *
  * @param url of the metrics
- * @param tls settings for the connection; null for plain HTTP
- * @param skipsVerification whether to accept any certificate
+ * @param tls for a URL with {@code https}
  */
-record MemberMetricsReader(URI url, @Nullable JdkSslContext tls, boolean skipsVerification) {
+record MemberMetricsReader(URI url, TlsSide tls) {
     private static final int TIMEOUT_MILLIS = 10_000;
 
     static MemberMetricsReader ofOne(
-            List<String> endpoints,
-            @Nullable JdkSslContext tls,
-            boolean skipsVerification,
-            RandomGenerator random) {
+            List<String> endpoints, @Nullable TlsFiles tls, RandomGenerator random)
+            throws IOException, GeneralSecurityException {
         String endpoint = endpoints.get(random.nextInt(endpoints.size()));
         String server =
                 endpoint.startsWith("http")
                         ? endpoint.replaceFirst("/$", "")
                         : (tls == null ? "http://" : "https://") + endpoint;
-        return new MemberMetricsReader(URI.create(server + "/metrics"), tls, skipsVerification);
+        return new MemberMetricsReader(
+                URI.create(server + "/metrics"), (tls == null ? TlsFiles.NONE : tls).forPages());
     }
 
     Page page() {
         try {
-            URLConnection connection =
-                    PageConnection.to(url, tls, skipsVerification, TIMEOUT_MILLIS);
+            URLConnection connection = PageConnection.to(url, tls, TIMEOUT_MILLIS);
             try (InputStream body = connection.getInputStream()) {
                 return new Page(
                         200,

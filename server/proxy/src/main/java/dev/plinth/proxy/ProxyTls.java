@@ -8,18 +8,19 @@ import dev.plinth.server.tls.MadeCertificate;
 import dev.plinth.server.tls.ServerTls;
 import dev.plinth.server.tls.TlsException;
 import dev.plinth.server.tls.TlsSettings;
+import dev.plinth.server.x509.CertificateNames;
+import dev.plinth.server.x509.RefusedCertificate;
 import dev.plinth.tools.cli.ParsedFlags;
 import dev.plinth.tools.client.TlsFlags;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.security.cert.X509Certificate;
 import java.time.Instant;
+import java.time.InstantSource;
 import java.util.List;
 import java.util.concurrent.Executor;
 import java.util.random.RandomGenerator;
-import javax.naming.InvalidNameException;
-import javax.naming.ldap.LdapName;
-import javax.naming.ldap.Rdn;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -51,7 +52,8 @@ record ProxyTls(@Nullable TlsFiles cluster, @Nullable ServerTls clients, @Nullab
                         log);
         return new ProxyTls(
                 ofCluster(flags),
-                ServerTls.open(settings, "client", ServerTls.HTTP, lookups, log),
+                ServerTls.open(
+                        settings, "client", ServerTls.HTTP, lookups, InstantSource.system(), log),
                 TlsFlags.files(
                         String.valueOf(settings.certificate()),
                         String.valueOf(settings.key()),
@@ -76,6 +78,7 @@ record ProxyTls(@Nullable TlsFiles cluster, @Nullable ServerTls clients, @Nullab
                 List.of(), // accepts certificates with any name
                 List.of(),
                 false, // and from any address
+                false,
                 flags.isOn("auto-tls"),
                 flags.number("self-signed-cert-validity"),
                 flags.text("tls-min-version"),
@@ -108,20 +111,14 @@ record ProxyTls(@Nullable TlsFiles cluster, @Nullable ServerTls clients, @Nullab
      */
     private static void requireNobody(String certificate) throws TlsException {
         try {
-            String subject =
-                    PemKeys.certificates(Files.readAllBytes(Path.of(certificate)))
-                            .getFirst()
-                            .getSubjectX500Principal()
-                            .getName();
-            for (Rdn part : new LdapName(subject).getRdns()) {
-                if (part.getType().equalsIgnoreCase("CN")
-                        && !String.valueOf(part.getValue()).isEmpty()) {
-                    throw new TlsException(
-                            "cert has non empty Common Name (%s): %s"
-                                    .formatted(part.getValue(), certificate));
-                }
+            X509Certificate shown =
+                    PemKeys.certificates(Files.readAllBytes(Path.of(certificate))).getFirst();
+            String name = CertificateNames.of(shown).common();
+            if (!name.isEmpty()) {
+                throw new TlsException(
+                        "cert has non empty Common Name (%s): %s".formatted(name, certificate));
             }
-        } catch (IOException | PemException | InvalidNameException e) {
+        } catch (IOException | PemException | RefusedCertificate e) {
             throw new TlsException("cannot read " + certificate + ": " + e.getMessage(), e);
         }
     }

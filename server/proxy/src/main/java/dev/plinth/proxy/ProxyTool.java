@@ -2,6 +2,7 @@ package dev.plinth.proxy;
 
 import dev.plinth.server.boot.InitDaemon;
 import dev.plinth.server.discovery.DnsNameService;
+import dev.plinth.server.handshake.JdkSettings;
 import dev.plinth.server.observe.Log;
 import dev.plinth.server.observe.LogLevel;
 import dev.plinth.server.observe.LogSink;
@@ -22,6 +23,7 @@ public final class ProxyTool {
 
     /** The program. */
     public static void main(String[] decoded) {
+        JdkSettings.apply();
         Log log = new Log(SinkLoggerFinder.processSink(), "");
         SinkLoggerFinder.adoptJavaUtilLogging(false);
         List<String> words = ProcessWords.of(decoded);

@@ -9,7 +9,6 @@ import dev.plinth.client.engine.TlsFiles;
 import dev.plinth.server.testing.TestAuthority;
 import dev.plinth.server.testing.TestAuthority.Identity;
 import dev.plinth.tools.replay.TestServer;
-import io.netty.handler.ssl.JdkSslContext;
 import java.net.SocketException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Path;
@@ -133,12 +132,12 @@ class ProxyTlsBesideEtcdIT {
                         identity == null ? null : identity.key(),
                         null,
                         false);
-        JdkSslContext context = (JdkSslContext) files.context();
+
         String[] place = address.split(":", 2);
         try (SSLSocket socket =
                 (SSLSocket)
-                        context.context()
-                                .getSocketFactory()
+                        files.forPages()
+                                .sockets(place[0])
                                 .createSocket(place[0], Integer.parseInt(place[1]))) {
             SSLParameters parameters = socket.getSSLParameters();
             parameters.setProtocols(new String[] {version});

@@ -1,12 +1,19 @@
 package dev.plinth.client.engine;
 
+import dev.plinth.server.handshake.Dialer;
 import io.grpc.ManagedChannel;
+import io.grpc.Status;
 import io.grpc.netty.NettyChannelBuilder;
+import io.netty.channel.Channel;
+import io.netty.channel.ChannelFactory;
+import io.netty.channel.ReflectiveChannelFactory;
 import java.io.IOException;
 import java.net.InetAddress;
 import java.security.GeneralSecurityException;
+import java.util.List;
 import java.util.Map;
 import java.util.concurrent.TimeUnit;
+import javax.net.ssl.SSLException;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -20,6 +27,9 @@ final class Connection implements AutoCloseable {
     private final EndpointList endpoints;
     private final ManagedChannel channel;
 
+    /** Null for plain text. */
+    private final @Nullable Dialer tls;
+
     /** Null if the caller supplied the event loops. */
     private final @Nullable EventLoops own;
 
@@ -27,10 +37,12 @@ final class Connection implements AutoCloseable {
             EngineSettings settings,
             EndpointList endpoints,
             ManagedChannel channel,
+            @Nullable Dialer tls,
             @Nullable EventLoops own) {
         this.settings = settings;
         this.endpoints = endpoints;
         this.channel = channel;
+        this.tls = tls;
         this.own = own;
     }
 
@@ -51,10 +63,14 @@ final class Connection implements AutoCloseable {
                             InetAddress::getAllByName);
             NettyChannelBuilder builder =
                     NettyChannelBuilder.forTarget(EndpointList.SCHEME + ":///")
-                            .eventLoopGroup(loops.group())
-                            .channelType(loops.sockets(settings.endpoints().getFirst().isUnix()));
+                            .eventLoopGroup(loops.group());
+            Dialer tls =
+                    encrypt(
+                            builder,
+                            settings,
+                            loops.sockets(settings.endpoints().getFirst().isUnix()));
             configure(builder, settings, endpoints);
-            return new Connection(settings, endpoints, builder.build(), own);
+            return new Connection(settings, endpoints, builder.build(), tls, own);
         } catch (IOException | GeneralSecurityException | RuntimeException e) {
             if (own != null) {
                 own.close();
@@ -75,9 +91,7 @@ final class Connection implements AutoCloseable {
     // time.
     @SuppressWarnings("deprecation")
     private static void configure(
-            NettyChannelBuilder builder, EngineSettings settings, EndpointList endpoints)
-            throws IOException, GeneralSecurityException {
-        encrypt(builder, settings);
+            NettyChannelBuilder builder, EngineSettings settings, EndpointList endpoints) {
         if (settings.callbacks() == null) {
             builder.directExecutor();
         } else {
@@ -97,18 +111,33 @@ final class Connection implements AutoCloseable {
         }
     }
 
-    private static void encrypt(NettyChannelBuilder builder, EngineSettings settings)
+    private static @Nullable Dialer encrypt(
+            NettyChannelBuilder builder, EngineSettings settings, Class<? extends Channel> sockets)
             throws IOException, GeneralSecurityException {
         if (!settings.encrypts()) {
-            builder.usePlaintext();
-            return;
+            builder.channelType(sockets).usePlaintext();
+            return null;
         }
         TlsFiles tls = settings.tls();
         TlsFiles chosen = tls == null ? TlsFiles.NONE : tls;
-        builder.sslContext(chosen.context());
+        Dialer dialer = chosen.context();
+        ChannelFactory<? extends Channel> plain = new ReflectiveChannelFactory<>(sockets);
+        builder.sslContext(dialer).channelFactory(() -> dialer.watch(plain.newChannel()));
         if (chosen.serverName() != null) {
             builder.overrideAuthority(chosen.serverName());
         }
+        return dialer;
+    }
+
+    /** Adds to the status of a call that ran out of time why TLS connections fail, if they do. */
+    Status explained(Status status) {
+        List<String> reasons = tls == null ? List.of() : tls.failures();
+        if (reasons.isEmpty() || status.getCode() != Status.Code.DEADLINE_EXCEEDED) {
+            return status;
+        }
+        String text = String.join("; ", reasons);
+        return status.withDescription("context deadline exceeded: " + text)
+                .withCause(new SSLException(text));
     }
 
     EndpointList endpoints() {

@@ -386,7 +386,8 @@ public final class RpcClient implements AutoCloseable {
         }
 
         void end(Status status, boolean mayBeDone) {
-            result.completeExceptionally(failures.of(status, mayBeDone));
+            result.completeExceptionally(
+                    failures.of(mayBeDone ? status : connection.explained(status), mayBeDone));
         }
 
         private void pause(Runnable next) {

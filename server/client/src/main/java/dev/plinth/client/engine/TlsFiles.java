@@ -1,14 +1,12 @@
 package dev.plinth.client.engine;
 
-import io.grpc.netty.GrpcSslContexts;
-import io.netty.handler.ssl.SslContext;
-import io.netty.handler.ssl.SslContextBuilder;
-import io.netty.handler.ssl.util.InsecureTrustManagerFactory;
+import dev.plinth.server.handshake.Dialer;
+import dev.plinth.server.handshake.TlsProfile;
+import dev.plinth.server.handshake.TlsSide;
 import java.io.IOException;
-import java.io.InputStream;
-import java.nio.file.Files;
 import java.nio.file.Path;
 import java.security.GeneralSecurityException;
+import java.time.InstantSource;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -31,27 +29,29 @@ public record TlsFiles(
     public static final TlsFiles NONE = new TlsFiles(null, null, null, null, false);
 
     /**
-     * Reads the files. If certificate or key change later, new connections use the new ones.
+     * Reads the files, for gRPC. If they change later, new connections use the new ones. Failures
+     * are logged, because streams wait for a connection without a time limit.
      *
      * @throws IOException if a file cannot be read
      * @throws GeneralSecurityException if a file has the wrong content
      */
-    public SslContext context() throws IOException, GeneralSecurityException {
-        SslContextBuilder builder = GrpcSslContexts.forClient();
-        if (certificate != null && key != null) {
-            builder.keyManager(new OwnCertificate(certificate, key));
-        }
-        if (skipsVerification) {
-            builder.trustManager(InsecureTrustManagerFactory.INSTANCE)
-                    .endpointIdentificationAlgorithm("");
-        } else if (authorities != null) {
-            try (InputStream file = Files.newInputStream(authorities)) {
-                builder.trustManager(file);
-            } catch (IllegalArgumentException e) {
-                throw new GeneralSecurityException(
-                        authorities + " contains no valid certificates", e);
-            }
-        }
-        return builder.build();
+    public Dialer context() throws IOException, GeneralSecurityException {
+        return new Dialer(open(TlsProfile.Offer.GRPC), TlsFiles::warn);
+    }
+
+    /** Reads the files, for HTTP/1.1. Fails like {@link #context}. */
+    public TlsSide forPages() throws IOException, GeneralSecurityException {
+        return open(TlsProfile.Offer.USUAL);
+    }
+
+    private TlsSide open(TlsProfile.Offer offer) throws IOException, GeneralSecurityException {
+        return new TlsSide(
+                TlsProfile.ofClient(certificate, key, authorities, skipsVerification, offer),
+                InstantSource.system(),
+                (file, reason) -> warn("the previous " + file + " stays in use: " + reason));
+    }
+
+    private static void warn(String message) {
+        System.getLogger("dev.plinth.client").log(System.Logger.Level.WARNING, message);
     }
 }

@@ -137,7 +137,11 @@ final class Assembly {
         parts.onClose("peers", transport);
         ClientPort clients =
                 ClientPort.open(
-                        config, sockets, Instant.ofEpochMilli(clock.wallMillis()), random, log);
+                        config,
+                        sockets,
+                        () -> Instant.ofEpochMilli(clock.wallMillis()),
+                        random,
+                        log);
         OwnLeases ownLeases =
                 new OwnLeases(
                         consensus.member(),

@@ -180,7 +180,7 @@ public final class Bootstrap {
         PeerSecurity security =
                 PeerSecurity.open(
                         config,
-                        Instant.ofEpochMilli(clock.wallMillis()),
+                        () -> Instant.ofEpochMilli(clock.wallMillis()),
                         new SecureRandom(),
                         lookups,
                         log);

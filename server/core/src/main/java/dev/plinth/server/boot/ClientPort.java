@@ -32,7 +32,7 @@ import dev.plinth.server.socket.SocketLoops;
 import io.grpc.ServerServiceDefinition;
 import io.grpc.ServerStreamTracer;
 import java.io.IOException;
-import java.time.Instant;
+import java.time.InstantSource;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Locale;
@@ -88,13 +88,13 @@ final class ClientPort implements AutoCloseable {
     /**
      * Reads certificates and keys, without listening yet.
      *
-     * @param now start of the validity period for a generated certificate
+     * @param clock for the validity periods of certificates
      * @throws StartException if they are not usable
      */
     static ClientPort open(
             ServerConfig config,
             SocketLoops transport,
-            Instant now,
+            InstantSource clock,
             RandomGenerator random,
             Log log)
             throws StartException {
@@ -103,7 +103,7 @@ final class ClientPort implements AutoCloseable {
         return new ClientPort(
                 config,
                 transport,
-                ListenerSecurity.open(config, now, random, lookups, log),
+                ListenerSecurity.open(config, clock, random, lookups, log),
                 lookups,
                 connections,
                 log);

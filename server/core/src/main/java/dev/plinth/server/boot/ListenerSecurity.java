@@ -8,7 +8,7 @@ import dev.plinth.server.tls.MadeCertificate;
 import dev.plinth.server.tls.ServerTls;
 import dev.plinth.server.tls.TlsException;
 import dev.plinth.server.tls.TlsSettings;
-import java.time.Instant;
+import java.time.InstantSource;
 import java.util.ArrayList;
 import java.util.LinkedHashSet;
 import java.util.List;
@@ -32,7 +32,11 @@ record ListenerSecurity(@Nullable ServerTls client, @Nullable ServerTls metrics)
      * @throws StartException if a URL uses TLS and there is no usable certificate
      */
     static ListenerSecurity open(
-            ServerConfig config, Instant now, RandomGenerator random, Executor lookups, Log log)
+            ServerConfig config,
+            InstantSource clock,
+            RandomGenerator random,
+            Executor lookups,
+            Log log)
             throws StartException {
         ServerConfig.Listeners listeners = config.listeners();
         List<ListenUrl> clients = new ArrayList<>(listeners.client());
@@ -53,12 +57,13 @@ record ListenerSecurity(@Nullable ServerTls client, @Nullable ServerTls metrics)
                             given,
                             config.identity().dataDir().resolve("fixtures").resolve("client"),
                             hosts(clients),
-                            now,
+                            clock.instant(),
                             random,
                             log);
             return new ListenerSecurity(
                     isClientSecure
-                            ? ServerTls.open(settings, "client", ServerTls.HTTP, lookups, log)
+                            ? ServerTls.open(
+                                    settings, "client", ServerTls.HTTP, lookups, clock, log)
                             : null,
                     isMetricsSecure
                             ? ServerTls.open(
@@ -66,6 +71,7 @@ record ListenerSecurity(@Nullable ServerTls client, @Nullable ServerTls metrics)
                                     "metrics",
                                     ServerTls.HTTP,
                                     lookups,
+                                    clock,
                                     log)
                             : null);
         } catch (TlsException e) {

@@ -1,5 +1,6 @@
 package dev.plinth.server.boot;
 
+import dev.plinth.server.handshake.JdkSettings;
 import java.util.Arrays;
 import java.util.List;
 
@@ -9,6 +10,7 @@ public final class Main {
 
     /** Runs a subcommand and exits with its code. */
     public static void main(String[] args) {
+        JdkSettings.apply();
         limitVirtualThreads();
         List<String> words = Arrays.asList(args);
         String command = words.isEmpty() ? "server" : words.getFirst();

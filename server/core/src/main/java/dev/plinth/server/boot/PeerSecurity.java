@@ -9,7 +9,7 @@ import dev.plinth.server.tls.MadeCertificate;
 import dev.plinth.server.tls.ServerTls;
 import dev.plinth.server.tls.TlsException;
 import dev.plinth.server.tls.TlsSettings;
-import java.time.Instant;
+import java.time.InstantSource;
 import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Set;
@@ -35,7 +35,11 @@ record PeerSecurity(@Nullable ServerTls listening, @Nullable ClientTls dialing) 
      * @throws StartException if a URL uses TLS and there is no usable certificate
      */
     static PeerSecurity open(
-            ServerConfig config, Instant now, RandomGenerator random, Executor lookups, Log log)
+            ServerConfig config,
+            InstantSource clock,
+            RandomGenerator random,
+            Executor lookups,
+            Log log)
             throws StartException {
         List<ListenUrl> urls = config.listeners().peer();
         TlsSettings given = TlsSettings.ofPeers(config.flags());
@@ -58,15 +62,15 @@ record PeerSecurity(@Nullable ServerTls listening, @Nullable ClientTls dialing) 
                                     given,
                                     config.identity().dataDir().resolve("fixtures").resolve("peer"),
                                     hosts(urls),
-                                    now,
+                                    clock.instant(),
                                     random,
                                     log)
                             : given;
             return new PeerSecurity(
                     isListening
-                            ? ServerTls.open(settings, "peer", NO_PROTOCOLS, lookups, log)
+                            ? ServerTls.open(settings, "peer", NO_PROTOCOLS, lookups, clock, log)
                             : null,
-                    isDialing ? ClientTls.open(settings, log) : null);
+                    isDialing ? ClientTls.open(settings, clock, log) : null);
         } catch (TlsException e) {
             throw new StartException(String.valueOf(e.getMessage()), e);
         }

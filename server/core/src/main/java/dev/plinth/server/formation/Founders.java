@@ -10,24 +10,26 @@ import dev.plinth.server.discovery.DiscoveryException;
 import dev.plinth.server.discovery.DiscoveryService;
 import dev.plinth.server.discovery.NameService;
 import dev.plinth.server.discovery.SrvCluster;
+import dev.plinth.server.handshake.Dialer;
+import dev.plinth.server.handshake.TlsProfile;
 import dev.plinth.server.member.StartException;
 import dev.plinth.server.observe.Log;
-import dev.plinth.server.pem.PemException;
-import dev.plinth.server.pem.PemKeys;
+import dev.plinth.server.tls.LoggedRenewals;
+import dev.plinth.server.tls.TlsException;
 import io.grpc.ManagedChannel;
-import io.grpc.netty.GrpcSslContexts;
 import io.grpc.netty.NettyChannelBuilder;
 import io.netty.channel.ChannelOption;
-import io.netty.handler.ssl.SslContextBuilder;
-import io.netty.handler.ssl.util.InsecureTrustManagerFactory;
-import java.io.File;
+import io.netty.channel.EventLoopGroup;
+import io.netty.channel.MultiThreadIoEventLoopGroup;
+import io.netty.channel.nio.NioIoHandler;
+import io.netty.channel.socket.nio.NioSocketChannel;
 import java.io.IOException;
-import java.nio.file.Files;
 import java.nio.file.Path;
-import java.security.cert.X509Certificate;
+import java.time.InstantSource;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.TimeUnit;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Determines the initial members of the cluster, either from {@code --initial-cluster} or through
@@ -101,8 +103,10 @@ public final class Founders {
         List<String> urls = ListenUrl.texts(config.cluster().advertisePeer());
         String name = config.identity().name();
         String own = String.join(",", urls.stream().map(url -> name + "=" + url).toList());
-        List<ManagedChannel> channels = channels(flags);
+        EventLoopGroup loop = new MultiThreadIoEventLoopGroup(1, NioIoHandler.newFactory());
+        List<ManagedChannel> channels = new ArrayList<>();
         try {
+            channels.addAll(channels(flags, loop));
             String found =
                     new DiscoveryService(channels, settings(flags), TimeUnit.SECONDS::sleep, log)
                             .join(MemberIds.text(MemberIds.ofInitialMember(urls, token)), own);
@@ -120,6 +124,7 @@ public final class Founders {
             throw new StartException("interrupted during discovery", e);
         } finally {
             channels.forEach(ManagedChannel::shutdownNow);
+            var _ = loop.shutdownGracefully();
         }
     }
 
@@ -139,7 +144,8 @@ public final class Founders {
                 password);
     }
 
-    private static List<ManagedChannel> channels(FlagValues flags) throws StartException {
+    private List<ManagedChannel> channels(FlagValues flags, EventLoopGroup loop)
+            throws StartException {
         List<ManagedChannel> channels = new ArrayList<>();
         for (String endpoint : flags.words("discovery-endpoints")) {
             NettyChannelBuilder builder =
@@ -157,7 +163,7 @@ public final class Founders {
             if (flags.bool("discovery-insecure-transport")) {
                 builder.usePlaintext();
             } else {
-                secure(builder, flags);
+                secure(builder, flags, loop);
             }
             channels.add(builder.build());
         }
@@ -170,28 +176,33 @@ public final class Founders {
         return Math.clamp(millis, 0, Integer.MAX_VALUE);
     }
 
-    private static void secure(NettyChannelBuilder builder, FlagValues flags)
+    private void secure(NettyChannelBuilder builder, FlagValues flags, EventLoopGroup loop)
             throws StartException {
         try {
-            SslContextBuilder context = GrpcSslContexts.forClient();
-            if (flags.bool("discovery-insecure-skip-tls-verify")) {
-                context.trustManager(InsecureTrustManagerFactory.INSTANCE);
-            } else if (!flags.text("discovery-cacert").isEmpty()) {
-                context.trustManager(new File(flags.text("discovery-cacert")));
-            }
-            if (!flags.text("discovery-cert").isEmpty()) {
-                List<X509Certificate> chain =
-                        PemKeys.certificates(
-                                Files.readAllBytes(Path.of(flags.text("discovery-cert"))));
-                context.keyManager(
-                        PemKeys.privateKey(
-                                Files.readAllBytes(Path.of(flags.text("discovery-key"))),
-                                chain.getFirst().getPublicKey().getAlgorithm()),
-                        chain.toArray(X509Certificate[]::new));
-            }
-            builder.sslContext(context.build());
-        } catch (IOException | PemException | IllegalArgumentException e) {
+            TlsProfile profile =
+                    TlsProfile.ofClient(
+                            file(flags, "discovery-cert"),
+                            file(flags, "discovery-key"),
+                            file(flags, "discovery-cacert"),
+                            flags.bool("discovery-insecure-skip-tls-verify"),
+                            TlsProfile.Offer.GRPC);
+            Dialer dialer =
+                    new Dialer(
+                            LoggedRenewals.open(profile, InstantSource.system(), log),
+                            why ->
+                                    log.warn(
+                                            "cannot connect to the discovery service",
+                                            "error",
+                                            why));
+            builder.sslContext(dialer)
+                    .eventLoopGroup(loop)
+                    .channelFactory(() -> dialer.watch(new NioSocketChannel()));
+        } catch (IOException | TlsException e) {
             throw new StartException("TLS of the discovery service: " + e.getMessage(), e);
         }
+    }
+
+    private static @Nullable Path file(FlagValues flags, String name) {
+        return flags.text(name).isEmpty() ? null : Path.of(flags.text(name));
     }
 }

@@ -1,6 +1,10 @@
 package dev.plinth.server.tls;
 
+import dev.plinth.server.handshake.Reasons;
 import dev.plinth.server.observe.Log;
+import dev.plinth.server.pem.PemKeys;
+import dev.plinth.server.x509.CertificateNames;
+import dev.plinth.server.x509.RefusedCertificate;
 import io.netty.channel.Channel;
 import io.netty.channel.ChannelHandlerContext;
 import io.netty.channel.ChannelInboundHandlerAdapter;
@@ -86,16 +90,19 @@ final class AcceptedConnection extends ChannelInboundHandlerAdapter {
             if (revoked != null) {
                 revoked.check(chain);
             }
-            CertificateNames names =
-                    chain.length == 0 ? null : CertificateNames.of((X509Certificate) chain[0]);
+            X509Certificate leaf =
+                    chain.length == 0 ? null : PemKeys.certificate(chain[0].getEncoded());
+            CertificateNames names = leaf == null ? null : CertificateNames.of(leaf);
             ctx.channel()
                     .attr(IDENTITY)
                     .set(new RemoteIdentity(session, names == null ? "" : names.common()));
-            if (names != null
+            if (leaf != null
+                    && names != null
                     && rules.matchesAddress()
                     && ctx.channel().remoteAddress() instanceof InetSocketAddress remote) {
                 ctx.channel().config().setAutoRead(false);
-                rules.lookups().execute(() -> match(ctx, handshake, names, remote.getAddress()));
+                rules.lookups()
+                        .execute(() -> match(ctx, handshake, leaf, names, remote.getAddress()));
             } else {
                 accept(ctx, handshake);
             }
@@ -108,9 +115,12 @@ final class AcceptedConnection extends ChannelInboundHandlerAdapter {
     private void match(
             ChannelHandlerContext ctx,
             SslHandshakeCompletionEvent handshake,
+            X509Certificate leaf,
             CertificateNames names,
             InetAddress remote) {
-        boolean fits = names.fits(remote, ReverseNames.SYSTEM);
+        boolean fits =
+                new AddressMatch(names.hosts(), names.addresses())
+                        .fits(remote, ReverseNames.SYSTEM);
         ctx.executor()
                 .execute(() -> {
                     if (!ctx.channel().isActive()) {
@@ -122,10 +132,15 @@ final class AcceptedConnection extends ChannelInboundHandlerAdapter {
                     } else {
                         reject(
                                 ctx,
-                                new CertificateException(
-                                        "tls: \"%s\" does not match any of DNSNames %s"
+                                new RefusedCertificate(
+                                        "tls: \"%s\" does not match any of DNSNames %s or IP addresses %s"
                                                 .formatted(
-                                                        remote.getHostAddress(), names.hosts())));
+                                                        remote.getHostAddress(),
+                                                        names.hosts(),
+                                                        names.addresses().stream()
+                                                                .map(InetAddress::getHostAddress)
+                                                                .toList()),
+                                        leaf));
                     }
                 });
     }
@@ -163,7 +178,7 @@ final class AcceptedConnection extends ChannelInboundHandlerAdapter {
                             "server-name",
                             serverName(session(ctx.channel())),
                             "error",
-                            reason(cause));
+                            Reasons.ofHandshake(cause));
         }
         var _ = ctx.close();
     }
@@ -171,15 +186,6 @@ final class AcceptedConnection extends ChannelInboundHandlerAdapter {
     /** Whether the client has just disconnected, as health checks of load balancers do. */
     private static boolean isEndOfInput(Throwable cause) {
         return cause instanceof IOException && !(cause instanceof SSLException);
-    }
-
-    /** The innermost message, which says what is wrong with the certificate. */
-    private static String reason(Throwable cause) {
-        Throwable inner = cause;
-        for (Throwable next = cause; next != null; next = next.getCause()) {
-            inner = next;
-        }
-        return String.valueOf(inner.getMessage());
     }
 
     @Override

@@ -1,5 +1,6 @@
 package dev.plinth.server.tls;
 
+import dev.plinth.server.x509.RefusedCertificate;
 import java.io.ByteArrayInputStream;
 import java.io.IOException;
 import java.math.BigInteger;
@@ -30,8 +31,12 @@ record RevocationList(Path file) {
         for (Certificate certificate : chain) {
             BigInteger serial = ((X509Certificate) certificate).getSerialNumber();
             if (list.getRevokedCertificate(serial) != null) {
-                throw new CertificateException(
-                        "transport: certificate serial " + serial.toString(16) + " revoked");
+                throw new RefusedCertificate(
+                        "transport: certificate serial "
+                                + serial.toString(16)
+                                + " revoked in "
+                                + file,
+                        (X509Certificate) certificate);
             }
         }
     }

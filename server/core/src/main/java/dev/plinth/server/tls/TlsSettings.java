@@ -1,6 +1,8 @@
 package dev.plinth.server.tls;
 
 import dev.plinth.server.config.FlagValues;
+import dev.plinth.server.handshake.TlsProfile;
+import dev.plinth.server.x509.Purpose;
 import java.nio.file.Path;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
@@ -19,6 +21,7 @@ import org.jspecify.annotations.Nullable;
  * @param allowedNames accepted common names; empty for all
  * @param allowedHosts the certificate must contain one of these host names; empty for all
  * @param matchesAddress whether a certificate's names must match the sender's address
+ * @param isForPeers whether the other side is a member, and so trusts the same CAs
  * @param isAutomatic whether to generate a certificate; then the other side's is not verified
  * @param validYears validity of a generated certificate
  * @param minVersion lowest version, {@code TLS1.2} or {@code TLS1.3}; empty for the default
@@ -36,6 +39,7 @@ public record TlsSettings(
         List<String> allowedNames,
         List<String> allowedHosts,
         boolean matchesAddress,
+        boolean isForPeers,
         boolean isAutomatic,
         long validYears,
         String minVersion,
@@ -63,6 +67,7 @@ public record TlsSettings(
                 List.of(),
                 flags.words("client-cert-allowed-hostname"),
                 false,
+                false,
                 isAutomatic(flags, ""),
                 flags.number("self-signed-cert-validity"),
                 flags.text("tls-min-version"),
@@ -89,6 +94,7 @@ public record TlsSettings(
                 flags.words("peer-cert-allowed-cn"),
                 flags.words("peer-cert-allowed-hostname"),
                 !flags.bool("peer-skip-client-san-verification"),
+                true,
                 isAutomatic,
                 flags.number("self-signed-cert-validity"),
                 flags.text("tls-min-version"),
@@ -125,6 +131,7 @@ public record TlsSettings(
                 allowedNames,
                 allowedHosts,
                 matchesAddress,
+                isForPeers,
                 isAutomatic,
                 validYears,
                 minVersion,
@@ -148,11 +155,45 @@ public record TlsSettings(
                 allowedNames,
                 allowedHosts,
                 true,
+                isForPeers,
                 isAutomatic,
                 validYears,
                 minVersion,
                 maxVersion,
                 cipherSuites);
+    }
+
+    /** The profile of listeners that offer these protocols through ALPN. */
+    public TlsProfile listening(List<String> protocols) throws TlsException {
+        return new TlsProfile(
+                Purpose.SERVER,
+                certificate,
+                key,
+                demandsCertificate ? trust() : null,
+                offer(protocols));
+    }
+
+    /**
+     * The profile of connections that this member opens. No CA has signed generated certificates,
+     * so with them the other side is not verified, as in etcd.
+     */
+    public TlsProfile dialing() throws TlsException {
+        return new TlsProfile(
+                Purpose.CLIENT,
+                dialCertificate == null ? certificate : dialCertificate,
+                dialKey == null ? key : dialKey,
+                isAutomatic ? null : trust(),
+                offer(List.of()));
+    }
+
+    private TlsProfile.Trust trust() {
+        return new TlsProfile.Trust(authorities, allowedNames, allowedHosts, isForPeers);
+    }
+
+    private TlsProfile.Offer offer(List<String> protocols) throws TlsException {
+        check();
+        return new TlsProfile.Offer(
+                CipherSuites.versions(this), CipherSuites.enabled(this), protocols);
     }
 
     /**

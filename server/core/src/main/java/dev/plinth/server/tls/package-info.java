@@ -4,10 +4,9 @@
  *
  * <p>{@link dev.plinth.server.tls.TlsSettings} contains the settings from the flags. {@link
  * dev.plinth.server.tls.ServerTls} and {@link dev.plinth.server.tls.ClientTls} add the handlers to
- * a connection's pipeline. Files with certificates, keys and revocation lists are read for every
- * handshake, so a renewed certificate applies to the next connection. CA files are only read once.
- * A connection never falls back to plain text: if something is unreadable or not accepted, it is
- * closed.
+ * a connection's pipeline. All files are read for every handshake, so a change applies to the next
+ * connection. A connection never falls back to plain text: if something is unreadable or not
+ * accepted, it is closed.
  *
  * <p>Handlers run on their connection's event loop. DNS lookups run on another thread.
  */

@@ -18,6 +18,7 @@ import java.nio.file.Path;
 import java.security.cert.X509Certificate;
 import java.time.Duration;
 import java.time.Instant;
+import java.time.InstantSource;
 import java.util.List;
 import java.util.Objects;
 import java.util.Random;
@@ -40,7 +41,7 @@ class CertificateFlagsTest {
                                         "--advertise-client-urls=https://127.0.0.1:1",
                                         "--auto-tls",
                                         "--self-signed-cert-validity=3")),
-                        now,
+                        InstantSource.fixed(now),
                         new Random(1),
                         Runnable::run,
                         QuietLog.create());
@@ -67,7 +68,7 @@ class CertificateFlagsTest {
                                         "--peer-client-cert-file=" + calling.certificate(),
                                         "--peer-client-key-file=" + calling.key(),
                                         "--peer-trusted-ca-file=" + authority.certificate())),
-                        Instant.now(),
+                        InstantSource.system(),
                         new Random(1),
                         Runnable::run,
                         QuietLog.create());

@@ -13,6 +13,7 @@ import java.net.InetAddress;
 import java.net.InetSocketAddress;
 import java.net.SocketAddress;
 import java.nio.file.Path;
+import java.time.InstantSource;
 import java.util.ArrayList;
 import java.util.List;
 import org.junit.jupiter.api.Test;
@@ -48,8 +49,16 @@ class AcceptedConnectionTest {
         List<Runnable> lookups = new ArrayList<>();
         EmbeddedChannel server = new FromLoopback();
         EmbeddedChannel client = new EmbeddedChannel();
-        ServerTls.open(settings, "peer", List.of(), lookups::add, QuietLog.create()).secure(server);
-        ClientTls.open(settings, QuietLog.create()).secure(client, "127.0.0.1", 1);
+        ServerTls.open(
+                        settings,
+                        "peer",
+                        List.of(),
+                        lookups::add,
+                        InstantSource.system(),
+                        QuietLog.create())
+                .secure(server);
+        ClientTls.open(settings, InstantSource.system(), QuietLog.create())
+                .secure(client, "127.0.0.1", 1);
         ReadsByItself next = new ReadsByItself();
         server.pipeline().addLast(next);
         while (lookups.isEmpty()) {
@@ -84,6 +93,7 @@ class AcceptedConnectionTest {
                 true,
                 List.of(),
                 List.of(),
+                true,
                 true,
                 false,
                 1,

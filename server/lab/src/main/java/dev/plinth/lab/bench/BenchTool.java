@@ -1,6 +1,7 @@
 package dev.plinth.lab.bench;
 
 import dev.plinth.lab.compare.PeerCommands;
+import dev.plinth.server.handshake.JdkSettings;
 import dev.plinth.tools.cli.Command;
 import dev.plinth.tools.cli.CommandLine;
 import dev.plinth.tools.cli.CompletionCommand;
@@ -19,6 +20,7 @@ public final class BenchTool {
 
     /** Runs the command and ends the process. */
     public static void main(String[] words) {
+        JdkSettings.apply();
         BenchContext context =
                 new BenchContext(
                         Console.ofProcess(),

@@ -182,9 +182,11 @@ abstract class SecurityConformance {
             assertThatNothingGetsThrough(
                     url,
                     TlsConfig.trusting(others.certificate())
-                            .identifiedBy(user.certificate(), user.key()));
-            assertThatNothingGetsThrough(url, TlsConfig.trusting(authority.certificate()));
-            assertThatNothingGetsThrough(url, tls.withServerName("elsewhere"));
+                            .identifiedBy(user.certificate(), user.key()),
+                    "unknown authority");
+            assertThatNothingGetsThrough(
+                    url, TlsConfig.trusting(authority.certificate()), "client certificate: none");
+            assertThatNothingGetsThrough(url, tls.withServerName("elsewhere"), "not elsewhere");
         }
     }
 
@@ -232,13 +234,14 @@ abstract class SecurityConformance {
                 "--client-cert-auth");
     }
 
-    private static void assertThatNothingGetsThrough(String url, TlsConfig tls) {
+    private static void assertThatNothingGetsThrough(String url, TlsConfig tls, String why) {
         try (PlinthClient client = PlinthClient.builder(url).tls(tls).build()) {
             PlinthClient hasty =
                     client.with(CallOptions.DEFAULT.withDeadline(Duration.ofSeconds(2)));
             assertThatThrownBy(() -> hasty.kv().get(KEY))
                     .isInstanceOfAny(
-                            EtcdException.Unavailable.class, EtcdException.DeadlineExceeded.class);
+                            EtcdException.Unavailable.class, EtcdException.DeadlineExceeded.class)
+                    .hasMessageContaining(why);
         }
     }
 }

@@ -4,6 +4,7 @@ import dev.plinth.server.error.EtcdError;
 import dev.plinth.server.error.GoStatus;
 import io.grpc.Status;
 import io.grpc.Status.Code;
+import javax.net.ssl.SSLException;
 
 /** A call has failed. The message is the one that etcd's client shows. */
 public final class CallFailure extends Exception {
@@ -44,7 +45,8 @@ public final class CallFailure extends Exception {
             return description;
         }
         return switch (status.getCode()) {
-            case DEADLINE_EXCEEDED -> DEADLINE;
+            case DEADLINE_EXCEEDED ->
+                    status.getCause() instanceof SSLException ? description : DEADLINE;
             case CANCELLED -> "context canceled";
             default -> GoStatus.text(status);
         };

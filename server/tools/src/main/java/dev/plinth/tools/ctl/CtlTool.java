@@ -1,6 +1,7 @@
 package dev.plinth.tools.ctl;
 
 import dev.plinth.server.config.CompatVersion;
+import dev.plinth.server.handshake.JdkSettings;
 import dev.plinth.tools.cli.Command;
 import dev.plinth.tools.cli.CommandLine;
 import dev.plinth.tools.cli.CompletionCommand;
@@ -28,6 +29,7 @@ public final class CtlTool {
 
     /** The program. */
     public static void main(String[] words) {
+        JdkSettings.apply();
         Console console = Console.ofProcess();
         int code =
                 run(

@@ -3,7 +3,6 @@ package dev.plinth.tools.ctl;
 import dev.plinth.client.engine.TlsFiles;
 import dev.plinth.tools.cli.ToolFailure;
 import dev.plinth.tools.client.PageConnection;
-import io.netty.handler.ssl.JdkSslContext;
 import java.io.IOException;
 import java.io.InputStream;
 import java.net.URI;
@@ -31,8 +30,7 @@ final class ServerMemory {
             URLConnection connection =
                     PageConnection.to(
                             URI.create(url),
-                            tls == null ? null : (JdkSslContext) tls.context(),
-                            tls != null && tls.skipsVerification(),
+                            (tls == null ? TlsFiles.NONE : tls).forPages(),
                             TIMEOUT_MILLIS);
             try (InputStream body = connection.getInputStream()) {
                 String text = new String(body.readAllBytes(), StandardCharsets.UTF_8);

@@ -2,25 +2,20 @@ package dev.plinth.tools.ctl;
 
 import static java.nio.charset.StandardCharsets.ISO_8859_1;
 
-import dev.plinth.server.pem.PemException;
-import dev.plinth.server.pem.PemKeys;
+import dev.plinth.server.x509.Authorities;
+import dev.plinth.server.x509.Identity;
 import dev.plinth.tools.cli.ToolFailure;
 import dev.plinth.tools.text.FileErrors;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.security.GeneralSecurityException;
-import java.security.PrivateKey;
-import java.security.PublicKey;
-import java.security.Signature;
 
 /**
  * Checks the TLS files before the client connects. As in etcdctl, a damaged file counts as a wrong
  * argument.
  */
 final class TlsFileCheck {
-    /** What the key signs, to see whether the certificate's public key confirms the signature. */
-    private static final byte[] PROBE = {1};
 
     private TlsFileCheck() {}
 
@@ -32,14 +27,17 @@ final class TlsFileCheck {
         byte[] shown = read(certificate);
         byte[] secret = read(key);
         byte[] trusted = read(authorities);
-        if (!certificate.isEmpty()) {
-            requirePem(shown, "certificate");
-            PublicKey known = certificate(certificate, shown);
-            requirePem(secret, "key");
-            requirePair(key, secret, known);
-        }
-        if (!authorities.isEmpty()) {
-            certificate(authorities, trusted);
+        try {
+            if (!certificate.isEmpty()) {
+                requirePem(certificate, shown, "certificate");
+                requirePem(key, secret, "key");
+                var _ = Identity.parse(Path.of(certificate), shown, Path.of(key), secret);
+            }
+            if (!authorities.isEmpty()) {
+                var _ = Authorities.parse(Path.of(authorities), trusted);
+            }
+        } catch (GeneralSecurityException e) {
+            throw ToolFailure.arguments(String.valueOf(e.getMessage()));
         }
     }
 
@@ -56,43 +54,10 @@ final class TlsFileCheck {
         }
     }
 
-    private static void requirePem(byte[] content, String kind) throws ToolFailure {
+    private static void requirePem(String file, byte[] content, String kind) throws ToolFailure {
         if (!new String(content, ISO_8859_1).contains("-----BEGIN ")) {
-            throw ToolFailure.arguments("tls: failed to find any PEM data in " + kind + " input");
+            throw ToolFailure.arguments(
+                    "tls: failed to find any PEM data in " + kind + " input " + file);
         }
-    }
-
-    private static PublicKey certificate(String file, byte[] content) throws ToolFailure {
-        try {
-            return PemKeys.certificates(content).getFirst().getPublicKey();
-        } catch (PemException e) {
-            throw ToolFailure.arguments(file + ": " + e.getMessage());
-        }
-    }
-
-    private static void requirePair(String file, byte[] secret, PublicKey known)
-            throws ToolFailure {
-        try {
-            PrivateKey key = PemKeys.privateKey(secret, known.getAlgorithm());
-            Signature signature = Signature.getInstance(signatureOf(known.getAlgorithm()));
-            signature.initSign(key);
-            signature.update(PROBE);
-            byte[] signed = signature.sign();
-            signature.initVerify(known);
-            signature.update(PROBE);
-            if (!signature.verify(signed)) {
-                throw ToolFailure.arguments("tls: private key does not match public key");
-            }
-        } catch (PemException | GeneralSecurityException e) {
-            throw ToolFailure.arguments(file + ": " + e.getMessage());
-        }
-    }
-
-    private static String signatureOf(String algorithm) {
-        return switch (algorithm) {
-            case "RSA" -> "SHA256withRSA";
-            case "EC" -> "SHA256withECDSA";
-            default -> algorithm; // for Ed25519, keys and signatures have the same name
-        };
     }
 }

@@ -57,7 +57,11 @@ class DamagedTlsFilesIT {
         "--cacert=none",
     })
     void theWordsAreEtcdctls(String flags) throws Exception {
-        assertThat(ctl(flags)).isEqualTo(etcdctl(flags)).extracting(Ending::code).isEqualTo(128);
+        Ending ours = ctl(flags);
+        Ending theirs = etcdctl(flags);
+        // Ours adds the file where etcdctl names none.
+        assertThat(ours.said()).isEqualTo(theirs.said() + (flags.contains("junk") ? " junk" : ""));
+        assertThat(ours.code()).isEqualTo(theirs.code()).isEqualTo(128);
     }
 
     /** Etcdctl says neither which file it means nor, for some, what is wrong. */

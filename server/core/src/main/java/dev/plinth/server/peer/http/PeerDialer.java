@@ -15,7 +15,6 @@ import io.netty.channel.epoll.EpollSocketChannel;
 import io.netty.channel.socket.nio.NioDomainSocketChannel;
 import io.netty.channel.unix.DomainSocketAddress;
 import io.netty.handler.codec.http.HttpClientCodec;
-import java.io.IOException;
 import java.net.InetAddress;
 import java.net.SocketAddress;
 import java.net.UnixDomainSocketAddress;
@@ -73,8 +72,7 @@ public record PeerDialer(
         bootstrap.handler(
                 new ChannelInitializer<Channel>() {
                     @Override
-                    protected void initChannel(Channel connection)
-                            throws IOException, TlsException {
+                    protected void initChannel(Channel connection) throws TlsException {
                         if (url.isSecure()) {
                             secure(connection, url);
                         }
@@ -107,7 +105,7 @@ public record PeerDialer(
         return channel == EpollSocketChannel.class;
     }
 
-    private void secure(Channel connection, PeerUrl url) throws IOException, TlsException {
+    private void secure(Channel connection, PeerUrl url) throws TlsException {
         if (tls == null) {
             throw new TlsException(url + " needs TLS, but there are no TLS settings for peers");
         }

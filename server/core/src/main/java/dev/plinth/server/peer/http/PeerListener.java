@@ -2,7 +2,6 @@ package dev.plinth.server.peer.http;
 
 import dev.plinth.server.socket.FairReads;
 import dev.plinth.server.tls.ServerTls;
-import dev.plinth.server.tls.TlsException;
 import io.netty.bootstrap.ServerBootstrap;
 import io.netty.channel.Channel;
 import io.netty.channel.ChannelInitializer;
@@ -69,8 +68,7 @@ public final class PeerListener implements AutoCloseable {
         bootstrap.childHandler(
                 new ChannelInitializer<Channel>() {
                     @Override
-                    protected void initChannel(Channel connection)
-                            throws SSLException, TlsException {
+                    protected void initChannel(Channel connection) throws SSLException {
                         connection
                                 .pipeline()
                                 .addLast(

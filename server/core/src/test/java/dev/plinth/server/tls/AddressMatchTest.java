@@ -8,11 +8,11 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 
-class CertificateNamesTest {
+class AddressMatchTest {
     private static final InetAddress REMOTE = InetAddress.ofLiteral("10.1.2.3");
 
     private static boolean fits(String host, String... namesOfRemote) {
-        return new CertificateNames("", List.of(host), List.of())
+        return new AddressMatch(List.of(host), List.of())
                 .fits(
                         REMOTE,
                         new ReverseNames() {
@@ -49,16 +49,6 @@ class CertificateNamesTest {
                                 "10-1-2-3.etcd-client.svc.",
                                 "e-0.etcd.svc."))
                 .isTrue();
-    }
-
-    /**
-     * Clients are stricter when they check a server's name: the wildcard matches only one label.
-     */
-    @Test
-    void wildcardInAServerNameMatchesOneLabel() {
-        CertificateNames names = new CertificateNames("", List.of("*.svc"), List.of());
-        assertThat(names.isOf("etcd.svc")).isTrue();
-        assertThat(names.isOf("e-0.etcd.svc")).isFalse();
     }
 
     @Test

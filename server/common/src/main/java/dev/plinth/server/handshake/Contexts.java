@@ -1,0 +1,126 @@
+package dev.plinth.server.handshake;
+
+import dev.plinth.server.x509.Identity;
+import dev.plinth.server.x509.Purpose;
+import io.netty.buffer.ByteBufAllocator;
+import io.netty.channel.ChannelHandlerContext;
+import io.netty.channel.ChannelInboundHandlerAdapter;
+import io.netty.channel.embedded.EmbeddedChannel;
+import io.netty.handler.ssl.ApplicationProtocolConfig;
+import io.netty.handler.ssl.ApplicationProtocolConfig.Protocol;
+import io.netty.handler.ssl.ApplicationProtocolConfig.SelectedListenerFailureBehavior;
+import io.netty.handler.ssl.ApplicationProtocolConfig.SelectorFailureBehavior;
+import io.netty.handler.ssl.ClientAuth;
+import io.netty.handler.ssl.SslContext;
+import io.netty.handler.ssl.SslContextBuilder;
+import io.netty.handler.ssl.SslHandler;
+import io.netty.handler.ssl.SslProvider;
+import io.netty.handler.ssl.SupportedCipherSuiteFilter;
+import io.netty.handler.ssl.util.InsecureTrustManagerFactory;
+import io.netty.util.ReferenceCountUtil;
+import java.util.List;
+import java.util.Objects;
+import javax.net.ssl.SSLException;
+import javax.net.ssl.TrustManager;
+import org.jspecify.annotations.Nullable;
+
+/** Makes Netty's contexts, and tries them out. */
+final class Contexts {
+    /** gRPC does not check a resumed session's certificate again, so sessions end soon. */
+    private static final int CLIENT_SESSION_SECONDS = 60;
+
+    /** A handshake takes two round trips at most. */
+    private static final int TRIAL_ROUNDS = 4;
+
+    private Contexts() {}
+
+    /**
+     * Makes a context.
+     *
+     * @param verifier null for a client that accepts any server, or a server that asks for no
+     *     certificate
+     */
+    static SslContext make(
+            Purpose role,
+            @Nullable Identity identity,
+            @Nullable TrustManager verifier,
+            TlsProfile.Offer offer)
+            throws SSLException {
+        SslContextBuilder builder;
+        if (role == Purpose.SERVER) {
+            builder =
+                    SslContextBuilder.forServer(new OwnKeys(Objects.requireNonNull(identity)))
+                            .clientAuth(verifier == null ? ClientAuth.NONE : ClientAuth.REQUIRE);
+        } else {
+            builder =
+                    SslContextBuilder.forClient()
+                            .endpointIdentificationAlgorithm("")
+                            .sessionTimeout(CLIENT_SESSION_SECONDS);
+            if (identity != null) {
+                builder.keyManager(new OwnKeys(identity));
+            }
+        }
+        // Without a trust manager, even a server that needs none would load the system's CAs.
+        builder.trustManager(verifier == null ? trustingAll() : verifier)
+                .sslProvider(SslProvider.JDK)
+                .protocols(offer.versions().isEmpty() ? null : offer.versions())
+                .ciphers(
+                        offer.suites().isEmpty() ? null : offer.suites(),
+                        SupportedCipherSuiteFilter.INSTANCE);
+        if (!offer.protocols().isEmpty()) {
+            builder.applicationProtocolConfig(
+                    new ApplicationProtocolConfig(
+                            Protocol.ALPN,
+                            SelectorFailureBehavior.NO_ADVERTISE,
+                            SelectedListenerFailureBehavior.ACCEPT,
+                            offer.protocols()));
+        }
+        return builder.build();
+    }
+
+    private static TrustManager trustingAll() {
+        return InsecureTrustManagerFactory.INSTANCE.getTrustManagers()[0];
+    }
+
+    /** Makes a handshake in memory, in which both sides show the certificate. */
+    static void tryOut(Identity identity, TlsProfile.Offer offer) throws SSLException {
+        SslContext listening = make(Purpose.SERVER, identity, trustingAll(), offer);
+        SslContext dialing = make(Purpose.CLIENT, identity, null, offer);
+        List<SslHandler> sides =
+                List.of(
+                        listening.newHandler(ByteBufAllocator.DEFAULT),
+                        dialing.newHandler(ByteBufAllocator.DEFAULT));
+        EmbeddedChannel server = new EmbeddedChannel(sides.getFirst(), new Quiet());
+        EmbeddedChannel client = new EmbeddedChannel(sides.getLast(), new Quiet());
+        for (int round = 0; round < TRIAL_ROUNDS; round++) {
+            pass(client, server);
+            pass(server, client);
+        }
+        // Closing also ends a handshake that is stuck.
+        var _ = server.finishAndReleaseAll();
+        var _ = client.finishAndReleaseAll();
+        ReferenceCountUtil.release(listening);
+        ReferenceCountUtil.release(dialing);
+        for (SslHandler side : sides) {
+            if (!side.handshakeFuture().isSuccess()) {
+                throw new SSLException("no handshake", side.handshakeFuture().cause());
+            }
+        }
+    }
+
+    private static void pass(EmbeddedChannel from, EmbeddedChannel to) {
+        for (Object sent = from.readOutbound(); sent != null; sent = from.readOutbound()) {
+            if (to.isOpen()) {
+                var _ = to.writeInbound(sent);
+            } else {
+                ReferenceCountUtil.release(sent);
+            }
+        }
+    }
+
+    /** The futures of the handshake report its failure. */
+    private static final class Quiet extends ChannelInboundHandlerAdapter {
+        @Override
+        public void exceptionCaught(ChannelHandlerContext ctx, Throwable cause) {}
+    }
+}

@@ -1,0 +1,185 @@
+package dev.plinth.server.handshake;
+
+import dev.plinth.server.x509.Identity;
+import dev.plinth.server.x509.RefusedCertificate;
+import io.netty.buffer.ByteBufAllocator;
+import io.netty.channel.Channel;
+import io.netty.channel.ChannelHandlerContext;
+import io.netty.channel.ChannelInboundHandlerAdapter;
+import io.netty.handler.ssl.SslContext;
+import io.netty.handler.ssl.SslHandler;
+import io.netty.handler.ssl.SslHandshakeCompletionEvent;
+import java.io.UncheckedIOException;
+import java.net.InetSocketAddress;
+import java.util.List;
+import java.util.Locale;
+import java.util.Map;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.function.Consumer;
+import javax.net.ssl.SSLEngine;
+import javax.net.ssl.SSLException;
+import javax.net.ssl.SSLSessionContext;
+
+/**
+ * TLS for the side that connects. It is a context, because gRPC takes nothing else, but each engine
+ * comes from the files as they are now. It also remembers why handshakes fail, which gRPC does not
+ * tell a call that waits for a connection.
+ *
+ * <p>Thread-safe.
+ */
+public final class Dialer extends SslContext {
+    /** Servers that have left the cluster never succeed again, so their entries are bounded. */
+    private static final int SERVERS_MAX = 64;
+
+    private final TlsSide side;
+    private final SslContext first;
+    private final Consumer<String> onFailure;
+
+    /** Why the last connection to each server failed. */
+    private final Map<String, String> failures = new ConcurrentHashMap<>();
+
+    /**
+     * Creates the context.
+     *
+     * @param onFailure learns why a server cannot be reached; not again while the reason stays
+     */
+    public Dialer(TlsSide side, Consumer<String> onFailure) throws SSLException {
+        this.side = side;
+        this.first = side.context();
+        this.onFailure = onFailure;
+    }
+
+    /** The files and settings. */
+    public TlsSide side() {
+        return side;
+    }
+
+    /** Why servers cannot be reached at present, one message for each. */
+    public List<String> failures() {
+        return failures.values().stream().sorted().toList();
+    }
+
+    /** Watches a new connection, whose TLS handler may be added later. Returns the connection. */
+    public <C extends Channel> C watch(C connection) {
+        connection.pipeline().addFirst(new AwaitsHandler());
+        return connection;
+    }
+
+    @Override
+    public SSLEngine newEngine(ByteBufAllocator alloc, String host, int port) {
+        // gRPC passes host and port together if java.net.URI cannot separate them, as in etcd_1:1.
+        String name = port < 0 ? host.replaceFirst("^([^:]*):\\d+$", "$1") : host;
+        try {
+            return side.context().newEngine(alloc, name.isEmpty() ? "localhost" : name, port);
+        } catch (SSLException e) {
+            throw new UncheckedIOException(e);
+        }
+    }
+
+    @Override
+    public SSLEngine newEngine(ByteBufAllocator alloc) {
+        throw new UnsupportedOperationException("a server cannot be verified without its name");
+    }
+
+    @Override
+    public boolean isClient() {
+        return true;
+    }
+
+    @Override
+    public List<String> cipherSuites() {
+        return first.cipherSuites();
+    }
+
+    @Override
+    @SuppressWarnings("deprecation") // gRPC looks here for HTTP/2
+    public io.netty.handler.ssl.ApplicationProtocolNegotiator applicationProtocolNegotiator() {
+        return first.applicationProtocolNegotiator();
+    }
+
+    @Override
+    public SSLSessionContext sessionContext() {
+        return first.sessionContext();
+    }
+
+    private void failed(String server, Throwable cause) {
+        String reason = Reasons.ofHandshake(cause);
+        if (Reasons.find(cause, RefusedCertificate.class) == null
+                && reason.toLowerCase(Locale.ROOT).contains("alert")) {
+            Identity own = side.identity();
+            RefusedCertificate flaw = own == null ? null : side.flaw(own);
+            reason =
+                    "the server refused the handshake (%s), and its log says why; client certificate: %s%s"
+                            .formatted(
+                                    reason,
+                                    own == null ? "none" : own,
+                                    flaw == null ? "" : "; " + flaw.getMessage());
+        }
+        String message = "TLS with " + server + " failed: " + reason;
+        if (failures.size() >= SERVERS_MAX) {
+            failures.clear();
+        }
+        String before = failures.put(server, message);
+        // Some reasons contain the current time.
+        if (before == null || !before.replaceAll("\\d", "").equals(message.replaceAll("\\d", ""))) {
+            onFailure.accept(message);
+        }
+    }
+
+    /** By the time that the server responds, the TLS handler is there. */
+    private final class AwaitsHandler extends ChannelInboundHandlerAdapter {
+        @Override
+        public void channelRead(ChannelHandlerContext ctx, Object message) {
+            ChannelHandlerContext tls = ctx.pipeline().context(SslHandler.class);
+            if (tls != null) {
+                String server =
+                        ctx.channel().remoteAddress() instanceof InetSocketAddress remote
+                                ? remote.getHostString() + ":" + remote.getPort()
+                                : String.valueOf(ctx.channel().remoteAddress());
+                ctx.pipeline().addAfter(tls.name(), null, new Outcome(server)).remove(this);
+            }
+            ctx.fireChannelRead(message);
+        }
+    }
+
+    /**
+     * Stays until the first data arrives. In TLS 1.3, a server refuses a certificate only after the
+     * client's handshake has succeeded.
+     */
+    private final class Outcome extends ChannelInboundHandlerAdapter {
+        private final String server;
+        private boolean hasFailed;
+
+        Outcome(String server) {
+            this.server = server;
+        }
+
+        @Override
+        public void channelRead(ChannelHandlerContext ctx, Object message) {
+            failures.remove(server);
+            ctx.pipeline().remove(this);
+            ctx.fireChannelRead(message);
+        }
+
+        @Override
+        public void userEventTriggered(ChannelHandlerContext ctx, Object event) {
+            if (event instanceof SslHandshakeCompletionEvent handshake && !handshake.isSuccess()) {
+                note(handshake.cause());
+            }
+            ctx.fireUserEventTriggered(event);
+        }
+
+        @Override
+        public void exceptionCaught(ChannelHandlerContext ctx, Throwable cause) {
+            note(cause);
+            ctx.fireExceptionCaught(cause);
+        }
+
+        private void note(Throwable cause) {
+            if (!hasFailed && Reasons.find(cause, SSLException.class) != null) {
+                hasFailed = true;
+                failed(server, cause);
+            }
+        }
+    }
+}

@@ -1,0 +1,28 @@
+package dev.plinth.server.handshake;
+
+/**
+ * Settings that the JDK's TLS engine only has for a whole process. Plinth's programs apply them
+ * before their first use of TLS. The libraries leave their user's process alone.
+ */
+public final class JdkSettings {
+    /** As in Go. Some people append a whole CA bundle to their certificate. */
+    static final int CHAIN_BYTES_MAX = 256 << 10;
+
+    private static final int CHAIN_LENGTH_MAX = 256;
+
+    private JdkSettings() {}
+
+    /** Sets the properties that the operator has not set. */
+    public static void apply() {
+        // In a renegotiation, a client could change its certificate after our checks.
+        set("jdk.tls.rejectClientInitiatedRenegotiation", "true");
+        // The JDK ends a handshake that names a server with an underscore. We need no name.
+        set("jdk.tls.server.disableExtensions", "server_name");
+        set("jdk.tls.maxHandshakeMessageSize", String.valueOf(CHAIN_BYTES_MAX));
+        set("jdk.tls.maxCertificateChainLength", String.valueOf(CHAIN_LENGTH_MAX));
+    }
+
+    private static void set(String name, String value) {
+        System.getProperties().putIfAbsent(name, value);
+    }
+}

@@ -1,0 +1,46 @@
+package dev.plinth.server.handshake;
+
+import dev.plinth.server.x509.RefusedCertificate;
+import java.io.IOException;
+import java.nio.file.AccessDeniedException;
+import java.nio.file.NoSuchFileException;
+import org.jspecify.annotations.Nullable;
+
+/** Turns exceptions into messages for the operator. */
+public final class Reasons {
+    private Reasons() {}
+
+    /** Why a file cannot be read, in Go's words for the usual cases. */
+    public static String ofFile(IOException failure) {
+        return switch (failure) {
+            case NoSuchFileException e -> "open " + e.getFile() + ": no such file or directory";
+            case AccessDeniedException e -> "open " + e.getFile() + ": permission denied";
+            default -> String.valueOf(failure.getMessage());
+        };
+    }
+
+    /** Why a handshake failed. The engines wrap the message that says so in several others. */
+    public static String ofHandshake(Throwable failure) {
+        RefusedCertificate refused = find(failure, RefusedCertificate.class);
+        Throwable inner = failure;
+        for (Throwable next = failure; next != null; next = next.getCause()) {
+            inner = next.getMessage() == null ? inner : next;
+        }
+        String message = (refused == null ? inner : refused).getMessage();
+        if (message != null && message.startsWith("not an SSL/TLS record")) {
+            // Netty adds a dump of what was sent, which may be a password.
+            return "tls: first record does not look like a TLS handshake";
+        }
+        return message == null ? "the connection was closed during the handshake" : message;
+    }
+
+    /** The first exception of a type among a failure and its causes; null if there is none. */
+    static <T extends Throwable> @Nullable T find(Throwable failure, Class<T> type) {
+        for (Throwable next = failure; next != null; next = next.getCause()) {
+            if (type.isInstance(next)) {
+                return type.cast(next);
+            }
+        }
+        return null;
+    }
+}

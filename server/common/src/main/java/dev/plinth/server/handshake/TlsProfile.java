@@ -1,0 +1,85 @@
+package dev.plinth.server.handshake;
+
+import dev.plinth.server.x509.CertificateNames;
+import dev.plinth.server.x509.Purpose;
+import java.nio.file.Path;
+import java.util.List;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * One side of a kind of connection.
+ *
+ * @param role whether this side accepts connections or opens them
+ * @param certificate this side's certificate, PEM; null for none
+ * @param key its key, PEM
+ * @param trust whom this side accepts; null if it does not check the other side's certificate
+ */
+public record TlsProfile(
+        Purpose role,
+        @Nullable Path certificate,
+        @Nullable Path key,
+        @Nullable Trust trust,
+        Offer offer) {
+    /**
+     * The certificates that are accepted.
+     *
+     * @param authorities CA file; null for the system's CAs
+     * @param allowedNames accepted common names; empty for all
+     * @param allowedHosts the certificate must contain one of these host names; empty for all
+     * @param isShared whether the other side is known to trust the same CAs, as peers do
+     */
+    public record Trust(
+            @Nullable Path authorities,
+            List<String> allowedNames,
+            List<String> allowedHosts,
+            boolean isShared) {
+        /** Accepts every certificate of these CAs. */
+        public static Trust in(@Nullable Path authorities) {
+            return new Trust(authorities, List.of(), List.of(), false);
+        }
+
+        /** Whether a certificate with these names is allowed. */
+        public boolean allows(CertificateNames names) {
+            return (allowedNames.isEmpty() && allowedHosts.isEmpty())
+                    || allowedNames.contains(names.common())
+                    || allowedHosts.stream().anyMatch(names::isOf);
+        }
+
+        /** What {@link #allows} demands, for messages. */
+        public String demand() {
+            return allowedNames.isEmpty()
+                    ? "it is for none of the allowed hosts " + allowedHosts
+                    : "its common name is none of the allowed " + allowedNames;
+        }
+    }
+
+    /**
+     * What this side offers in a handshake. An empty list means the default.
+     *
+     * @param versions with the JDK's names
+     * @param suites with IANA's names
+     * @param protocols for ALPN, the preferred one first
+     */
+    public record Offer(List<String> versions, List<String> suites, List<String> protocols) {
+        /** The defaults, without ALPN. */
+        public static final Offer USUAL = new Offer(List.of(), List.of(), List.of());
+
+        /** The defaults, with the HTTP/2 that gRPC needs. */
+        public static final Offer GRPC = new Offer(List.of(), List.of(), List.of("h2"));
+    }
+
+    /** The profile of a client. */
+    public static TlsProfile ofClient(
+            @Nullable Path certificate,
+            @Nullable Path key,
+            @Nullable Path authorities,
+            boolean skipsVerification,
+            Offer offer) {
+        return new TlsProfile(
+                Purpose.CLIENT,
+                certificate,
+                key,
+                skipsVerification ? null : Trust.in(authorities),
+                offer);
+    }
+}

@@ -1,0 +1,153 @@
+package dev.plinth.server.handshake;
+
+import dev.plinth.server.x509.Authorities;
+import dev.plinth.server.x509.CertificateRules;
+import dev.plinth.server.x509.Identity;
+import dev.plinth.server.x509.Purpose;
+import dev.plinth.server.x509.RefusedCertificate;
+import io.netty.handler.ssl.JdkSslContext;
+import io.netty.handler.ssl.SslContext;
+import java.io.IOException;
+import java.nio.file.Path;
+import java.security.GeneralSecurityException;
+import java.time.InstantSource;
+import java.util.List;
+import java.util.Objects;
+import javax.net.ssl.SSLException;
+import javax.net.ssl.SSLSocketFactory;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * One side of a kind of connection, with the certificate and the CAs that are in its files now.
+ *
+ * <p>All handshakes share a context until a file changes, so sessions can be resumed until then,
+ * and not after their CA was removed. Thread-safe.
+ */
+public final class TlsSide {
+    private record Made(@Nullable Identity identity, Authorities authorities, SslContext context) {}
+
+    private final TlsProfile profile;
+    private final InstantSource clock;
+    private final @Nullable WatchedFiles<Identity> identity;
+    private final @Nullable WatchedFiles<Authorities> authorities;
+    private @Nullable Made made;
+
+    /**
+     * Reads the files.
+     *
+     * @throws IOException if a file cannot be read
+     * @throws GeneralSecurityException if a file has the wrong content
+     */
+    public TlsSide(TlsProfile profile, InstantSource clock, Renewals renewals)
+            throws IOException, GeneralSecurityException {
+        this.profile = profile;
+        this.clock = clock;
+        Path certificate = profile.certificate();
+        Path key = profile.key();
+        Path trusted = profile.trust() == null ? null : profile.trust().authorities();
+        this.identity =
+                certificate == null || key == null
+                        ? null
+                        : new WatchedFiles<>(
+                                List.of(certificate, key),
+                                read -> Identity.parse(certificate, read[0], key, read[1]),
+                                this::approve,
+                                renewals::renewed,
+                                renewals,
+                                clock);
+        this.authorities =
+                trusted == null
+                        ? null
+                        : new WatchedFiles<>(
+                                List.of(trusted),
+                                read -> Authorities.parse(trusted, read[0]),
+                                (_, _) -> {},
+                                renewals::reloaded,
+                                renewals,
+                                clock);
+    }
+
+    /**
+     * A renewal reaches all members at once, so a bad one must not replace a good certificate. If
+     * the old one breaks a rule too, either the rule does not matter here or nothing is lost.
+     */
+    private void approve(Identity old, Identity changed) throws GeneralSecurityException {
+        RefusedCertificate flaw = flaw(changed);
+        if (flaw != null && flaw(old) == null) {
+            throw flaw;
+        }
+        tryOut(changed);
+    }
+
+    /**
+     * Fails if no handshake is possible with a certificate, whoever is trusted. For example, its
+     * key may fit none of the cipher suites.
+     */
+    public void tryOut(Identity own) throws GeneralSecurityException {
+        try {
+            // Cipher suites only restrict the key of a server.
+            Contexts.tryOut(
+                    own,
+                    profile.role() == Purpose.SERVER ? profile.offer() : TlsProfile.Offer.USUAL);
+        } catch (SSLException | RuntimeException e) {
+            throw new GeneralSecurityException(
+                    "a handshake with " + own + " fails: " + Reasons.ofHandshake(e), e);
+        }
+    }
+
+    /** Why the other side would refuse a certificate, as far as we know; null if it would not. */
+    public @Nullable RefusedCertificate flaw(Identity own) {
+        try {
+            if (profile.trust() != null && profile.trust().isShared()) {
+                authorities().verify(own.chain(), profile.role(), clock.instant());
+            } else {
+                CertificateRules.checkAlone(own.certificate(), profile.role(), clock.instant());
+            }
+            return null;
+        } catch (RefusedCertificate e) {
+            return e;
+        }
+    }
+
+    /** The certificate for the next connection; null for none. */
+    public @Nullable Identity identity() {
+        return identity == null ? null : identity.current();
+    }
+
+    /** The CAs for the next connection. */
+    public Authorities authorities() {
+        return authorities == null ? Authorities.SYSTEM : authorities.current();
+    }
+
+    /** The context for the next connection. */
+    public synchronized SslContext context() throws SSLException {
+        Identity own = identity();
+        Authorities trusted = authorities();
+        Made last = made;
+        if (last == null
+                || !Objects.equals(last.identity(), own)
+                || !last.authorities().equals(trusted)) {
+            last = new Made(own, trusted, make(own, trusted, null));
+            made = last;
+        }
+        return last.context();
+    }
+
+    /** Makes blocking sockets whose server must have a certificate for this host. */
+    public SSLSocketFactory sockets(String host) throws SSLException {
+        return ((JdkSslContext) make(identity(), authorities(), host)).context().getSocketFactory();
+    }
+
+    private SslContext make(@Nullable Identity own, Authorities trusted, @Nullable String host)
+            throws SSLException {
+        TlsProfile.Trust trust = profile.trust();
+        Verifier verifier = null;
+        if (trust != null) {
+            verifier =
+                    profile.role() == Purpose.SERVER
+                            ? new Verifier.OfClients(trusted, trust, clock)
+                            : new Verifier(trusted, trust, clock, host);
+        }
+        return Contexts.make(profile.role(), own, verifier, profile.offer());
+    }
+}

@@ -1,0 +1,51 @@
+package dev.plinth.server.x509;
+
+import dev.plinth.server.pem.PemException;
+import dev.plinth.server.pem.PemKeys;
+import java.nio.file.Path;
+import java.security.GeneralSecurityException;
+import java.security.cert.X509Certificate;
+import java.time.Instant;
+import java.util.List;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * The trusted CAs. A CA does not have to be self-signed, and a certificate that is in the list
+ * itself needs no issuer.
+ *
+ * @param file where they were read; null for those of the system
+ * @param certificates those in the file
+ */
+public record Authorities(@Nullable Path file, List<X509Certificate> certificates) {
+    /** The CAs of the system, which are read when they are first needed. */
+    public static final Authorities SYSTEM = new Authorities(null, List.of());
+
+    /**
+     * Parses the content of a CA file.
+     *
+     * @throws GeneralSecurityException naming the file
+     */
+    public static Authorities parse(Path file, byte[] content) throws GeneralSecurityException {
+        try {
+            return new Authorities(file, PemKeys.certificates(content));
+        } catch (PemException e) {
+            throw new GeneralSecurityException(file + ": " + e.getMessage(), e);
+        }
+    }
+
+    /**
+     * Fails unless one of these CAs has issued the certificate for this purpose.
+     *
+     * @param shown the certificate, then any others that may lead to a CA
+     */
+    public void verify(List<X509Certificate> shown, Purpose purpose, Instant now)
+            throws RefusedCertificate {
+        List<X509Certificate> roots = file == null ? SystemAuthorities.ALL : certificates;
+        try {
+            new ChainSearch(roots, shown.subList(1, shown.size()), purpose, now)
+                    .verify(shown.getFirst());
+        } catch (RefusedCertificate e) {
+            throw e.adding("; trusted CAs: " + (file == null ? "those of the system" : file));
+        }
+    }
+}

@@ -1,0 +1,187 @@
+package dev.plinth.server.x509;
+
+import java.io.IOException;
+import java.security.GeneralSecurityException;
+import java.security.cert.CertPathValidator;
+import java.security.cert.CertificateFactory;
+import java.security.cert.PKIXParameters;
+import java.security.cert.TrustAnchor;
+import java.security.cert.X509CertSelector;
+import java.security.cert.X509Certificate;
+import java.time.Instant;
+import java.util.ArrayList;
+import java.util.Arrays;
+import java.util.Date;
+import java.util.List;
+import java.util.Set;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * One search for a path from a certificate to a root. The other certificates that were shown may be
+ * in any order, repeated or unrelated. The rules apply to the root too.
+ */
+final class ChainSearch {
+    /** Bounds the work that a stranger can cause with certificates that sign each other. */
+    private static final int SIGNATURES_MAX = 100;
+
+    static final String NAME_CONSTRAINTS = "2.5.29.30";
+    private static final String POLICY_MAPPINGS = "2.5.29.33";
+    private static final String POLICY_CONSTRAINTS = "2.5.29.36";
+
+    private final List<X509Certificate> roots;
+    private final List<X509Certificate> intermediates;
+    private final Purpose purpose;
+    private final Instant now;
+    private int signatures;
+
+    /** Why the first path that broke a rule did so. */
+    private @Nullable RefusedCertificate refusal;
+
+    /** The longest path so far. The issuer of its last certificate is the one that is missing. */
+    private List<X509Certificate> longest = List.of();
+
+    ChainSearch(
+            List<X509Certificate> roots,
+            List<X509Certificate> intermediates,
+            Purpose purpose,
+            Instant now) {
+        this.roots = roots;
+        this.intermediates = intermediates;
+        this.purpose = purpose;
+        this.now = now;
+    }
+
+    /** Fails unless there is a path on which every rule holds. */
+    void verify(X509Certificate leaf) throws RefusedCertificate {
+        CertificateRules.checkAlone(leaf, purpose, now);
+        if (roots.contains(leaf) || canComplete(List.of(leaf))) {
+            return;
+        }
+        if (refusal != null) {
+            throw refusal.adding(", in the chain of " + CertificateNames.subject(leaf));
+        }
+        throw new RefusedCertificate(
+                "x509: certificate signed by unknown authority \"%s\""
+                        .formatted(longest.getLast().getIssuerX500Principal().getName()),
+                leaf);
+    }
+
+    private boolean canComplete(List<X509Certificate> path) {
+        if (path.size() > longest.size()) {
+            longest = path;
+        }
+        for (X509Certificate root : roots) {
+            if (canFollow(path, root, true)) {
+                return true;
+            }
+        }
+        for (X509Certificate intermediate : intermediates) {
+            if (canFollow(path, intermediate, false)) {
+                List<X509Certificate> longer = new ArrayList<>(path);
+                longer.add(intermediate);
+                if (canComplete(longer)) {
+                    return true;
+                }
+            }
+        }
+        return false;
+    }
+
+    private boolean canFollow(List<X509Certificate> path, X509Certificate issuer, boolean isRoot) {
+        X509Certificate last = path.getLast();
+        // Go compares bytes. X500Principal.equals would ignore case and the type of string.
+        if (!Arrays.equals(
+                        last.getIssuerX500Principal().getEncoded(),
+                        issuer.getSubjectX500Principal().getEncoded())
+                || path.stream().anyMatch(used -> isSame(used, issuer))) {
+            return false;
+        }
+        try {
+            signatures++;
+            if (signatures > SIGNATURES_MAX) {
+                throw new RefusedCertificate("x509: signature check attempts limit reached", last);
+            }
+            // First, because it limits the size of the key.
+            CertificateRules.checkValid(issuer, now);
+            if (!CertificateRules.isSigned(last, issuer)) {
+                return false;
+            }
+            CertificateRules.checkIssuer(issuer, isRoot, path.size() - 1);
+            CertificateRules.checkPurpose(issuer, purpose);
+            checkNames(path, issuer);
+            if (isRoot) {
+                checkPolicies(path, issuer);
+            }
+            return true;
+        } catch (RefusedCertificate e) {
+            refusal = refusal == null ? e : refusal;
+            return false;
+        }
+    }
+
+    private static boolean isSame(X509Certificate one, X509Certificate other) {
+        return one.getSubjectX500Principal().equals(other.getSubjectX500Principal())
+                && one.getPublicKey().equals(other.getPublicKey())
+                && Arrays.equals(
+                        one.getExtensionValue(CertificateNames.ALTERNATIVE_NAMES),
+                        other.getExtensionValue(CertificateNames.ALTERNATIVE_NAMES));
+    }
+
+    private static void checkNames(List<X509Certificate> path, X509Certificate issuer)
+            throws RefusedCertificate {
+        if (issuer.getExtensionValue(NAME_CONSTRAINTS) == null) {
+            return;
+        }
+        try {
+            NameConstraints.check(issuer, path);
+        } catch (NoClassDefFoundError _) {
+            checkNamesWithJdk(path, issuer);
+        }
+    }
+
+    /**
+     * For users of the Java client who do not have Bouncy Castle. The JDK is stricter: it also
+     * takes a common name for a host name, and applies constraints to subjects.
+     */
+    private static void checkNamesWithJdk(List<X509Certificate> path, X509Certificate issuer)
+            throws RefusedCertificate {
+        byte[] wrapped = issuer.getExtensionValue(NAME_CONSTRAINTS);
+        // The JDK returns an octet string, but wants its content. Its parser rejects a wrong cut.
+        int header = wrapped[1] < 0 ? 2 + (wrapped[1] & 0x7F) : 2;
+        X509CertSelector allowed = new X509CertSelector();
+        try {
+            allowed.setNameConstraints(Arrays.copyOfRange(wrapped, header, wrapped.length));
+            if (path.stream().allMatch(allowed::match)) {
+                return;
+            }
+        } catch (IOException | RuntimeException _) {
+            // Unreadable constraints permit nothing.
+        }
+        throw new RefusedCertificate(
+                "x509: the JDK finds a name outside the name constraints; for Go's verdict, add"
+                        + " org.bouncycastle:bcprov-jdk18on to the class path",
+                issuer);
+    }
+
+    /** Policies only matter if a CA demands or maps them. That is rare, so the JDK decides. */
+    private void checkPolicies(List<X509Certificate> path, X509Certificate root)
+            throws RefusedCertificate {
+        if (path.stream()
+                .allMatch(one ->
+                        one.getExtensionValue(POLICY_CONSTRAINTS) == null
+                                && one.getExtensionValue(POLICY_MAPPINGS) == null)) {
+            return;
+        }
+        try {
+            PKIXParameters parameters = new PKIXParameters(Set.of(new TrustAnchor(root, null)));
+            parameters.setRevocationEnabled(false);
+            parameters.setPolicyQualifiersRejected(false);
+            parameters.setDate(Date.from(now));
+            var chain = CertificateFactory.getInstance("X.509").generateCertPath(path);
+            var _ = CertPathValidator.getInstance("PKIX").validate(chain, parameters);
+        } catch (GeneralSecurityException e) {
+            throw new RefusedCertificate(
+                    "x509: invalid policies: " + e.getMessage(), path.getLast());
+        }
+    }
+}

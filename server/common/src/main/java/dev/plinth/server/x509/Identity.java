@@ -1,0 +1,88 @@
+package dev.plinth.server.x509;
+
+import dev.plinth.server.pem.PemException;
+import dev.plinth.server.pem.PemKeys;
+import java.nio.file.Path;
+import java.security.GeneralSecurityException;
+import java.security.PrivateKey;
+import java.security.PublicKey;
+import java.security.Signature;
+import java.security.cert.X509Certificate;
+import java.security.interfaces.RSAKey;
+import java.util.List;
+import java.util.Set;
+
+/**
+ * A certificate with its private key.
+ *
+ * @param file where the certificates were read
+ * @param chain the certificate, then the others of its file in their order there
+ */
+public record Identity(Path file, List<X509Certificate> chain, PrivateKey key) {
+    private static final Set<String> KEY_TYPES = Set.of("RSA", "EC", "EdDSA");
+
+    /**
+     * Parses the content of a certificate file and of its key file.
+     *
+     * @throws GeneralSecurityException naming the unusable file
+     */
+    public static Identity parse(Path file, byte[] certificates, Path keyFile, byte[] key)
+            throws GeneralSecurityException {
+        List<X509Certificate> chain;
+        try {
+            chain = PemKeys.certificates(certificates);
+        } catch (PemException e) {
+            throw new GeneralSecurityException(file + ": " + e.getMessage(), e);
+        }
+        PublicKey known = chain.getFirst().getPublicKey();
+        String whose =
+                "%s, the first certificate in %s"
+                        .formatted(CertificateNames.subject(chain.getFirst()), file);
+        if (!KEY_TYPES.contains(known.getAlgorithm())) {
+            throw new GeneralSecurityException(
+                    "%s: keys of type %s are not supported; it is for %s"
+                            .formatted(keyFile, known.getAlgorithm(), whose));
+        }
+        try {
+            PrivateKey secret = PemKeys.privateKey(key, known.getAlgorithm());
+            if (!match(known, secret)) {
+                throw new GeneralSecurityException(
+                        "tls: private key does not match public key: %s is not the key of %s"
+                                .formatted(keyFile, whose));
+            }
+            return new Identity(file, chain, secret);
+        } catch (PemException e) {
+            throw new GeneralSecurityException(
+                    keyFile + ": " + e.getMessage() + "; it is for " + whose, e);
+        }
+    }
+
+    private static boolean match(PublicKey known, PrivateKey secret) {
+        if (known instanceof RSAKey one && secret instanceof RSAKey other) {
+            // A signature would take a new process a tenth of a second.
+            return one.getModulus().equals(other.getModulus());
+        }
+        try {
+            Signature signature =
+                    Signature.getInstance(
+                            known.getAlgorithm().equals("EC") ? "SHA256withECDSA" : "EdDSA");
+            signature.initSign(secret);
+            byte[] signed = signature.sign();
+            signature.initVerify(known);
+            return signature.verify(signed);
+        } catch (GeneralSecurityException _) {
+            return false;
+        }
+    }
+
+    /** The certificate that belongs to the key. */
+    public X509Certificate certificate() {
+        return chain.getFirst();
+    }
+
+    /** Subject and file, for messages. Never the key. */
+    @Override
+    public String toString() {
+        return CertificateNames.subject(certificate()) + " in " + file;
+    }
+}

@@ -1,0 +1,24 @@
+package dev.plinth.server.x509;
+
+import java.security.cert.CertificateException;
+import java.security.cert.X509Certificate;
+
+/** A certificate breaks a rule. The message begins like Go's, and names the subject. */
+public final class RefusedCertificate extends CertificateException {
+    private static final long serialVersionUID = 1L;
+
+    /** Creates an exception for the certificate that breaks the rule. */
+    public RefusedCertificate(String rule, X509Certificate certificate) {
+        this(rule + "; certificate " + CertificateNames.subject(certificate));
+    }
+
+    private RefusedCertificate(String message) {
+        // The names in it come from a stranger, and end up on a terminal.
+        super(message.replaceAll("\\p{Cc}", "?"));
+    }
+
+    /** The same refusal with more details at the end. */
+    public RefusedCertificate adding(String details) {
+        return new RefusedCertificate(getMessage() + details);
+    }
+}
