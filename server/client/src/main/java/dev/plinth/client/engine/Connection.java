@@ -70,7 +70,11 @@ final class Connection implements AutoCloseable {
                             settings,
                             loops.sockets(settings.endpoints().getFirst().isUnix()));
             configure(builder, settings, endpoints);
-            return new Connection(settings, endpoints, builder.build(), tls, own);
+            ManagedChannel channel = builder.build();
+            if (tls != null) {
+                tls.onFallback(channel::resetConnectBackoff);
+            }
+            return new Connection(settings, endpoints, channel, tls, own);
         } catch (IOException | GeneralSecurityException | RuntimeException e) {
             if (own != null) {
                 own.close();

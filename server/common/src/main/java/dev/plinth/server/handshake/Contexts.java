@@ -11,6 +11,7 @@ import io.netty.handler.ssl.ApplicationProtocolConfig.Protocol;
 import io.netty.handler.ssl.ApplicationProtocolConfig.SelectedListenerFailureBehavior;
 import io.netty.handler.ssl.ApplicationProtocolConfig.SelectorFailureBehavior;
 import io.netty.handler.ssl.ClientAuth;
+import io.netty.handler.ssl.OpenSslContextOption;
 import io.netty.handler.ssl.SslContext;
 import io.netty.handler.ssl.SslContextBuilder;
 import io.netty.handler.ssl.SslHandler;
@@ -41,6 +42,7 @@ final class Contexts {
      *     certificate
      */
     static SslContext make(
+            TlsEngine engine,
             Purpose role,
             @Nullable Identity identity,
             @Nullable TrustManager verifier,
@@ -62,11 +64,18 @@ final class Contexts {
         }
         // Without a trust manager, even a server that needs none would load the system's CAs.
         builder.trustManager(verifier == null ? trustingAll() : verifier)
-                .sslProvider(SslProvider.JDK)
-                .protocols(offer.versions().isEmpty() ? null : offer.versions())
+                .sslProvider(engine == TlsEngine.JDK ? SslProvider.JDK : SslProvider.OPENSSL)
+                .protocols(
+                        offer.versions().isEmpty()
+                                ? List.of("TLSv1.2", "TLSv1.3")
+                                : offer.versions())
                 .ciphers(
                         offer.suites().isEmpty() ? null : offer.suites(),
                         SupportedCipherSuiteFilter.INSTANCE);
+        if (engine == TlsEngine.BORINGSSL) {
+            builder.option(
+                    OpenSslContextOption.MAX_CERTIFICATE_LIST_BYTES, JdkSettings.CHAIN_BYTES_MAX);
+        }
         if (!offer.protocols().isEmpty()) {
             builder.applicationProtocolConfig(
                     new ApplicationProtocolConfig(
@@ -83,9 +92,10 @@ final class Contexts {
     }
 
     /** Makes a handshake in memory, in which both sides show the certificate. */
-    static void tryOut(Identity identity, TlsProfile.Offer offer) throws SSLException {
-        SslContext listening = make(Purpose.SERVER, identity, trustingAll(), offer);
-        SslContext dialing = make(Purpose.CLIENT, identity, null, offer);
+    static void tryOut(TlsEngine engine, Identity identity, TlsProfile.Offer offer)
+            throws SSLException {
+        SslContext listening = make(engine, Purpose.SERVER, identity, trustingAll(), offer);
+        SslContext dialing = make(engine, Purpose.CLIENT, identity, null, offer);
         List<SslHandler> sides =
                 List.of(
                         listening.newHandler(ByteBufAllocator.DEFAULT),

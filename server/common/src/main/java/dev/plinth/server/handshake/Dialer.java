@@ -34,6 +34,7 @@ public final class Dialer extends SslContext {
     private final TlsSide side;
     private final SslContext first;
     private final Consumer<String> onFailure;
+    private volatile Runnable onFallback = () -> {};
 
     /** Why the last connection to each server failed. */
     private final Map<String, String> failures = new ConcurrentHashMap<>();
@@ -45,8 +46,13 @@ public final class Dialer extends SslContext {
      */
     public Dialer(TlsSide side, Consumer<String> onFailure) throws SSLException {
         this.side = side;
-        this.first = side.context();
+        this.first = side.context("");
         this.onFailure = onFailure;
+    }
+
+    /** Sets what to do when a connection has failed that should be tried again at once. */
+    public void onFallback(Runnable reconnect) {
+        onFallback = reconnect;
     }
 
     /** The files and settings. */
@@ -68,9 +74,10 @@ public final class Dialer extends SslContext {
     @Override
     public SSLEngine newEngine(ByteBufAllocator alloc, String host, int port) {
         // gRPC passes host and port together if java.net.URI cannot separate them, as in etcd_1:1.
-        String name = port < 0 ? host.replaceFirst("^([^:]*):\\d+$", "$1") : host;
+        String alone = port < 0 ? host.replaceFirst("^([^:]*):\\d+$", "$1") : host;
+        String name = alone.isEmpty() ? "localhost" : alone;
         try {
-            return side.context().newEngine(alloc, name.isEmpty() ? "localhost" : name, port);
+            return side.context(name + ":" + port).newEngine(alloc, name, port);
         } catch (SSLException e) {
             throw new UncheckedIOException(e);
         }
@@ -136,7 +143,12 @@ public final class Dialer extends SslContext {
                         ctx.channel().remoteAddress() instanceof InetSocketAddress remote
                                 ? remote.getHostString() + ":" + remote.getPort()
                                 : String.valueOf(ctx.channel().remoteAddress());
-                ctx.pipeline().addAfter(tls.name(), null, new Outcome(server)).remove(this);
+                ctx.pipeline()
+                        .addAfter(
+                                tls.name(),
+                                null,
+                                new Outcome(server, ((SslHandler) tls.handler()).engine()))
+                        .remove(this);
             }
             ctx.fireChannelRead(message);
         }
@@ -148,10 +160,18 @@ public final class Dialer extends SslContext {
      */
     private final class Outcome extends ChannelInboundHandlerAdapter {
         private final String server;
+        private final SSLEngine engine;
+        private boolean isEstablished;
         private boolean hasFailed;
 
-        Outcome(String server) {
+        Outcome(String server, SSLEngine engine) {
             this.server = server;
+            this.engine = engine;
+        }
+
+        /** The server as {@link #newEngine} has named it, which may differ from its address. */
+        private String host() {
+            return engine.getPeerHost() + ":" + engine.getPeerPort();
         }
 
         @Override
@@ -163,21 +183,31 @@ public final class Dialer extends SslContext {
 
         @Override
         public void userEventTriggered(ChannelHandlerContext ctx, Object event) {
-            if (event instanceof SslHandshakeCompletionEvent handshake && !handshake.isSuccess()) {
-                note(handshake.cause());
+            if (event instanceof SslHandshakeCompletionEvent handshake) {
+                if (handshake.isSuccess()) {
+                    isEstablished = true;
+                    side.fallbacks().succeeded(host(), engine);
+                } else {
+                    note(ctx, handshake.cause());
+                }
             }
             ctx.fireUserEventTriggered(event);
         }
 
         @Override
         public void exceptionCaught(ChannelHandlerContext ctx, Throwable cause) {
-            note(cause);
+            note(ctx, cause);
             ctx.fireExceptionCaught(cause);
         }
 
-        private void note(Throwable cause) {
-            if (!hasFailed && Reasons.find(cause, SSLException.class) != null) {
-                hasFailed = true;
+        private void note(ChannelHandlerContext ctx, Throwable cause) {
+            if (hasFailed || Reasons.find(cause, SSLException.class) == null) {
+                return;
+            }
+            hasFailed = true;
+            if (!isEstablished && side.fallbacks().failed(host(), engine, cause)) {
+                ctx.channel().closeFuture().addListener(_ -> ctx.executor().execute(onFallback));
+            } else {
                 failed(server, cause);
             }
         }

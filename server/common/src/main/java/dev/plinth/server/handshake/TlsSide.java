@@ -11,7 +11,9 @@ import java.io.IOException;
 import java.nio.file.Path;
 import java.security.GeneralSecurityException;
 import java.time.InstantSource;
+import java.util.EnumMap;
 import java.util.List;
+import java.util.Map;
 import java.util.Objects;
 import javax.net.ssl.SSLException;
 import javax.net.ssl.SSLSocketFactory;
@@ -24,12 +26,17 @@ import org.jspecify.annotations.Nullable;
  * and not after their CA was removed. Thread-safe.
  */
 public final class TlsSide {
-    private record Made(@Nullable Identity identity, Authorities authorities, SslContext context) {}
+    /** The contexts for one state of the files. Each is made when it is first needed. */
+    private record Made(
+            @Nullable Identity identity,
+            Authorities authorities,
+            Map<TlsEngine, SslContext> contexts) {}
 
     private final TlsProfile profile;
     private final InstantSource clock;
     private final @Nullable WatchedFiles<Identity> identity;
     private final @Nullable WatchedFiles<Authorities> authorities;
+    private final Fallbacks fallbacks;
     private @Nullable Made made;
 
     /**
@@ -42,6 +49,7 @@ public final class TlsSide {
             throws IOException, GeneralSecurityException {
         this.profile = profile;
         this.clock = clock;
+        this.fallbacks = new Fallbacks(clock);
         Path certificate = profile.certificate();
         Path key = profile.key();
         Path trusted = profile.trust() == null ? null : profile.trust().authorities();
@@ -87,6 +95,7 @@ public final class TlsSide {
         try {
             // Cipher suites only restrict the key of a server.
             Contexts.tryOut(
+                    preferred(own),
                     own,
                     profile.role() == Purpose.SERVER ? profile.offer() : TlsProfile.Offer.USUAL);
         } catch (SSLException | RuntimeException e) {
@@ -119,26 +128,63 @@ public final class TlsSide {
         return authorities == null ? Authorities.SYSTEM : authorities.current();
     }
 
-    /** The context for the next connection. */
-    public synchronized SslContext context() throws SSLException {
+    /**
+     * The hosts that need the JDK's engine. Whoever watches a handshake reports its outcome here.
+     */
+    public Fallbacks fallbacks() {
+        return fallbacks;
+    }
+
+    private static TlsEngine preferred(@Nullable Identity own) {
+        return TlsEngine.obstacle(own == null ? null : own.certificate()) == null
+                ? TlsEngine.BORINGSSL
+                : TlsEngine.JDK;
+    }
+
+    /** The context for the next connection with a host, with the fastest engine that suits. */
+    public SslContext context(String host) throws SSLException {
+        return context(!fallbacks.contains(host));
+    }
+
+    /** The context for a connection that must work at the first attempt. */
+    public SslContext jdkContext() throws SSLException {
+        return context(false);
+    }
+
+    private synchronized SslContext context(boolean mayBeNative) throws SSLException {
         Identity own = identity();
         Authorities trusted = authorities();
         Made last = made;
         if (last == null
                 || !Objects.equals(last.identity(), own)
                 || !last.authorities().equals(trusted)) {
-            last = new Made(own, trusted, make(own, trusted, null));
+            // The garbage collector frees a native context after its last connection.
+            last = new Made(own, trusted, new EnumMap<>(TlsEngine.class));
             made = last;
         }
-        return last.context();
+        TlsEngine engine = mayBeNative ? preferred(own) : TlsEngine.JDK;
+        SslContext context = last.contexts().get(engine);
+        if (context == null) {
+            try {
+                context = make(engine, own, trusted, null);
+            } catch (SSLException _) {
+                // BoringSSL parses the CAs and the cipher suites itself, and may refuse some.
+                context = make(TlsEngine.JDK, own, trusted, null);
+            }
+            last.contexts().put(engine, context);
+        }
+        return context;
     }
 
     /** Makes blocking sockets whose server must have a certificate for this host. */
     public SSLSocketFactory sockets(String host) throws SSLException {
-        return ((JdkSslContext) make(identity(), authorities(), host)).context().getSocketFactory();
+        return ((JdkSslContext) make(TlsEngine.JDK, identity(), authorities(), host))
+                .context()
+                .getSocketFactory();
     }
 
-    private SslContext make(@Nullable Identity own, Authorities trusted, @Nullable String host)
+    private SslContext make(
+            TlsEngine engine, @Nullable Identity own, Authorities trusted, @Nullable String host)
             throws SSLException {
         TlsProfile.Trust trust = profile.trust();
         Verifier verifier = null;
@@ -148,6 +194,6 @@ public final class TlsSide {
                             ? new Verifier.OfClients(trusted, trust, clock)
                             : new Verifier(trusted, trust, clock, host);
         }
-        return Contexts.make(profile.role(), own, verifier, profile.offer());
+        return Contexts.make(engine, profile.role(), own, verifier, profile.offer());
     }
 }

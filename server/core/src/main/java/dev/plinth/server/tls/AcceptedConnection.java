@@ -1,5 +1,6 @@
 package dev.plinth.server.tls;
 
+import dev.plinth.server.handshake.Fallbacks;
 import dev.plinth.server.handshake.Reasons;
 import dev.plinth.server.observe.Log;
 import dev.plinth.server.pem.PemKeys;
@@ -25,6 +26,7 @@ import java.util.concurrent.Executor;
 import javax.net.ssl.ExtendedSSLSession;
 import javax.net.ssl.SNIHostName;
 import javax.net.ssl.SNIServerName;
+import javax.net.ssl.SSLEngine;
 import javax.net.ssl.SSLException;
 import javax.net.ssl.SSLPeerUnverifiedException;
 import javax.net.ssl.SSLSession;
@@ -43,12 +45,14 @@ final class AcceptedConnection extends ChannelInboundHandlerAdapter {
      * @param endpoint type of listener, for the log
      * @param revoked null if there is no revocation list
      * @param matchesAddress whether a certificate's names must match the remote address
+     * @param fallbacks learns the outcome of handshakes
      * @param lookups runs DNS lookups
      */
     record Rules(
             String endpoint,
             @Nullable RevocationList revoked,
             boolean matchesAddress,
+            Fallbacks fallbacks,
             Executor lookups,
             Log log) {}
 
@@ -62,6 +66,7 @@ final class AcceptedConnection extends ChannelInboundHandlerAdapter {
 
     private boolean isAccepted;
     private boolean isRejected;
+    private boolean mayWorkNextTime;
 
     AcceptedConnection(Rules rules) {
         this.rules = rules;
@@ -70,9 +75,13 @@ final class AcceptedConnection extends ChannelInboundHandlerAdapter {
     @Override
     public void userEventTriggered(ChannelHandlerContext ctx, Object event) {
         if (event instanceof SslHandshakeCompletionEvent handshake) {
+            SSLEngine engine = engine(ctx.channel());
             if (handshake.isSuccess()) {
+                rules.fallbacks().succeeded(host(ctx.channel()), engine);
                 check(ctx, handshake);
             } else {
+                mayWorkNextTime =
+                        rules.fallbacks().failed(host(ctx.channel()), engine, handshake.cause());
                 reject(ctx, handshake.cause());
                 ctx.fireUserEventTriggered(event);
             }
@@ -178,7 +187,10 @@ final class AcceptedConnection extends ChannelInboundHandlerAdapter {
                             "server-name",
                             serverName(session(ctx.channel())),
                             "error",
-                            Reasons.ofHandshake(cause));
+                            Reasons.ofHandshake(cause)
+                                    + (mayWorkNextTime
+                                            ? "; its next connection gets the JDK's TLS engine, which takes more kinds of certificate"
+                                            : ""));
         }
         var _ = ctx.close();
     }
@@ -232,17 +244,31 @@ final class AcceptedConnection extends ChannelInboundHandlerAdapter {
                 : String.valueOf(channel.remoteAddress());
     }
 
+    /** The remote address without its port. All clients of a Unix socket have the same. */
+    static String host(Channel channel) {
+        return channel.remoteAddress() instanceof InetSocketAddress remote
+                ? remote.getAddress().getHostAddress()
+                : "";
+    }
+
+    private static SSLEngine engine(Channel channel) {
+        return channel.pipeline().get(SslHandler.class).engine();
+    }
+
     private static SSLSession session(Channel channel) {
-        SslHandler handler = channel.pipeline().get(SslHandler.class);
-        return handler.engine().getSession();
+        return engine(channel).getSession();
     }
 
     private static String serverName(SSLSession session) {
-        if (session instanceof ExtendedSSLSession extended) {
-            List<SNIServerName> names = extended.getRequestedServerNames();
-            if (!names.isEmpty() && names.getFirst() instanceof SNIHostName name) {
-                return name.getAsciiName();
+        try {
+            if (session instanceof ExtendedSSLSession extended) {
+                List<SNIServerName> names = extended.getRequestedServerNames();
+                if (!names.isEmpty() && names.getFirst() instanceof SNIHostName name) {
+                    return name.getAsciiName();
+                }
             }
+        } catch (IllegalArgumentException _) {
+            // The JDK's type cannot hold a name with an underscore.
         }
         return "";
     }

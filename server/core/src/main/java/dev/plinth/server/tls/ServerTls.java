@@ -1,10 +1,12 @@
 package dev.plinth.server.tls;
 
+import dev.plinth.server.handshake.TlsEngine;
 import dev.plinth.server.handshake.TlsSide;
 import dev.plinth.server.observe.Log;
 import dev.plinth.server.x509.Identity;
 import dev.plinth.server.x509.RefusedCertificate;
 import io.netty.channel.Channel;
+import io.netty.channel.ChannelPipeline;
 import io.netty.handler.ssl.SslHandler;
 import java.nio.file.Path;
 import java.time.InstantSource;
@@ -21,10 +23,12 @@ public final class ServerTls {
     static final int HANDSHAKE_MILLIS = 10_000;
 
     private final TlsSide side;
+    private final TlsSettings settings;
     private final AcceptedConnection.Rules rules;
 
-    private ServerTls(TlsSide side, AcceptedConnection.Rules rules) {
+    private ServerTls(TlsSide side, TlsSettings settings, AcceptedConnection.Rules rules) {
         this.side = side;
+        this.settings = settings;
         this.rules = rules;
     }
 
@@ -62,17 +66,23 @@ public final class ServerTls {
                     flaw.getMessage());
         }
         try {
-            var _ = side.context();
+            var _ = side.context("");
         } catch (SSLException e) {
             throw new TlsException("TLS cannot be set up with " + own + ": " + e.getMessage(), e);
+        }
+        String obstacle = TlsEngine.obstacle(own.certificate());
+        if (obstacle != null) {
+            log.info("the " + endpoint + " endpoint uses the JDK's TLS engine", "reason", obstacle);
         }
         Path revoked = settings.revoked();
         return new ServerTls(
                 side,
+                settings,
                 new AcceptedConnection.Rules(
                         endpoint,
                         revoked == null ? null : new RevocationList(revoked),
                         settings.matchesAddress(),
+                        side.fallbacks(),
                         lookups,
                         log));
     }
@@ -87,8 +97,16 @@ public final class ServerTls {
      * and only from accepted clients.
      */
     public void secure(Channel connection) throws SSLException {
-        SslHandler handler = side.context().newHandler(connection.alloc());
-        handler.setHandshakeTimeoutMillis(HANDSHAKE_MILLIS);
-        connection.pipeline().addLast(handler).addLast(new AcceptedConnection(rules));
+        ChannelPipeline pipeline = connection.pipeline();
+        if (settings.demandsCertificate()) {
+            pipeline.addLast(new FirstRecord(side, settings.isForPeers()));
+        } else {
+            SslHandler handler =
+                    side.context(AcceptedConnection.host(connection))
+                            .newHandler(connection.alloc());
+            handler.setHandshakeTimeoutMillis(HANDSHAKE_MILLIS);
+            pipeline.addLast(handler);
+        }
+        pipeline.addLast(new AcceptedConnection(rules));
     }
 }

@@ -1,0 +1,48 @@
+package dev.plinth.server.handshake;
+
+import io.netty.handler.ssl.OpenSsl;
+import io.netty.handler.ssl.ReferenceCountedOpenSslEngine;
+import java.security.cert.X509Certificate;
+import java.security.interfaces.ECPublicKey;
+import javax.net.ssl.SSLEngine;
+import org.jspecify.annotations.Nullable;
+
+/** An implementation of TLS. Both leave the verdict on a chain to {@link Verifier}. */
+public enum TlsEngine {
+    /** Fast from the first byte, but it refuses some certificates before we see them. */
+    BORINGSSL,
+
+    /** Takes every certificate. Its ciphers are slow until the optimizing compiler has run. */
+    JDK;
+
+    private static final int CURVE_BITS_MAX = 384;
+
+    /** The implementation that an engine belongs to. */
+    public static TlsEngine of(SSLEngine engine) {
+        return engine instanceof ReferenceCountedOpenSslEngine ? BORINGSSL : JDK;
+    }
+
+    /**
+     * Whether BoringSSL works with a certificate, be it ours or the other side's. It has fixed
+     * rules against Ed25519, P-521, and key usages without digitalSignature.
+     */
+    public static boolean suitsBoringSsl(X509Certificate certificate) {
+        boolean[] usages = certificate.getKeyUsage();
+        return (usages == null || usages[0])
+                && (certificate.getPublicKey() instanceof ECPublicKey key
+                        ? key.getParams().getOrder().bitLength() <= CURVE_BITS_MAX
+                        : certificate.getPublicKey().getAlgorithm().equals("RSA"));
+    }
+
+    /**
+     * Why a side with this certificate does not use BoringSSL; null if it does. If its own
+     * certificate does not suit, those of the other side were probably made in the same way. The
+     * first call with a suitable one loads the library.
+     */
+    public static @Nullable String obstacle(@Nullable X509Certificate own) {
+        if (own != null && !suitsBoringSsl(own)) {
+            return "BoringSSL refuses Ed25519, P-521, and a keyUsage without digitalSignature";
+        }
+        return OpenSsl.isAvailable() ? null : "no BoringSSL: " + OpenSsl.unavailabilityCause();
+    }
+}
