@@ -15,6 +15,7 @@ import dev.plinth.walio.io.LinuxDisk;
 import dev.plinth.walio.io.SystemClock;
 import java.nio.file.Path;
 import java.util.List;
+import java.util.Map;
 
 /** {@code plinth util}, also under the name {@code etcdutl}. */
 public final class UtilTool {
@@ -47,6 +48,7 @@ public final class UtilTool {
                         new SystemClock(),
                         Path.of(""),
                         console,
+                        System.getenv(),
                         ProcessWords.of(words));
         Runtime.getRuntime().halt(code);
     }
@@ -61,16 +63,28 @@ public final class UtilTool {
      */
     public static int run(
             Disk disk, Clock clock, Path directory, Console console, List<String> words) {
-        UtilContext context = new UtilContext(disk, clock, directory, console);
-        return new CommandLine(commands(context), console, true).execute(words);
+        return run(disk, clock, directory, console, Map.of(), words);
     }
 
-    private static Command commands(UtilContext context) {
+    private static int run(
+            Disk disk,
+            Clock clock,
+            Path directory,
+            Console console,
+            Map<String, String> environment,
+            List<String> words) {
+        UtilContext context = new UtilContext(disk, clock, directory, console);
+        return new CommandLine(commands(context, environment), console, true)
+                .execute(CertsCommand.withFlagsAsArguments(words));
+    }
+
+    private static Command commands(UtilContext context, Map<String, String> environment) {
         DatabaseCommands database = new DatabaseCommands(context);
         Command root =
                 new Command("etcdutl", "An administrative command line tool for etcd3.")
                         .inheritedFlags(GLOBAL);
         return root.add(
+                new CertsCommand(context, environment).command(),
                 new CompletionCommand(root, context.console()).command(),
                 new DecodeCommand(context).command(),
                 database.defrag(),
