@@ -111,3 +111,15 @@ groups:
           severity: warning
         annotations:
           summary: "{{ $labels.instance }} refuses writes to a prefix because the prefix has used up its quota"
+      - alert: PlinthCertificateExpiresSoon
+        expr: plinth_certificate_expiry_days{job="plinth"} < 14
+        labels:
+          severity: warning
+        annotations:
+          summary: "{{ $labels.subject }} in {{ $labels.file }} on {{ $labels.instance }} expires in less than 14 days"
+      - alert: PlinthCertificateExpires
+        expr: plinth_certificate_expiry_days{job="plinth"} < 2 > -1
+        labels:
+          severity: critical
+        annotations:
+          summary: "{{ $labels.subject }} in {{ $labels.file }} on {{ $labels.instance }} is about to expire, or just has"

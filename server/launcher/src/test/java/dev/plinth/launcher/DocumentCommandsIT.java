@@ -92,6 +92,8 @@ class DocumentCommandsIT {
         // Those of peers and of alarms have labels, and are there once there are peers and alarms.
         Path surface = TOP.resolve("server/core/src/test/resources/surface/metrics.tsv");
         there.addAll(names(Pattern.compile("(?m)^(\\S+)\t"), Files.readString(surface)));
+        // Only a member with TLS has this one. CaRotationIT reads it.
+        there.add("plinth_certificate_expiry_days");
         for (String file : List.of("dashboard.json", "alerts.yml")) {
             Set<String> asked =
                     names(ASKED, Files.readString(TOP.resolve("docs/monitoring").resolve(file)));

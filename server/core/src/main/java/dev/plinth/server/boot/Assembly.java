@@ -43,6 +43,7 @@ import dev.plinth.server.storage.RejoinMark;
 import dev.plinth.server.storage.WalEntryLog;
 import dev.plinth.server.threads.RunningParts;
 import dev.plinth.server.threads.ThreadPools;
+import dev.plinth.server.tls.CertificateMetrics;
 import dev.plinth.walio.io.Clock;
 import dev.plinth.walio.io.Disk;
 import java.io.IOException;
@@ -51,6 +52,7 @@ import java.time.Instant;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.ScheduledExecutorService;
 import java.util.concurrent.TimeUnit;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -142,6 +144,10 @@ final class Assembly {
                         () -> Instant.ofEpochMilli(clock.wallMillis()),
                         random,
                         log);
+        CertificateMetrics.register(
+                metrics,
+                Stream.concat(clients.security().sides(), peerPort.security().sides()).toList(),
+                () -> Instant.ofEpochMilli(clock.wallMillis()));
         OwnLeases ownLeases =
                 new OwnLeases(
                         consensus.member(),

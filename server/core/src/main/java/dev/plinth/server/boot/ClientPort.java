@@ -85,6 +85,10 @@ final class ClientPort implements AutoCloseable {
         this.log = log;
     }
 
+    ListenerSecurity security() {
+        return security;
+    }
+
     /**
      * Reads certificates and keys, without listening yet.
      *

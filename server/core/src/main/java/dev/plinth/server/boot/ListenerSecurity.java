@@ -2,6 +2,7 @@ package dev.plinth.server.boot;
 
 import dev.plinth.server.config.ListenUrl;
 import dev.plinth.server.config.ServerConfig;
+import dev.plinth.server.handshake.TlsSide;
 import dev.plinth.server.member.StartException;
 import dev.plinth.server.observe.Log;
 import dev.plinth.server.tls.MadeCertificate;
@@ -12,9 +13,11 @@ import java.time.InstantSource;
 import java.util.ArrayList;
 import java.util.LinkedHashSet;
 import java.util.List;
+import java.util.Objects;
 import java.util.Set;
 import java.util.concurrent.Executor;
 import java.util.random.RandomGenerator;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -77,6 +80,11 @@ record ListenerSecurity(@Nullable ServerTls client, @Nullable ServerTls metrics)
         } catch (TlsException e) {
             throw new StartException(String.valueOf(e.getMessage()), e);
         }
+    }
+
+    /** The certificates and CAs in use. */
+    Stream<TlsSide> sides() {
+        return Stream.of(client, metrics).filter(Objects::nonNull).map(ServerTls::side);
     }
 
     /** TLS for a client URL. */

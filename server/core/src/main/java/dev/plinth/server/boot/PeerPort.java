@@ -81,6 +81,10 @@ final class PeerPort {
                         timeoutNanos("raft-read-timeout"), timeoutNanos("raft-write-timeout"));
     }
 
+    PeerSecurity security() {
+        return security;
+    }
+
     /**
      * The first advertised peer URL with an IP address that other machines can reach; null if there
      * is none.

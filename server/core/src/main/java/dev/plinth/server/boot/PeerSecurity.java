@@ -2,6 +2,7 @@ package dev.plinth.server.boot;
 
 import dev.plinth.server.config.ListenUrl;
 import dev.plinth.server.config.ServerConfig;
+import dev.plinth.server.handshake.TlsSide;
 import dev.plinth.server.member.StartException;
 import dev.plinth.server.observe.Log;
 import dev.plinth.server.tls.ClientTls;
@@ -15,6 +16,7 @@ import java.util.List;
 import java.util.Set;
 import java.util.concurrent.Executor;
 import java.util.random.RandomGenerator;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -74,6 +76,13 @@ record PeerSecurity(@Nullable ServerTls listening, @Nullable ClientTls dialing) 
         } catch (TlsException e) {
             throw new StartException(String.valueOf(e.getMessage()), e);
         }
+    }
+
+    /** The certificates and CAs in use. */
+    Stream<TlsSide> sides() {
+        return Stream.concat(
+                Stream.ofNullable(listening).map(ServerTls::side),
+                Stream.ofNullable(dialing).map(ClientTls::side));
     }
 
     private static List<String> hosts(List<ListenUrl> urls) {

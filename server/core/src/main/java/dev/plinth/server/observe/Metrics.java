@@ -69,6 +69,22 @@ public final class Metrics {
                 });
     }
 
+    /** The same with several labels, whose values are the keys of the map. */
+    public void gauges(
+            String name,
+            String help,
+            List<String> labelNames,
+            Supplier<Map<List<String>, Double>> values) {
+        family(name, Family.Type.GAUGE, help, labelNames, Gauge::new)
+                .keptBy(() -> {
+                    Map<List<String>, Series> series = new LinkedHashMap<>();
+                    values.get()
+                            .forEach((labels, value) ->
+                                    series.put(labels, new Sampled(() -> value)));
+                    return series;
+                });
+    }
+
     /** A gauge that is always 1 and whose label contains the information. */
     public void info(String name, String help, String labelName, String labelValue) {
         gauges(name, help, labelName).with(labelValue).set(1);
