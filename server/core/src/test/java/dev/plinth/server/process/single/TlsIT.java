@@ -33,7 +33,9 @@ import java.util.Map;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
+import javax.net.ssl.SNIServerName;
 import javax.net.ssl.SSLContext;
+import javax.net.ssl.SSLException;
 import javax.net.ssl.SSLParameters;
 import javax.net.ssl.SSLSocket;
 import org.jspecify.annotations.Nullable;
@@ -42,6 +44,8 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 
 /** Tests client connections over TLS with the real etcdctl and the JDK's HTTP client. */
 @Timeout(180)
@@ -410,6 +414,48 @@ class TlsIT {
             assertThat(shownSerial(context)).isEqualTo(renewed.serial().toString());
             etcdctl(null, "put", "k", "v").succeeded();
         }
+    }
+
+    @ParameterizedTest
+    @ValueSource(booleans = {false, true})
+    void serverNameMayHaveAnUnderscoreAndClientsCannotRenegotiate(boolean isJdk) throws Exception {
+        Map<String, String> options =
+                Map.of("PLINTH_JAVA_OPTS", "-Dio.netty.handler.ssl.noOpenSsl=" + isJdk);
+        String urls = "--listen-client-urls=https://127.0.0.1:" + port;
+        try (ServerProcess plinth =
+                        ServerProcess.plinthIn(
+                                options, dir.resolve("data"), urls, certFlag(), keyFlag());
+                SSLSocket socket =
+                        (SSLSocket)
+                                context(null).getSocketFactory().createSocket("127.0.0.1", port)) {
+            assertThat(hasBoringSsl(plinth)).isEqualTo(!isJdk);
+            SSLParameters parameters = socket.getSSLParameters();
+            parameters.setProtocols(new String[] {"TLSv1.2"});
+            // SNIHostName refuses the underscore.
+            parameters.setServerNames(
+                    List.of(new SNIServerName(0, "etcd_1".getBytes(StandardCharsets.US_ASCII)) {}));
+            socket.setSSLParameters(parameters);
+            socket.setSoTimeout(20_000);
+            socket.startHandshake();
+            assertThatThrownBy(
+                            () -> {
+                                socket.startHandshake();
+                                var _ = socket.getInputStream().read();
+                            })
+                    .isInstanceOf(SSLException.class);
+        }
+    }
+
+    @Test
+    void memberWithoutTlsDoesNotLoadBoringSsl() throws IOException {
+        try (ServerProcess plinth = ServerProcess.plinth(dir.resolve("data"))) {
+            assertThat(hasBoringSsl(plinth)).isFalse();
+        }
+    }
+
+    private static boolean hasBoringSsl(ServerProcess member) throws IOException {
+        return Files.readString(Path.of("/proc/" + member.handle().pid() + "/maps"))
+                .contains("libnetty_tcnative");
     }
 
     @Test
