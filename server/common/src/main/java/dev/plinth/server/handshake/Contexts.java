@@ -75,6 +75,8 @@ final class Contexts {
         if (engine == TlsEngine.BORINGSSL) {
             builder.option(
                     OpenSslContextOption.MAX_CERTIFICATE_LIST_BYTES, JdkSettings.CHAIN_BYTES_MAX);
+        } else {
+            JdkSettings.keepBouncyCastleUnloaded();
         }
         if (!offer.protocols().isEmpty()) {
             builder.applicationProtocolConfig(

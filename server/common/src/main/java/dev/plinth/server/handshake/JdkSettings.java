@@ -1,5 +1,8 @@
 package dev.plinth.server.handshake;
 
+import java.security.Provider;
+import java.security.Security;
+
 /**
  * Settings that the JDK's TLS engine only has for a whole process. Plinth's programs apply them
  * before their first use of TLS. The libraries leave their user's process alone.
@@ -9,6 +12,8 @@ public final class JdkSettings {
     static final int CHAIN_BYTES_MAX = 256 << 10;
 
     private static final int CHAIN_LENGTH_MAX = 256;
+
+    private static final String APPLIED = "plinth.tls.ownsProcess";
 
     private JdkSettings() {}
 
@@ -20,6 +25,18 @@ public final class JdkSettings {
         set("jdk.tls.server.disableExtensions", "server_name");
         set("jdk.tls.maxHandshakeMessageSize", String.valueOf(CHAIN_BYTES_MAX));
         set("jdk.tls.maxCertificateChainLength", String.valueOf(CHAIN_LENGTH_MAX));
+        set(APPLIED, "true");
+    }
+
+    /**
+     * Before Netty uses the JDK's engine, it creates Bouncy Castle's security provider if it finds
+     * the jar, unless a provider with that name exists. That would hold up a socket's thread for
+     * seconds, and we use nothing of it, so an empty provider takes the name.
+     */
+    static void keepBouncyCastleUnloaded() {
+        if (Boolean.getBoolean(APPLIED) && Security.getProvider("BC") == null) {
+            var _ = Security.addProvider(new Provider("BC", "0", "no algorithms") {});
+        }
     }
 
     private static void set(String name, String value) {

@@ -419,8 +419,14 @@ class TlsIT {
     @ParameterizedTest
     @ValueSource(booleans = {false, true})
     void serverNameMayHaveAnUnderscoreAndClientsCannotRenegotiate(boolean isJdk) throws Exception {
+        Path classes = dir.resolve("classes");
         Map<String, String> options =
-                Map.of("PLINTH_JAVA_OPTS", "-Dio.netty.handler.ssl.noOpenSsl=" + isJdk);
+                Map.of(
+                        "PLINTH_JAVA_OPTS",
+                        "-Xlog:class+load:file="
+                                + classes
+                                + " -Dio.netty.handler.ssl.noOpenSsl="
+                                + isJdk);
         String urls = "--listen-client-urls=https://127.0.0.1:" + port;
         try (ServerProcess plinth =
                         ServerProcess.plinthIn(
@@ -437,6 +443,9 @@ class TlsIT {
             socket.setSSLParameters(parameters);
             socket.setSoTimeout(20_000);
             socket.startHandshake();
+            assertThat(Files.readString(classes).contains("org.bouncycastle"))
+                    .as("Bouncy Castle is loaded")
+                    .isFalse();
             assertThatThrownBy(
                             () -> {
                                 socket.startHandshake();
