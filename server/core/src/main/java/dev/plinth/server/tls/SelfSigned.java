@@ -18,6 +18,7 @@ import java.util.random.RandomGenerator;
 import org.bouncycastle.asn1.ASN1Encodable;
 import org.bouncycastle.asn1.ASN1Encoding;
 import org.bouncycastle.asn1.ASN1Integer;
+import org.bouncycastle.asn1.ASN1ObjectIdentifier;
 import org.bouncycastle.asn1.DERBitString;
 import org.bouncycastle.asn1.DERSequence;
 import org.bouncycastle.asn1.sec.SECObjectIdentifiers;
@@ -46,8 +47,37 @@ import org.bouncycastle.util.IPAddress;
  * @param certificate PEM
  * @param key PEM, SEC 1
  */
-record SelfSigned(String certificate, String key) {
-    private static final int KEY_BITS = 521;
+public record SelfSigned(String certificate, String key) {
+    /** The curves, each with the signature that goes with it. */
+    private enum Curve {
+        P256(
+                256,
+                SECObjectIdentifiers.secp256r1,
+                "SHA256withECDSA",
+                X9ObjectIdentifiers.ecdsa_with_SHA256),
+        P521(
+                521,
+                SECObjectIdentifiers.secp521r1,
+                "SHA512withECDSA",
+                X9ObjectIdentifiers.ecdsa_with_SHA512);
+
+        final int bits;
+        final String id;
+        final String signature;
+        final String signatureId;
+
+        Curve(
+                int bits,
+                ASN1ObjectIdentifier id,
+                String signature,
+                ASN1ObjectIdentifier signatureId) {
+            this.bits = bits;
+            this.id = id.getId();
+            this.signature = signature;
+            this.signatureId = signatureId.getId();
+        }
+    }
+
     private static final int SERIAL_BYTES = 16;
 
     /**
@@ -58,11 +88,23 @@ record SelfSigned(String certificate, String key) {
      */
     static SelfSigned make(List<String> hosts, Instant now, long years, RandomGenerator random)
             throws GeneralSecurityException, IOException {
+        return make(Curve.P521, hosts, now, years, random);
+    }
+
+    /** Like {@link #make}, for a year and with a P-256 key, whose handshakes are much cheaper. */
+    public static SelfSigned withSmallKey(List<String> hosts, Instant now, RandomGenerator random)
+            throws GeneralSecurityException, IOException {
+        return make(Curve.P256, hosts, now, 1, random);
+    }
+
+    private static SelfSigned make(
+            Curve curve, List<String> hosts, Instant now, long years, RandomGenerator random)
+            throws GeneralSecurityException, IOException {
         KeyPairGenerator generator = KeyPairGenerator.getInstance("EC");
-        generator.initialize(new ECGenParameterSpec("secp521r1"));
+        generator.initialize(new ECGenParameterSpec(curve.id));
         KeyPair pair = generator.generateKeyPair();
         var publicKey = SubjectPublicKeyInfo.getInstance(pair.getPublic().getEncoded());
-        var algorithm = new AlgorithmIdentifier(X9ObjectIdentifiers.ecdsa_with_SHA512);
+        var algorithm = new AlgorithmIdentifier(new ASN1ObjectIdentifier(curve.signatureId));
         X500Name name = new X500Name("O=etcd");
         byte[] serial = new byte[SERIAL_BYTES];
         random.nextBytes(serial);
@@ -78,16 +120,16 @@ record SelfSigned(String certificate, String key) {
         fields.setExtensions(extensions(hosts));
         TBSCertificate content = fields.generateTBSCertificate();
 
-        Signature signature = Signature.getInstance("SHA512withECDSA");
+        Signature signature = Signature.getInstance(curve.signature);
         signature.initSign(pair.getPrivate());
         signature.update(content.getEncoded(ASN1Encoding.DER));
         ASN1Encodable[] signed = {content, algorithm, new DERBitString(signature.sign())};
         var sec1 =
                 new org.bouncycastle.asn1.sec.ECPrivateKey(
-                        KEY_BITS,
+                        curve.bits,
                         ((ECPrivateKey) pair.getPrivate()).getS(),
                         publicKey.getPublicKeyData(),
-                        SECObjectIdentifiers.secp521r1);
+                        new ASN1ObjectIdentifier(curve.id));
         return new SelfSigned(
                 PemKeys.text("CERTIFICATE", new DERSequence(signed).getEncoded()),
                 PemKeys.text("EC PRIVATE KEY", sec1.getEncoded(ASN1Encoding.DER)));

@@ -18,6 +18,7 @@ import java.util.random.RandomGenerator;
  * @param number 1 for the first
  * @param foreigners indexes of the members that run another program
  * @param smallDisk index of the member whose disk can be filled, or {@link TortureCluster#NONE}
+ * @param isSecure whether clients and peers use TLS
  */
 record RoundPlan(
         int number,
@@ -27,7 +28,8 @@ record RoundPlan(
         Set<Integer> foreigners,
         List<Fault> faults,
         int smallDisk,
-        long trafficSeed) {
+        long trafficSeed,
+        boolean isSecure) {
     private static final long SEED_STEP = 0x9E3779B97F4A7C15L;
     private static final double LEADER_SHARE = 0.4;
     private static final double QUICK_SHARE = 0.3;
@@ -38,7 +40,11 @@ record RoundPlan(
     private static final double WITHOUT_MAJORITY_SECONDS_MAX = 4;
 
     /** What a plan may contain. */
-    record Choices(List<Integer> members, List<TrafficKind> shapes, Set<Fault.Kind> faults) {}
+    record Choices(
+            List<Integer> members,
+            List<TrafficKind> shapes,
+            Set<Fault.Kind> faults,
+            boolean isSecure) {}
 
     /**
      * Draws a round.
@@ -71,7 +77,8 @@ record RoundPlan(
                 foreigners,
                 faults(kinds, members, smallDisk, length, random.split()),
                 kinds.contains(Fault.Kind.FULL_DISK) ? smallDisk : TortureCluster.NONE,
-                trafficSeed);
+                trafficSeed,
+                choices.isSecure());
     }
 
     /** A minority of the members, but at least one if there are several. */

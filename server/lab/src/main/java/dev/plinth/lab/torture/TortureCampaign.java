@@ -63,7 +63,8 @@ final class TortureCampaign {
                     seed,
                     firstRound,
                     duration,
-                    new RoundPlan.Choices(choices.members(), choices.shapes(), others),
+                    new RoundPlan.Choices(
+                            choices.members(), choices.shapes(), others, choices.isSecure()),
                     program,
                     foreign,
                     folder,

@@ -115,6 +115,7 @@ final class TortureRound {
                         programs,
                         plan.limits(),
                         plan.smallDisk(),
+                        plan.isSecure(),
                         guardian,
                         deaths::died)) {
             long start = System.nanoTime();
@@ -218,9 +219,8 @@ final class TortureRound {
         for (int i = 0; i < count; i++) {
             TortureMember member = cluster.members().get(i % cluster.members().size());
             PlinthClient client =
-                    PlinthClient.builder(member.endpoint())
+                    member.clientBuilder()
                             .retry(RetryPolicy.NONE)
-                            .checksHealth(false)
                             .defaultDeadline(
                                     i / cluster.members().size() % 2 == 0
                                             ? CALL_LIMIT

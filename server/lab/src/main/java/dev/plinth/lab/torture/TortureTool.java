@@ -71,6 +71,9 @@ public final class TortureTool {
                                 "",
                                 "NAME=COMMAND of another program that some members of each cluster run, such as etcd=/usr/bin/etcd"),
                         Flag.text("dir", "plinth-torture", "Folder for data, logs and reports"),
+                        Flag.bool(
+                                "tls",
+                                "Use TLS with client certificates, for clients and between members"),
                         Flag.bool("keep-going", "Go on with the next round after a violation"))
                 .does(this::torture);
     }
@@ -115,7 +118,8 @@ public final class TortureTool {
                 seed != 0 ? seed : new SecureRandom().nextInt(1, Integer.MAX_VALUE),
                 Math.toIntExact(flags.number("round")),
                 Duration.ofNanos(flags.nanos("duration")),
-                new RoundPlan.Choices(members(flags), shapes(flags), kinds(flags)),
+                new RoundPlan.Choices(
+                        members(flags), shapes(flags), kinds(flags), flags.isOn("tls")),
                 program(flags),
                 peers(flags),
                 folder,
@@ -152,7 +156,7 @@ public final class TortureTool {
                 text.append(value.contains(" ") ? "'" + value + "'" : value);
             }
         }
-        return text.toString();
+        return text + (flags.isOn("tls") ? " --tls" : "");
     }
 
     private static List<Integer> members(ParsedFlags flags) throws ToolFailure {

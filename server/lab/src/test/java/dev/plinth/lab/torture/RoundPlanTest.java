@@ -17,7 +17,8 @@ class RoundPlanTest {
             new RoundPlan.Choices(
                     List.of(3, 1, 5),
                     Arrays.asList(TrafficKind.values()),
-                    EnumSet.allOf(Fault.Kind.class));
+                    EnumSet.allOf(Fault.Kind.class),
+                    false);
 
     private static RoundPlan draw(long seed, int number, int seconds) {
         return RoundPlan.draw(seed, number, ALL, Duration.ofSeconds(seconds), true);

@@ -58,6 +58,27 @@ class TortureIT {
     }
 
     @Test
+    @Timeout(value = LIMIT_SECONDS, unit = TimeUnit.SECONDS)
+    void membersWithTlsKeepAllPromisesWhileConnectionsAreReset()
+            throws IOException, InterruptedException {
+        Process process =
+                start(
+                        "--seed=169",
+                        "--duration=17s",
+                        "--members=3",
+                        "--traffic=leases",
+                        "--faults=reset",
+                        "--tls");
+        try {
+            String output = output(process);
+            assertThat(process.waitFor()).as(output).isZero();
+            assertThat(output).contains("reset: m", "no promise was broken");
+        } finally {
+            process.destroyForcibly();
+        }
+    }
+
+    @Test
     void explainsAWrongFlagValue() throws IOException, InterruptedException {
         Process process = start("--traffic=rain");
         assertThat(output(process)).contains("unknown value \"rain\"", "counters");

@@ -30,6 +30,7 @@ final class PeerProxy implements AutoCloseable {
     private final String member;
     private final int port;
     private final int targetPort;
+    private final @Nullable ClusterTls tls;
     private final Set<Connection> open = ConcurrentHashMap.newKeySet();
     private final Set<String> refused = ConcurrentHashMap.newKeySet();
     private volatile @Nullable Listening listening;
@@ -68,12 +69,15 @@ final class PeerProxy implements AutoCloseable {
      *
      * @param port to listen at, on loopback
      * @param targetPort where the member listens
+     * @param tls null for plain text
      */
-    PeerProxy(PeerLinks network, String member, int port, int targetPort) throws IOException {
+    PeerProxy(PeerLinks network, String member, int port, int targetPort, @Nullable ClusterTls tls)
+            throws IOException {
         this.network = network;
         this.member = member;
         this.targetPort = targetPort;
         this.port = port;
+        this.tls = tls;
         listen();
     }
 
@@ -127,7 +131,7 @@ final class PeerProxy implements AutoCloseable {
         try {
             connection.peer.setTcpNoDelay(true);
             connection.server.setTcpNoDelay(true);
-            Socket peer = connection.peer;
+            Socket peer = tls == null ? connection.peer : tls.secure(connection.peer, true);
             byte[] head = head(peer.getInputStream());
             connection.sender = sender(head);
             if (isRefused(connection)) {
@@ -137,7 +141,7 @@ final class PeerProxy implements AutoCloseable {
             network.awaitOpen(connection.sender, member, false);
             connection.server.connect(
                     new InetSocketAddress(InetAddress.getLoopbackAddress(), targetPort));
-            Socket server = connection.server;
+            Socket server = tls == null ? connection.server : tls.secure(connection.server, false);
             server.getOutputStream().write(head);
             var _ = Thread.ofVirtual().start(() -> pump(connection, server, peer, true));
             pump(connection, peer, server, false);

@@ -38,6 +38,7 @@ public final class TortureCluster implements AutoCloseable {
      * @param folder empty or missing
      * @param programs one for each member
      * @param smallDisk index of the member whose disk can be filled, or {@link #NONE}
+     * @param isSecure whether clients and peers use TLS
      * @param onDeath receives the member that exited on its own, and the end of its log
      */
     public TortureCluster(
@@ -45,11 +46,13 @@ public final class TortureCluster implements AutoCloseable {
             List<MemberProgram> programs,
             MemberLimits limits,
             int smallDisk,
+            boolean isSecure,
             ProcessGuardian guardian,
             BiConsumer<TortureMember, String> onDeath)
             throws IOException, InterruptedException {
         this.flags = flags(programs, limits);
         Files.createDirectories(folder);
+        ClusterTls tls = isSecure ? new ClusterTls(folder) : null;
         disk = smallDisk == NONE ? null : new SmallDisk(folder.resolve("small-disk"), guardian);
         ports = FreePorts.reserve(programs.size() * PORTS_PER_MEMBER);
         for (int i = 0; i < programs.size(); i++) {
@@ -62,13 +65,18 @@ public final class TortureCluster implements AutoCloseable {
                             programs.get(i),
                             guardian,
                             i == smallDisk ? disk : null,
+                            tls,
                             log -> onDeath.accept(members.get(index), log)));
         }
         try {
             for (TortureMember member : members) {
                 proxies.add(
                         new PeerProxy(
-                                network, member.name(), member.peerPort(), member.listenPort()));
+                                network,
+                                member.name(),
+                                member.peerPort(),
+                                member.listenPort(),
+                                tls));
             }
             for (TortureMember member : members) {
                 member.start(members, "new", flags);

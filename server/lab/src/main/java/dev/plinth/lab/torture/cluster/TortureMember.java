@@ -1,6 +1,7 @@
 package dev.plinth.lab.torture.cluster;
 
 import dev.plinth.client.Bytes;
+import dev.plinth.client.CallOptions;
 import dev.plinth.client.EtcdException;
 import dev.plinth.client.PlinthClient;
 import dev.plinth.client.Range;
@@ -23,6 +24,10 @@ import org.jspecify.annotations.Nullable;
 public final class TortureMember extends MemberProcess implements AutoCloseable {
     static final int LOG_LINES = 15;
     private static final Duration RESPONSE_LIMIT = Duration.ofSeconds(2);
+
+    /** Includes connecting, and perhaps a handshake with a member that has just started. */
+    private static final Duration FIRST_RESPONSE_LIMIT = Duration.ofSeconds(8);
+
     private static final long RETRY_MILLIS = 250;
 
     /** What the kernel, Plinth and etcd call it. */
@@ -43,6 +48,7 @@ public final class TortureMember extends MemberProcess implements AutoCloseable 
     private final ProcessGuardian guardian;
     private final Consumer<String> onDeath;
     private final @Nullable SmallDisk disk;
+    private final @Nullable ClusterTls tls;
 
     /** Replaced each time the member comes back. */
     private volatile PlinthClient client;
@@ -63,6 +69,7 @@ public final class TortureMember extends MemberProcess implements AutoCloseable 
      * @param firstPort for clients. The next port is the one where the member listens for peers,
      *     the third is where the peers connect, and the fourth serves metrics.
      * @param disk for the data; null to keep it in the cluster's folder
+     * @param tls null for plain text
      * @param onDeath receives the end of the log if the process exits on its own
      */
     TortureMember(
@@ -72,6 +79,7 @@ public final class TortureMember extends MemberProcess implements AutoCloseable 
             MemberProgram program,
             ProcessGuardian guardian,
             @Nullable SmallDisk disk,
+            @Nullable ClusterTls tls,
             Consumer<String> onDeath) {
         super(
                 name,
@@ -83,15 +91,23 @@ public final class TortureMember extends MemberProcess implements AutoCloseable 
         this.guardian = guardian;
         this.onDeath = onDeath;
         this.disk = disk;
+        this.tls = tls;
         this.client = newClient();
     }
 
+    /** Begins a client that talks to this member only. */
+    public PlinthClient.Builder clientBuilder() {
+        PlinthClient.Builder builder = PlinthClient.builder(endpoint()).checksHealth(false);
+        return tls == null ? builder : builder.tls(tls.forClients());
+    }
+
+    @Override
+    protected String url(int port) {
+        return tls == null ? super.url(port) : "https://127.0.0.1:" + port;
+    }
+
     private PlinthClient newClient() {
-        return PlinthClient.builder(endpoint())
-                .retry(RetryPolicy.NONE)
-                .checksHealth(false)
-                .defaultDeadline(RESPONSE_LIMIT)
-                .build();
+        return clientBuilder().retry(RetryPolicy.NONE).defaultDeadline(RESPONSE_LIMIT).build();
     }
 
     public String name() {
@@ -136,6 +152,9 @@ public final class TortureMember extends MemberProcess implements AutoCloseable 
         List<String> all = new ArrayList<>(program.supported(flags));
         all.add("--initial-cluster-state=" + state);
         all.add("--listen-metrics-urls=http://127.0.0.1:" + metricsPort());
+        if (tls != null) {
+            all.addAll(tls.flags());
+        }
         start(command, cluster, all);
     }
 
@@ -242,7 +261,10 @@ public final class TortureMember extends MemberProcess implements AutoCloseable 
             // A client that has failed for long waits up to two minutes before it reconnects.
             PlinthClient fresh = newClient();
             try {
-                var _ = fresh.kv().range(Range.key(Bytes.of("ready")));
+                var _ =
+                        fresh.with(CallOptions.DEFAULT.withDeadline(FIRST_RESPONSE_LIMIT))
+                                .kv()
+                                .range(Range.key(Bytes.of("ready")));
                 PlinthClient old = client;
                 client = fresh;
                 old.close();

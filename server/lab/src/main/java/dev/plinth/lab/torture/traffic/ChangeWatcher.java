@@ -42,10 +42,7 @@ public final class ChangeWatcher implements AutoCloseable {
         // No pings: if a busy machine answered one late, the client would reopen a watch that no
         // fault has hit.
         this.client =
-                PlinthClient.builder(member.endpoint())
-                        .checksHealth(false)
-                        .keepAlive(Duration.ZERO, Duration.ofSeconds(5))
-                        .build();
+                member.clientBuilder().keepAlive(Duration.ZERO, Duration.ofSeconds(5)).build();
         this.thread = Thread.ofVirtual().name("historian-" + member).start(this::run);
     }
 

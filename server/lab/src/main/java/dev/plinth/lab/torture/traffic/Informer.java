@@ -51,8 +51,7 @@ final class Informer implements AutoCloseable {
         // No pings: if a busy machine answered one late, the client would reopen a watch that no
         // fault has hit.
         this.client =
-                PlinthClient.builder(member.endpoint())
-                        .checksHealth(false)
+                member.clientBuilder()
                         .keepAlive(Duration.ZERO, CALL_LIMIT)
                         .defaultDeadline(CALL_LIMIT)
                         .build();

@@ -25,7 +25,7 @@ class PeerProxyTest {
     private final PeerLinks network = new PeerLinks();
     private final ServerSocket member = new ServerSocket(0, 5, InetAddress.getLoopbackAddress());
     private final int port = LoopbackPorts.free();
-    private final PeerProxy proxy = new PeerProxy(network, "m2", port, member.getLocalPort());
+    private final PeerProxy proxy = new PeerProxy(network, "m2", port, member.getLocalPort(), null);
 
     PeerProxyTest() throws IOException {
         network.named("a1", "m1");

@@ -41,7 +41,9 @@ class TortureMemberTest {
                         "shell", List.of("/bin/sh", "-c", SCRIPT, pipe.toString()), "", "");
         guardian = new ProcessGuardian();
         int port = LoopbackPorts.free(4);
-        member = new TortureMember("m1", folder, port, program, guardian, null, death::complete);
+        member =
+                new TortureMember(
+                        "m1", folder, port, program, guardian, null, null, death::complete);
         member.start(List.of(member), "new", List.of());
     }
 
