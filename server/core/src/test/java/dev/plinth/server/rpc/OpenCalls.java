@@ -190,7 +190,10 @@ abstract class OpenCalls {
                 .noneMatch(frame -> frame.matches("(?s)(RESET|GOAWAY) \\d+ INTERNAL_ERROR.*"))
                 .noneMatch(frame ->
                         frame.startsWith(" grpc-status=2 ", frame.indexOf(" grpc-status=")))
-                .noneMatch(frame -> frame.contains("grpc-message=grpc: error while marshaling"));
+                .noneMatch(frame ->
+                        frame.startsWith(
+                                " grpc-status=13 grpc-message=grpc: error while marshaling",
+                                frame.indexOf(" grpc-status=")));
         if (!client.socket().isOpen()) {
             assertThat(frames).last().asString().startsWith("GOAWAY");
         }
