@@ -33,6 +33,9 @@ public final class Sandbox {
 
     private static final int ARGUMENTS = 16;
 
+    /** A sandbox that denies nothing yet. */
+    public Sandbox() {}
+
     /**
      * System calls, with their numbers on x86-64 and AArch64. A member needs none up to FSTATFS.
      */
