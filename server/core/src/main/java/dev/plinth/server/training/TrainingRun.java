@@ -6,12 +6,17 @@ import dev.plinth.server.member.StartException;
 import dev.plinth.server.observe.LogLevel;
 import dev.plinth.server.observe.LogSink;
 import dev.plinth.server.ports.FreePorts;
+import dev.plinth.server.tls.SelfSigned;
 import java.io.IOException;
 import java.net.InetAddress;
 import java.net.Socket;
 import java.nio.charset.StandardCharsets;
+import java.nio.file.Files;
 import java.nio.file.Path;
+import java.security.GeneralSecurityException;
+import java.security.SecureRandom;
 import java.time.Duration;
+import java.time.Instant;
 import java.time.InstantSource;
 import java.time.ZoneOffset;
 import java.util.ArrayList;
@@ -22,9 +27,10 @@ import java.util.stream.IntStream;
 
 /**
  * Runs members under every kind of load for a few seconds: one that is alone, at its first start
- * and after a restart, and a cluster of three. The virtual machine records which classes they need
- * and which of their methods are hot. The launcher makes it save this profile. A server that starts
- * with the profile is ready sooner, and is fast sooner.
+ * and after a restart, and a cluster of three. All serve clients with and without mutual TLS, and
+ * use it between peers. The virtual machine records which classes they need and which of their
+ * methods are hot. The launcher makes it save this profile. A server that starts with the profile
+ * is ready sooner, and is fast sooner.
  *
  * <p>The load runs in another process. Every server would otherwise load the classes of its
  * clients, and compile their methods.
@@ -34,17 +40,21 @@ public final class TrainingRun {
     private static final Duration START_LIMIT = Duration.ofMinutes(1);
 
     /** A member's name and ports. */
-    private record Address(String name, int clientPort, int peerPort) {
+    private record Address(String name, int clientPort, int tlsPort, int peerPort) {
         static Address of(String name, Iterator<Integer> ports) {
-            return new Address(name, ports.next(), ports.next());
+            return new Address(name, ports.next(), ports.next(), ports.next());
         }
 
         String client() {
             return "127.0.0.1:" + clientPort;
         }
 
+        String tlsClient() {
+            return "127.0.0.1:" + tlsPort;
+        }
+
         String peer() {
-            return "http://127.0.0.1:" + peerPort;
+            return "https://127.0.0.1:" + peerPort;
         }
 
         List<String> flags(String folder, List<Address> cluster) {
@@ -55,11 +65,17 @@ public final class TrainingRun {
             return List.of(
                     "--name=" + name,
                     "--data-dir=" + folder + "/" + name,
-                    "--listen-client-urls=http://" + client(),
+                    "--listen-client-urls=http://" + client() + ",https://" + tlsClient(),
                     "--advertise-client-urls=http://" + client(),
                     "--listen-peer-urls=" + peer(),
                     "--initial-advertise-peer-urls=" + peer(),
-                    "--initial-cluster=" + members);
+                    "--initial-cluster=" + members,
+                    "--cert-file=" + certificate(folder),
+                    "--key-file=" + key(folder),
+                    "--trusted-ca-file=" + certificate(folder),
+                    "--peer-cert-file=" + certificate(folder),
+                    "--peer-key-file=" + key(folder),
+                    "--peer-trusted-ca-file=" + certificate(folder));
         }
     }
 
@@ -71,7 +87,7 @@ public final class TrainingRun {
      * @param arguments the folder for the data, and the class path and main class of the load
      */
     public static void main(String[] arguments) {
-        try (FreePorts reserved = FreePorts.reserve(2 * (1 + MEMBERS))) {
+        try (FreePorts reserved = FreePorts.reserve(3 * (1 + MEMBERS))) {
             Iterator<Integer> ports =
                     IntStream.iterate(reserved.get(0), port -> port + 1).iterator();
             System.exit(train(arguments[0], ports, arguments[1], arguments[2]));
@@ -85,6 +101,7 @@ public final class TrainingRun {
     private static int train(
             String folder, Iterator<Integer> ports, String loadPath, String loadClass)
             throws Exception {
+        makeCertificate(folder);
         Address alone = Address.of("alone", ports);
         List<String> flags = alone.flags(folder, List.of(alone));
         try (EmbeddedMember first = start(flags)) {
@@ -103,7 +120,25 @@ public final class TrainingRun {
         for (Address member : cluster) {
             var _ = start(member.flags(folder, cluster));
         }
-        return load(loadPath, loadClass, alone, cluster.getFirst());
+        return load(loadPath, loadClass, folder, alone, cluster.getFirst());
+    }
+
+    private static Path certificate(String folder) {
+        return Path.of(folder, "cert.pem");
+    }
+
+    private static Path key(String folder) {
+        return Path.of(folder, "key.pem");
+    }
+
+    /** One self-signed certificate serves as the CA, and for all members and clients. */
+    private static void makeCertificate(String folder)
+            throws IOException, GeneralSecurityException {
+        SelfSigned made =
+                SelfSigned.withSmallKey(List.of("127.0.0.1"), Instant.now(), new SecureRandom());
+        Files.createDirectories(Path.of(folder));
+        Files.writeString(certificate(folder), made.certificate());
+        Files.writeString(key(folder), made.key());
     }
 
     private static EmbeddedMember start(List<String> flags) throws StartException {
@@ -133,7 +168,8 @@ public final class TrainingRun {
     }
 
     /** Returns the exit code of the load. */
-    private static int load(String path, String mainClass, Address alone, Address ofCluster)
+    private static int load(
+            String path, String mainClass, String folder, Address alone, Address ofCluster)
             throws IOException, InterruptedException {
         return new ProcessBuilder(
                         Path.of(System.getProperty("java.home"), "bin", "java").toString(),
@@ -145,8 +181,12 @@ public final class TrainingRun {
                         "--class-path",
                         forChild(path),
                         mainClass,
+                        certificate(folder).toString(),
+                        key(folder).toString(),
                         alone.client(),
-                        ofCluster.client())
+                        alone.tlsClient(),
+                        ofCluster.client(),
+                        ofCluster.tlsClient())
                 .inheritIO()
                 .start()
                 .waitFor();

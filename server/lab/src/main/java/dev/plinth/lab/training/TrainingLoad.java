@@ -1,6 +1,10 @@
 package dev.plinth.lab.training;
 
 import dev.plinth.api.etcdserverpb.KVGrpc;
+import dev.plinth.client.Bytes;
+import dev.plinth.client.PlinthClient;
+import dev.plinth.client.Range;
+import dev.plinth.client.TlsConfig;
 import dev.plinth.lab.compare.FirstRequests;
 import dev.plinth.lab.load.ClosedLoop;
 import dev.plinth.lab.load.WatchFanOut;
@@ -8,6 +12,7 @@ import dev.plinth.lab.load.Workload;
 import io.grpc.ManagedChannel;
 import io.grpc.netty.NettyChannelBuilder;
 import java.io.IOException;
+import java.nio.file.Path;
 import java.util.concurrent.TimeUnit;
 
 /** The clients of the members that {@code plinth train} runs. */
@@ -15,6 +20,9 @@ final class TrainingLoad {
     private static final int KEYS = 10_000;
     private static final int PUTS = 20_000;
     private static final int READS = 10_000;
+    private static final int OBJECT_BYTES = 4096;
+    private static final int PAGE_KEYS = 400;
+    private static final int PAGES = 20;
 
     /** Each with a lease, a watch, a request in JSON and logins. */
     private static final int SESSIONS = 2;
@@ -23,12 +31,40 @@ final class TrainingLoad {
 
     private TrainingLoad() {}
 
-    /** Runs every kind of load against each endpoint, and ends the process. */
-    public static void main(String[] endpoints) throws IOException, InterruptedException {
-        for (String endpoint : endpoints) {
-            load(endpoint);
+    /**
+     * Runs every kind of load against each member, and ends the process.
+     *
+     * @param arguments the files of a certificate and its key, and for each member its endpoints
+     *     without and with TLS
+     */
+    public static void main(String[] arguments) throws IOException, InterruptedException {
+        Path certificate = Path.of(arguments[0]);
+        TlsConfig tls =
+                TlsConfig.trusting(certificate).identifiedBy(certificate, Path.of(arguments[1]));
+        for (int i = 2; i < arguments.length; i += 2) {
+            load(arguments[i]);
+            loadWithTls(arguments[i + 1], tls);
         }
         System.exit(0);
+    }
+
+    /** Handshakes, values of kilobytes and long lists, as Kubernetes' API servers send them. */
+    private static void loadWithTls(String endpoint, TlsConfig tls) {
+        for (int session = 0; session < SESSIONS; session++) {
+            try (PlinthClient client =
+                    PlinthClient.builder("https://" + endpoint).tls(tls).build()) {
+                for (int i = 0; i < PAGE_KEYS; i++) {
+                    var _ =
+                            client.kv()
+                                    .put(
+                                            Bytes.of("/objects/" + i),
+                                            Bytes.of("v".repeat(OBJECT_BYTES)));
+                }
+                for (int i = 0; i < PAGES; i++) {
+                    var _ = client.kv().range(Range.prefix(Bytes.of("/objects/")).limit(PAGE_KEYS));
+                }
+            }
+        }
     }
 
     private static void load(String endpoint) throws IOException, InterruptedException {
