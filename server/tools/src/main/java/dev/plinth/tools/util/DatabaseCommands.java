@@ -90,8 +90,10 @@ final class DatabaseCommands {
         try {
             // Use a copy: opening the store would resume an unfinished compaction and change the
             // file. Do not require a checksum, since a member's own file has none.
-            Path copy = Files.createTempFile(temporaryFolder(), "hashkv", ".tmp");
-            // For a signal, which skips the block below.
+            Path folder = Files.createTempDirectory(temporaryFolder(), "hashkv");
+            Path copy = folder.resolve("db");
+            // For a signal, which skips the block below. The JVM deletes in reverse order.
+            folder.toFile().deleteOnExit();
             copy.toFile().deleteOnExit();
             try {
                 SnapshotCopy.copy(file, copy, true, context.console());
@@ -100,6 +102,7 @@ final class DatabaseCommands {
                 throw new ToolFailure(e.code(), e.text().replace(copy.toString(), file.toString()));
             } finally {
                 Files.deleteIfExists(copy);
+                Files.delete(folder);
             }
         } catch (IOException e) {
             throw UtilContext.failure(e);
