@@ -68,6 +68,8 @@
 
     <!-- More JVM options for all tests, for the command line: -Dtest.args=-Dplinth.crashes=10000 -->
     <test.args></test.args>
+    <!-- Unit tests end too soon to gain from the optimizing compiler. Long campaigns do: -Dtest.compiler= -->
+    <test.compiler>-XX:TieredStopAtLevel=1</test.compiler>
     <!-- JVM options that the unit tests of a module need. The module sets them. -->
     <test.opens></test.opens>
     <jacoco.agent></jacoco.agent>
@@ -400,9 +402,9 @@
         <configuration>
           <!-- On the class path, tests can access package-private code without more JVM options. -->
           <useModulePath>false</useModulePath>
-          <argLine>@{jacoco.agent} -ea -Xmx2g --enable-native-access=ALL-UNNAMED --sun-misc-unsafe-memory-access=allow ${test.opens} ${test.args}</argLine>
+          <argLine>@{jacoco.agent} -ea -Xmx2g -XX:+UseSerialGC ${test.compiler} --enable-native-access=ALL-UNNAMED --sun-misc-unsafe-memory-access=allow ${test.opens} ${test.args}</argLine>
           <skipTests>${skip.unit.tests}</skipTests>
-          <forkCount>1C</forkCount>
+          <forkCount>1.5C</forkCount>
           <environmentVariables>
             <!-- The launcher must not start a build within this one. -->
             <PLINTH_BUILD>off</PLINTH_BUILD>

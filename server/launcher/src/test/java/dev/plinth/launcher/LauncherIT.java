@@ -22,7 +22,6 @@ import org.junit.jupiter.api.io.TempDir;
  * it: with its own flags, on the module path or the class path that a user gets. What runs in a
  * test's virtual machine, where all is one class path, can still fail there.
  */
-@Tag("main")
 class LauncherIT {
     private static final int LIMIT_SECONDS = 60;
 
@@ -87,6 +86,7 @@ class LauncherIT {
 
     /** {@code mvn verify} makes the archives, as does {@code ./plinth --archive-classes}. */
     @Test
+    @Tag("main")
     void serverAndCtlStartFromArchivesOfClasses() throws IOException, InterruptedException {
         assertLoadsFromArchive("version", "dev.plinth.server.boot.Main", "");
         assertLoadsFromArchive("version", "dev.plinth.server.boot.Main", "-XX:MaxRAM=512g");
@@ -105,6 +105,7 @@ class LauncherIT {
     }
 
     @Test
+    @Tag("main")
     void serverStartsWithoutToolsAndLaboratory() throws IOException, InterruptedException {
         Map<String, String> options = Map.of("PLINTH_JAVA_OPTS", "-XshowSettings:properties");
         assertThat(typed("\"$1\" server --version", options).output())
@@ -194,6 +195,7 @@ class LauncherIT {
     }
 
     @Test
+    @Tag("main")
     void aSessionWithTheFilesOfOneMember() throws IOException, InterruptedException {
         String client = address();
         String peer = address();

@@ -20,7 +20,6 @@ import org.junit.jupiter.api.io.TempDir;
 /**
  * Kills and restarts members of a local cluster of three, which catch up by log and by snapshot.
  */
-@Tag("main")
 class ThreeMembersIT {
     @TempDir Path dir;
 
@@ -47,6 +46,7 @@ class ThreeMembersIT {
     }
 
     @Test
+    @Tag("main")
     void writesSurviveLeaderCrashAndRestart() {
         ClusterNode leader = leader();
         List<ClusterNode> others = members.stream().filter(node -> node != leader).toList();

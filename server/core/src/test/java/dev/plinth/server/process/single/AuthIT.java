@@ -69,7 +69,6 @@ import org.junit.jupiter.api.io.TempDir;
  * etcd's checks. Also covers leases and tokens while auth is on.
  */
 @Timeout(value = 2, unit = TimeUnit.MINUTES)
-@Tag("main")
 class AuthIT {
     private static final Metadata.Key<String> TOKEN =
             Metadata.Key.of("token", Metadata.ASCII_STRING_MARSHALLER);
@@ -139,6 +138,7 @@ class AuthIT {
     }
 
     @Test
+    @Tag("main")
     void usersCannotReachKeysOutsideTheirRange() throws Exception {
         try (ServerProcess plinth = ServerProcess.plinth(dir, "--bcrypt-cost=4")) {
             ManagedChannel nobody = connect(plinth);
