@@ -192,8 +192,11 @@ final class ServerConnection implements Http2FrameReader.Listener {
         if (stream == null) {
             free(windowBytes);
             // Otherwise, the client has sent this before it learned that the stream is over.
-            if (recent.isFinished(streamId) || recent.isSkipped(streamId)) {
+            if (recent.isSkipped(streamId)) {
                 refuse(streamId, Http2Error.STREAM_CLOSED, FloodGuard.VIOLATION_WEIGHT);
+            } else if (recent.isFinished(streamId)) {
+                // This is no flood: when grpc-java cancels a call, its reset overtakes queued data.
+                refuse(streamId, Http2Error.STREAM_CLOSED, /* weight= */ 0);
             }
             return;
         }

@@ -101,6 +101,16 @@ final class ProtocolErrorsTest extends OpenConnection {
         assertOnlyStreamEnds(client.exchange(), 1, "STREAM_CLOSED");
     }
 
+    /** A client of grpc-java does this whenever it cancels a call that has just sent something. */
+    @Test
+    void dataAfterManyResetsIsNoFlood() {
+        for (int stream = 1; stream <= 2 * FloodGuard.USELESS_FRAMES_MAX + 1; stream += 2) {
+            open(stream);
+            client.reset(stream).data(stream, bytes(1), false);
+            assertThat(client.exchange()).containsExactly("RESET " + stream + " STREAM_CLOSED");
+        }
+    }
+
     @Test
     void dataAfterBothEndsIsRefused() {
         ask(1).answer(OK);
