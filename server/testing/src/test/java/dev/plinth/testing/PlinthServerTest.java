@@ -8,15 +8,12 @@ import dev.plinth.client.CallOptions;
 import dev.plinth.client.EtcdException;
 import dev.plinth.client.PlinthClient;
 import java.io.ByteArrayOutputStream;
-import java.io.IOException;
 import java.nio.charset.StandardCharsets;
-import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
-import java.util.Set;
-import java.util.TreeSet;
 import java.util.concurrent.TimeUnit;
-import java.util.stream.Stream;
+import java.util.regex.Matcher;
+import java.util.regex.Pattern;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
@@ -25,25 +22,26 @@ import org.junit.jupiter.api.io.TempDir;
 class PlinthServerTest {
     private static final Bytes KEY = Bytes.of("k");
 
-    private static Set<Path> temporary() throws IOException {
-        try (Stream<Path> files = Files.list(Path.of(System.getProperty("java.io.tmpdir")))) {
-            return files.filter(file -> file.getFileName().toString().startsWith("plinth-test"))
-                    .collect(TreeSet::new, Set::add, Set::addAll);
-        }
+    /** Other JVMs have such folders too, so only the log tells which one is this server's. */
+    private static Path temporaryFolder(ByteArrayOutputStream log) {
+        Matcher name =
+                Pattern.compile("plinth-test\\d+").matcher(log.toString(StandardCharsets.UTF_8));
+        assertThat(name.find()).isTrue();
+        return Path.of(System.getProperty("java.io.tmpdir"), name.group());
     }
 
     @Test
-    void servesWhenItIsStartedAndLeavesNothingBehind() throws IOException {
-        Set<Path> before = temporary();
+    void servesWhenItIsStartedAndLeavesNothingBehind() {
+        ByteArrayOutputStream log = new ByteArrayOutputStream();
         String endpoint;
-        try (PlinthServer server = PlinthServer.start()) {
+        try (PlinthServer server = PlinthServer.builder().log(log).start()) {
             endpoint = server.endpoint();
             server.client().kv().put(KEY, Bytes.of("v"));
             assertThat(server.client().kv().get(KEY).orElseThrow().value())
                     .isEqualTo(Bytes.of("v"));
-            assertThat(temporary()).hasSizeGreaterThan(before.size());
+            assertThat(temporaryFolder(log)).isNotEmptyDirectory();
         }
-        assertThat(temporary()).isSubsetOf(before);
+        assertThat(temporaryFolder(log)).doesNotExist();
         try (PlinthClient late = PlinthClient.of(endpoint)) {
             PlinthClient hasty =
                     late.with(CallOptions.DEFAULT.withDeadline(Duration.ofMillis(100)));
