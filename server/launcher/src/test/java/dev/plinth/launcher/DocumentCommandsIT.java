@@ -18,6 +18,7 @@ import java.util.concurrent.TimeUnit;
 import java.util.regex.Pattern;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
@@ -27,6 +28,7 @@ import org.junit.jupiter.api.io.TempDir;
  * than those printed. What is not typed says why, above the block: {@link CommandBlock}. And a
  * member is asked whether it tells the metrics that dashboard and alerts ask for.
  */
+@Tag("archive")
 class DocumentCommandsIT {
     private static final Path TOP = Launcher.ofProject().resolveSibling("");
     private static final Pattern TOLD = Pattern.compile("(?m)^# TYPE (\\S+) ");

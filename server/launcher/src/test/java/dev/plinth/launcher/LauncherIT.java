@@ -22,6 +22,7 @@ import org.junit.jupiter.api.io.TempDir;
  * it: with its own flags, on the module path or the class path that a user gets. What runs in a
  * test's virtual machine, where all is one class path, can still fail there.
  */
+@Tag("archive")
 class LauncherIT {
     private static final int LIMIT_SECONDS = 60;
 

@@ -9,11 +9,13 @@ import java.nio.file.Path;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.TestInstance;
 import org.junit.jupiter.api.io.TempDir;
 
 /** etcd's Java client with a server of its own process, which may be that of a release. */
 @TestInstance(TestInstance.Lifecycle.PER_CLASS)
+@Tag("archive")
 class JetcdIT extends JetcdExpectations {
     private final String address = "127.0.0.1:" + LoopbackPorts.free();
     private ServerProcess server;

@@ -14,6 +14,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Objects;
 import java.util.stream.Stream;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.MethodSource;
@@ -22,6 +23,7 @@ import org.junit.jupiter.params.provider.MethodSource;
  * Replays every transcript recorded with etcd 3.5. Plinth must give the same responses, or those of
  * 3.7 where they are known to differ.
  */
+@Tag("archive")
 class TranscriptIT {
     private static final int FILES = 24;
 

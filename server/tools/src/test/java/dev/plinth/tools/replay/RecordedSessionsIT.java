@@ -18,6 +18,7 @@ import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
 import java.util.concurrent.Future;
 import java.util.stream.Stream;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
@@ -26,6 +27,7 @@ import org.junit.jupiter.api.io.TempDir;
  * {@code plinth util} in this process against servers started by the launcher. Where etcd 3.7
  * prints something else than the recorded 3.5, the sessions hold that form too.
  */
+@Tag("archive")
 class RecordedSessionsIT {
     /** Sessions at a time: most of one is waiting. */
     private static final int PARALLEL = 4;
