@@ -106,7 +106,7 @@ class MemoryBudgetIT {
     }
 
     /** Number of calls that succeeded. The others must have failed for lack of memory. */
-    private static <T> int answered(List<ListenableFuture<T>> calls, Function<T, Boolean> isRight)
+    private <T> int answered(List<ListenableFuture<T>> calls, Function<T, Boolean> isRight)
             throws InterruptedException {
         int answered = 0;
         for (ListenableFuture<T> call : calls) {
@@ -116,7 +116,13 @@ class MemoryBudgetIT {
             } catch (ExecutionException e) {
                 Status status = Status.fromThrowable(e);
                 assertThat(status.getCode())
-                        .as("%s", status)
+                        .as(() ->
+                                status
+                                        + "; the server's last lines: "
+                                        + plinth.log().reversed().stream()
+                                                .limit(3)
+                                                .toList()
+                                                .reversed())
                         .isEqualTo(Status.Code.RESOURCE_EXHAUSTED);
                 assertThat(status.getDescription())
                         .startsWith("etcdserver: plinth: memory budget exceeded: ");
