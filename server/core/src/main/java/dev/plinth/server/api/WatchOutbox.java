@@ -172,11 +172,12 @@ final class WatchOutbox {
             if (isDiscarded) {
                 return true;
             }
-            // If nothing is waiting, always accept something, so that the stream makes progress.
-            if (eventCount == 0) {
+            // A stream that can send accepts something in any case, so that it makes progress. A
+            // stalled one must not: events from history are copies, and each stream would hold one.
+            if (eventCount == 0 && call.isReady()) {
                 memory.chargeBacklog(Use.WATCHES, bytes + MESSAGE_BYTES);
             } else if (eventCount >= EVENTS_MAX
-                    || eventBytes + bytes > EVENT_BYTES_MAX
+                    || (eventCount > 0 && eventBytes + bytes > EVENT_BYTES_MAX)
                     || !memory.tryChargeBacklog(Use.WATCHES, bytes + MESSAGE_BYTES)) {
                 refused = true;
                 return false;
@@ -264,10 +265,15 @@ final class WatchOutbox {
                     call.close(end, new Metadata());
                     return;
                 }
-                if (messages.isEmpty() || !call.isReady()) {
+                if (!call.isReady() || (messages.isEmpty() && !refused)) {
                     return;
                 }
-                next = messages.remove();
+                next = messages.poll();
+            }
+            if (next == null) {
+                // The stream refused events while it was stalled, and had none to send.
+                sent(0, 0);
+                return;
             }
             long begun = times.now();
             switch (next) {

@@ -3,6 +3,8 @@ package dev.plinth.server.api;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.plinth.api.etcdserverpb.WatchResponse;
+import dev.plinth.mvcc.watch.SomeEvents;
+import dev.plinth.mvcc.watch.WatchEvents;
 import dev.plinth.server.call.EncodedResponse;
 import dev.plinth.server.call.MemoryBudget;
 import dev.plinth.server.observe.Metrics;
@@ -17,7 +19,9 @@ import org.junit.jupiter.api.Test;
 @SuppressWarnings("NullAway") // answers do not use the store
 class WatchOutboxTest {
     private static final int FLOOD = 100_000;
+    private static final int BUDGET_BYTES = 4096;
 
+    private int resumed;
     private final Call call = new Call();
     private final WatchOutbox outbox =
             new WatchOutbox(
@@ -26,9 +30,9 @@ class WatchOutboxTest {
                     null,
                     1 << 20,
                     Runnable::run,
-                    MemoryBudget.unbounded(),
+                    new MemoryBudget(BUDGET_BYTES),
                     new WatchSendTimes(new Metrics(), () -> 0),
-                    () -> {},
+                    () -> resumed++,
                     status -> {
                         throw new AssertionError(status);
                     });
@@ -72,7 +76,7 @@ class WatchOutboxTest {
     }
 
     /** Sends requests as long as the server reads them, and returns their number. */
-    private int responseWhatIsRead(int already) {
+    private int respondToWhatIsRead(int already) {
         int answered = already;
         while (answered < call.asked && answered < FLOOD) {
             outbox.answer(1, WatchResponse.getDefaultInstance());
@@ -85,14 +89,30 @@ class WatchOutboxTest {
 
     @Test
     void requestsAreNotReadWhileAnswersWait() {
-        int answered = responseWhatIsRead(0);
+        int answered = respondToWhatIsRead(0);
         assertThat(answered).isLessThan(1000);
         assertThat(outbox.hasRoom()).as("room for progress notifications").isFalse();
 
         call.isReady = true;
         outbox.wake();
         assertThat(call.sent).isEqualTo(answered);
-        assertThat(responseWhatIsRead(answered)).isEqualTo(FLOOD);
+        assertThat(respondToWhatIsRead(answered)).isEqualTo(FLOOD);
         assertThat(call.sent).isEqualTo(FLOOD);
+    }
+
+    @Test
+    void stalledStreamTakesNoEventBeyondTheBudgetUntilItCanSend() {
+        WatchEvents large = SomeEvents.deletion(BUDGET_BYTES);
+        WatchOutbox.Delivery plain = new WatchOutbox.Delivery(false, false);
+        assertThat(outbox.offer(0, plain, large, 1)).isFalse();
+        outbox.wake();
+        assertThat(resumed).isZero();
+
+        call.isReady = true;
+        outbox.wake();
+        assertThat(resumed).isOne();
+        assertThat(outbox.offer(0, plain, large, 1)).isTrue();
+        outbox.wake();
+        assertThat(call.sent).isOne();
     }
 }
