@@ -613,6 +613,8 @@
       -->
       <id>fuzz</id>
       <properties>
+        <!-- Modules with a fuzzer set this to false. -->
+        <fuzz.skip>true</fuzz.skip>
         <fuzz.seconds>60</fuzz.seconds>
         <fuzz.corpus>src/test/resources/fuzz/${fuzz.name}</fuzz.corpus>
         <fuzz.new>target/fuzz/corpus</fuzz.new>
@@ -632,6 +634,7 @@
                     <goal>exec</goal>
                   </goals>
                   <configuration>
+                    <skip>${fuzz.skip}</skip>
                     <executable>${java.program}</executable>
                     <classpathScope>test</classpathScope>
                     <arguments>

@@ -13,6 +13,10 @@
   <name>Plinth pagestore: copy-on-write B+tree</name>
   <description>An embedded key-value database with transactions that reads and writes bbolt files</description>
 
+  <properties>
+    <maven.javadoc.skip>false</maven.javadoc.skip>
+  </properties>
+
   <dependencies>
     <dependency>
       <groupId>dev.plinth</groupId>
@@ -92,6 +96,7 @@
     <profile>
       <id>fuzz</id>
       <properties>
+        <fuzz.skip>false</fuzz.skip>
         <fuzz.target>dev.plinth.pagestore.PageFileFuzzer</fuzz.target>
         <fuzz.name>pagefile</fuzz.name>
         <fuzz.bytes>16384</fuzz.bytes>

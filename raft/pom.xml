@@ -13,6 +13,10 @@
   <name>Plinth raft: the consensus core</name>
   <description>The raft consensus algorithm as a state machine without I/O, in the style of etcd's raft library</description>
 
+  <properties>
+    <maven.javadoc.skip>false</maven.javadoc.skip>
+  </properties>
+
   <build>
     <plugins>
       <plugin>

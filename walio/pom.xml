@@ -13,6 +13,10 @@
   <name>Plinth walio: system calls and write-ahead log</name>
   <description>Linux system calls for files, and a write-ahead log in etcd's format</description>
 
+  <properties>
+    <maven.javadoc.skip>false</maven.javadoc.skip>
+  </properties>
+
   <build>
     <plugins>
       <plugin>
@@ -34,6 +38,7 @@
     <profile>
       <id>fuzz</id>
       <properties>
+        <fuzz.skip>false</fuzz.skip>
         <fuzz.target>dev.plinth.walio.LogFuzzer</fuzz.target>
         <fuzz.name>log</fuzz.name>
         <fuzz.bytes>2048</fuzz.bytes>

@@ -327,6 +327,7 @@
     <profile>
       <id>fuzz</id>
       <properties>
+        <fuzz.skip>false</fuzz.skip>
         <fuzz.target>dev.plinth.server.WireFuzzer</fuzz.target>
         <fuzz.name>wire</fuzz.name>
         <fuzz.bytes>2048</fuzz.bytes>
