@@ -21,6 +21,7 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Locale;
 import java.util.Map;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
@@ -35,6 +36,8 @@ import org.jspecify.annotations.Nullable;
 public class MemberProcess {
     /** Short, because benchmarks time a start by it. */
     private static final long POLL_MILLIS = 2;
+
+    private static final long ZOMBIE_POLL_MILLIS = 100;
 
     private static final int LOG_TAIL_BYTES = 64 << 10;
     private static final int METRICS_LIMIT_MILLIS = 30_000;
@@ -243,11 +246,35 @@ public class MemberProcess {
 
     private boolean awaitExit(Duration limit) {
         ProcessHandle last = process;
-        return last == null
-                || last.onExit()
-                        .thenApply(_ -> true)
-                        .completeOnTimeout(false, limit.toMillis(), TimeUnit.MILLISECONDS)
-                        .join();
+        if (last == null) {
+            return true;
+        }
+        CompletableFuture<Boolean> exit = last.onExit().thenApply(_ -> true);
+        for (long left = limit.toMillis(); left > 0; left -= ZOMBIE_POLL_MILLIS) {
+            if (exit.copy()
+                            .completeOnTimeout(false, ZOMBIE_POLL_MILLIS, TimeUnit.MILLISECONDS)
+                            .join()
+                    || isZombie(last)) {
+                return true;
+            }
+        }
+        return false;
+    }
+
+    /**
+     * Whether the process has ended and nobody has collected it. The JDK counts it as alive, which
+     * lasts for ever in a container whose first process collects no orphans.
+     */
+    private static boolean isZombie(ProcessHandle process) {
+        try {
+            String status =
+                    Files.readString(
+                            Path.of("/proc/" + process.pid() + "/status"),
+                            StandardCharsets.ISO_8859_1);
+            return status.contains("\nState:\tZ") && status.contains("\nThreads:\t1\n");
+        } catch (IOException _) {
+            return false;
+        }
     }
 
     /** Suspends the process, as if its machine had stalled. Its sockets stay open. */
