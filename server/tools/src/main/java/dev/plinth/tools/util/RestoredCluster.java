@@ -33,8 +33,7 @@ record RestoredCluster(ClusterView members, long memberId, long clusterId) {
     static RestoredCluster of(ParsedFlags flags) throws ToolFailure {
         String name = flags.text("name");
         try {
-            Map<String, List<String>> initial =
-                    InitialCluster.parse(flags.text("initial-cluster")).urlsByName();
+            Map<String, List<String>> initial = parse(flags.text("initial-cluster"));
             List<String> advertised =
                     ListenUrl.texts(ListenUrl.parseList(flags.text("initial-advertise-peer-urls")));
             requireOwn(name, initial, advertised);
@@ -120,5 +119,16 @@ record RestoredCluster(ClusterView members, long memberId, long clusterId) {
         }
         long clusterId = MemberIds.ofCluster(List.copyOf(members.keySet()));
         return new RestoredCluster(new ClusterView(members, Set.of(), null, null), self, clusterId);
+    }
+
+    private static Map<String, List<String>> parse(String text) throws ConfigException {
+        // Unlike etcd, etcdutl reports a missing URL as an invalid one.
+        for (String part : text.split(",", -1)) {
+            if (!part.isBlank()) {
+                int equals = part.indexOf('=');
+                var _ = ListenUrl.parse(equals < 0 ? "" : part.substring(equals + 1));
+            }
+        }
+        return InitialCluster.parse(text).urlsByName();
     }
 }
