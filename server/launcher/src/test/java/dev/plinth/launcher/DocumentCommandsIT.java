@@ -50,13 +50,14 @@ class DocumentCommandsIT {
         }
     }
 
-    /** Documents side by side: most of the time they wait for programs to start. */
+    /** One document for each core. With more, commands miss their deadlines while others start. */
     @Test
     @Timeout(value = 5, unit = TimeUnit.MINUTES)
     void whatDocumentsTellToTypeWorks() throws Exception {
         List<Future<Integer>> documents = new ArrayList<>();
         int typed = 0;
-        try (ExecutorService pool = Executors.newVirtualThreadPerTaskExecutor()) {
+        try (ExecutorService pool =
+                Executors.newFixedThreadPool(Runtime.getRuntime().availableProcessors())) {
             for (Path document : documents()) {
                 Callable<Integer> work = () -> type(document);
                 documents.add(pool.submit(work));
