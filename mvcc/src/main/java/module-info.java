@@ -12,5 +12,6 @@ module dev.plinth.mvcc {
     exports dev.plinth.mvcc.error;
     exports dev.plinth.mvcc.lease;
     exports dev.plinth.mvcc.quota;
+    exports dev.plinth.mvcc.usage;
     exports dev.plinth.mvcc.watch;
 }

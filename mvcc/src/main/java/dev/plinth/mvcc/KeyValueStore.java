@@ -12,6 +12,8 @@ import dev.plinth.mvcc.error.MvccException;
 import dev.plinth.mvcc.error.StoreCorruptedException;
 import dev.plinth.mvcc.lease.Lessor;
 import dev.plinth.mvcc.quota.NamespaceQuotas;
+import dev.plinth.mvcc.usage.PrefixLevels;
+import dev.plinth.mvcc.usage.Usage;
 import dev.plinth.mvcc.watch.PreviousPairs;
 import dev.plinth.mvcc.watch.WatchHub;
 import java.util.ArrayList;
@@ -262,6 +264,17 @@ public final class KeyValueStore implements PreviousPairs, AutoCloseable {
      */
     public long hash() {
         return published.backend().hash();
+    }
+
+    /**
+     * Live keys and history per prefix, at the current revision. This scans the whole key bucket,
+     * so do not call it on the apply thread.
+     *
+     * @param limit how many prefixes to name at most
+     * @throws MvccException compacted, if a compaction has waited minutes for the scan
+     */
+    public Usage usage(PrefixLevels levels, int limit) {
+        return StoreUsage.of(this, levels, limit);
     }
 
     /** The hashes from recent compactions, newest revision first; at most ten. */

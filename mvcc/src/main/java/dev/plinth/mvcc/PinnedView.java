@@ -67,6 +67,12 @@ final class PinnedView implements ReadView {
         return reader.liveKeys(root, revision);
     }
 
+    /** Whether the put {@code (main, sub)} is a key's value at a revision. */
+    boolean isValueAt(byte[] key, long at, long main, int sub) {
+        requireOpen();
+        return reader.isValueAt(root, key, at, main, sub);
+    }
+
     private void requireOpen() {
         if (ticket.get() == CLOSED) {
             throw new IllegalStateException("the view is closed");

@@ -6,6 +6,7 @@ import dev.plinth.mvcc.RangeQuery.SortTarget;
 import dev.plinth.mvcc.codec.KeyValueEncoder;
 import dev.plinth.mvcc.error.MvccException;
 import dev.plinth.mvcc.index.IndexReader;
+import dev.plinth.mvcc.index.KeyState;
 import dev.plinth.mvcc.quota.LiveKeys;
 import java.lang.foreign.MemorySegment;
 
@@ -41,6 +42,12 @@ final class RangeReader {
     /** The live keys at the newest revision. */
     LiveKeys liveKeys(int root, long current) {
         return new PresentKeys(index, values, root, current);
+    }
+
+    /** Whether the put {@code (main, sub)} is a key's value at a revision. */
+    boolean isValueAt(int root, byte[] key, long at, long main, int sub) {
+        KeyState found = new KeyState();
+        return index.find(root, key, at, found) && found.mod == main && found.sub == sub;
     }
 
     private RangeResult read(

@@ -1,0 +1,93 @@
+package dev.plinth.mvcc;
+
+import dev.plinth.mvcc.backend.Backend;
+import dev.plinth.mvcc.backend.SchemaBucket;
+import dev.plinth.mvcc.codec.KeyValueView;
+import dev.plinth.mvcc.codec.RevisionKey;
+import dev.plinth.mvcc.error.MvccException;
+import dev.plinth.mvcc.usage.PrefixLevels;
+import dev.plinth.mvcc.usage.Usage;
+import dev.plinth.mvcc.usage.UsageTally;
+import dev.plinth.pagestore.Bucket;
+import dev.plinth.pagestore.ByteView;
+import dev.plinth.pagestore.Cursor;
+import dev.plinth.pagestore.ReadTransaction;
+import java.util.Objects;
+
+/**
+ * Measures the prefixes of a running store. It scans the key bucket, and asks the index whether
+ * each entry is its key's value at the measured revision. That revision is held, so writes and
+ * compactions go on meanwhile. One thread.
+ */
+final class StoreUsage {
+    private static final int ENTRIES_PER_VIEW = 1000;
+
+    private final HeldRevision held;
+    private final Cursor cursor;
+    private final ByteView name = new ByteView();
+    private final ByteView value = new ByteView();
+    private final KeyValueView pair = new KeyValueView();
+
+    private StoreUsage(HeldRevision held, Cursor cursor) {
+        this.held = held;
+        this.cursor = cursor;
+    }
+
+    /**
+     * @throws MvccException compacted, if a compaction could not wait for the scan any longer
+     */
+    static Usage of(KeyValueStore store, PrefixLevels levels, int limit) {
+        while (true) {
+            Backend backend = store.published().backend();
+            HeldRevision now;
+            try (ReadView view = store.read()) {
+                now = store.hold(view.revision());
+            }
+            try (HeldRevision held = now) {
+                // Otherwise, a compaction or a leader's snapshot has just come between.
+                if (held != null && KeyValueStore.isSame(backend, store.published().backend())) {
+                    return of(backend, held, levels, limit);
+                }
+            }
+        }
+    }
+
+    private static Usage of(Backend backend, HeldRevision held, PrefixLevels levels, int limit) {
+        try (ReadTransaction read = backend.flushedRead()) {
+            Bucket bucket = Objects.requireNonNull(read.bucket(SchemaBucket.KEY.nameBytes()));
+            StoreUsage scan = new StoreUsage(held, bucket.cursor());
+            return UsageTally.of(levels, limit, held.revision(), scan::all);
+        }
+    }
+
+    private void all(UsageTally tally) {
+        boolean more = cursor.first();
+        while (more) {
+            try (ReadView view = held.read()) {
+                more = some((PinnedView) view, tally);
+            }
+        }
+    }
+
+    /** Adds the next entries. Returns whether there are more. */
+    private boolean some(PinnedView view, UsageTally tally) {
+        for (int i = 0; i < ENTRIES_PER_VIEW; i++) {
+            cursor.key(name);
+            cursor.value(value);
+            RevisionKey.check(name.segment(), name.offset(), name.length());
+            long main = RevisionKey.main(name.segment(), name.offset());
+            if (main > held.revision()) {
+                return false;
+            }
+            byte[] key = pair.wrap(value.segment(), value.offset(), value.length()).key();
+            if (tally.wants(key)) {
+                int sub = RevisionKey.sub(name.segment(), name.offset());
+                tally.add(key, pair.valueLength(), view.isValueAt(key, held.revision(), main, sub));
+            }
+            if (!cursor.next()) {
+                return false;
+            }
+        }
+        return true;
+    }
+}

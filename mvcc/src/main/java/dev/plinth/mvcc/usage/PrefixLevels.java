@@ -1,0 +1,65 @@
+package dev.plinth.mvcc.usage;
+
+import java.util.Arrays;
+
+/**
+ * Groups the keys below a prefix like files in folders, with {@code /} between the levels.
+ * Immutable.
+ *
+ * <p>A key counts for its first {@code depth} levels below the prefix. If it has fewer, it counts
+ * for its folder. If that folder is the prefix itself, the key is a group of its own. So at depth
+ * 2, {@code /a/b/c/d} and {@code /a/b/e} count for {@code /a/b/}, {@code /a/f} for {@code /a/}, and
+ * {@code /g} for {@code /g}.
+ */
+public final class PrefixLevels {
+    /** The deepest grouping. */
+    public static final int DEPTH_MAX = 32;
+
+    /** A group's name ends at most this many bytes after the prefix, which bounds its memory. */
+    public static final int NAME_BYTES_MAX = 256;
+
+    private final byte[] prefix;
+    private final int depth;
+
+    /**
+     * Creates the grouping.
+     *
+     * @param prefix empty for all keys
+     * @param depth from 1 to {@value #DEPTH_MAX}
+     * @throws IllegalArgumentException for another depth
+     */
+    public PrefixLevels(byte[] prefix, int depth) {
+        if (depth < 1 || depth > DEPTH_MAX) {
+            throw new IllegalArgumentException(
+                    "the depth must be between 1 and " + DEPTH_MAX + ", not " + depth);
+        }
+        this.prefix = prefix.clone();
+        this.depth = depth;
+    }
+
+    /** Whether a key begins with the prefix. */
+    public boolean covers(byte[] key) {
+        return key.length >= prefix.length
+                && Arrays.equals(key, 0, prefix.length, prefix, 0, prefix.length);
+    }
+
+    /** How many bytes at the start of a key decide whether it is covered, and its group. */
+    public int relevantBytes() {
+        return prefix.length + NAME_BYTES_MAX;
+    }
+
+    /** The group of a key that begins with the prefix. It is a prefix of the key. */
+    public byte[] groupOf(byte[] key) {
+        int limit = Math.min(key.length, relevantBytes());
+        int end = limit;
+        int levels = 0;
+        // A slash directly after the prefix ends no level, so "/a" and "/a/" group alike.
+        for (int at = prefix.length + 1; at < limit && levels < depth; at++) {
+            if (key[at] == '/') {
+                levels++;
+                end = at + 1;
+            }
+        }
+        return Arrays.copyOf(key, end);
+    }
+}
