@@ -21,7 +21,11 @@ prepare_all_tests() {
   JAVA_HOME=$(./plinth --print-java-home)
   export JAVA_HOME PLINTH_PEERS=${1:-$PWD/.peers} PLINTH_BUILD=off MAVEN_OPTS="-XX:TieredStopAtLevel=1 -XX:+UseSerialGC"
   .ci/get-peers.sh "$PLINTH_PEERS" --bbolt
+  need_programs kube-apiserver
 }
+
+# PROGRAM...: downloads those that are missing from conda-forge into $PLINTH_PEERS/bin. get-programs.sh lists them.
+need_programs() { .ci/get-programs.sh "$PLINTH_PEERS" "$@"; }
 
 # Runs Maven on code that is already compiled. By default, a new jar of one module makes it compile all later ones. Goes
 # on after a failure, so that one run shows all of them. Maven then exits with 0, and only its log tells.

@@ -35,20 +35,25 @@ public final class Peers {
         return program("go");
     }
 
+    /** A program that {@code .ci/get-programs.sh} puts into the same directory, such as helm. */
+    public static Path fromConda(String name) {
+        return program(name, ".ci/get-programs.sh DIR " + name);
+    }
+
     private static Path program(String name) {
+        return program(name, ".ci/get-peers.sh DIR --bbolt");
+    }
+
+    private static Path program(String name, String download) {
         @Nullable String folder = System.getenv(VARIABLE);
         if (folder == null || folder.isEmpty()) {
             return missing(
-                    "needs the real "
-                            + name
-                            + ": run .ci/get-peers.sh DIR --bbolt and set "
-                            + VARIABLE
-                            + "=DIR");
+                    "needs the real %s: run %s and set %s=DIR".formatted(name, download, VARIABLE));
         }
         Path program = Path.of(folder, "bin", name);
         return Files.isExecutable(program)
                 ? program
-                : missing(VARIABLE + " is " + folder + ", but " + program + " is not there");
+                : missing("%s is not there: run %s".formatted(program, download));
     }
 
     private static Path missing(String why) {
