@@ -125,6 +125,40 @@ class LauncherIT {
     }
 
     @Test
+    void usersMayChooseTheCollectorAndASmallHeap() throws IOException, InterruptedException {
+        for (String variable :
+                List.of("PLINTH_JAVA_OPTS", "JAVA_TOOL_OPTIONS", "JDK_JAVA_OPTIONS")) {
+            Map<String, String> options =
+                    Map.of(variable, "-XX:+UseParallelGC -Xmx64m -Xlog:gc,gc+init");
+            for (String command : List.of("version", "ctl version", "util version")) {
+                assertThat(typed("\"$1\" " + command, options).output())
+                        .contains("Using Parallel", "Heap Max Capacity: 64M", "3.7")
+                        .doesNotContain("warning");
+            }
+        }
+    }
+
+    @Test
+    void theServersProcessHasTheNameThatStartedIt() throws IOException, InterruptedException {
+        for (String name : List.of("etcd", "plinth")) {
+            Path link = Files.createSymbolicLink(folder.resolve(name), Launcher.program());
+            String client = "http://" + address();
+            List<String> command = new ArrayList<>(List.of(link.toString()));
+            command.addAll(name.equals("etcd") ? List.of() : List.of("server"));
+            command.add("--data-dir=" + folder.resolve("data"));
+            command.add("--listen-client-urls=" + client);
+            command.add("--advertise-client-urls=" + client);
+            command.add("--listen-peer-urls=http://" + address());
+            try (TestServer server = TestServer.start(command, folder)) {
+                server.awaitReady();
+                assertThat(ProcessHandle.current().children().map(ProcessHandle::pid))
+                        .map(pid -> Files.readString(Path.of("/proc/" + pid + "/comm")))
+                        .contains(name + "\n");
+            }
+        }
+    }
+
+    @Test
     void folderNameMayHaveBlanksAndPatterns() throws IOException, InterruptedException {
         Path home = Files.createDirectories(folder.resolve("my [new] plinth*"));
         Path program = Files.createDirectory(home.resolve("bin")).resolve("plinth");

@@ -68,7 +68,7 @@ class NewCheckoutTest {
         Files.copy(Launcher.ofProject(), checkout.resolve("plinth"));
         Path scripts = Path.of("server/launcher/src/main/sh");
         Files.createDirectories(checkout.resolve(scripts));
-        for (String name : List.of("build.sh", "training.sh")) {
+        for (String name : List.of("build.sh", "flags.sh", "limits.sh", "training.sh")) {
             Path script = scripts.resolve(name);
             Files.copy(Launcher.ofProject().resolveSibling(script), checkout.resolve(script));
         }
@@ -187,6 +187,8 @@ class NewCheckoutTest {
                         "server/launcher/src/main",
                         "server/launcher/src/main/sh",
                         "server/launcher/src/main/sh/build.sh",
+                        "server/launcher/src/main/sh/flags.sh",
+                        "server/launcher/src/main/sh/limits.sh",
                         "server/launcher/src/main/sh/training.sh",
                         "target/dist/built")) {
             Files.setLastModifiedTime(checkout.resolve(file), FileTime.fromMillis(0));

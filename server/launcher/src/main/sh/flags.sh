@@ -1,0 +1,210 @@
+# shellcheck shell=sh disable=SC2154  # the launcher sets dist, scripts and system_root
+# The part of the launcher that chooses the JVM's flags.
+
+# The user's options, in the order in which the JVM reads them, with the contents of the files that they name.
+user_options=" "
+# shellcheck disable=SC2086  # split the options into words
+for option in ${JAVA_TOOL_OPTIONS:-} ${JDK_JAVA_OPTIONS:-} ${PLINTH_JAVA_OPTS:-} ${_JAVA_OPTIONS:-}; do
+  case $option in
+    @*) option=$(sed 's/#.*//' "${option#@}" 2>/dev/null | tr -s '[:space:]' ' ') ;;
+    -XX:VMOptionsFile=*) option=$(tr -s '[:space:]' ' ' 2>/dev/null <"${option#*=}" || true) ;;
+  esac
+  user_options="$user_options$option "
+done
+
+# Whether one of the user's options begins with one of the arguments.
+user_sets() {
+  for beginning in "$@"; do
+    case $user_options in *[\ \"\']"$beginning"*) return 0 ;; esac
+  done
+  return 1
+}
+
+user_sets_collector() {
+  user_sets -XX:+UseSerialGC -XX:+UseParallelGC -XX:+UseG1GC -XX:+UseZGC -XX:+UseShenandoahGC -XX:+UseEpsilonGC \
+    -XX:-UseSerialGC
+}
+
+# Sets "value" to the rest of the user's last option that begins with $1 or $2. Fails if there is none.
+user_value() {
+  value=
+  for option in $user_options; do
+    option=${option#[\"\']}
+    case $option in
+      "$1"*) value=${option#"$1"} ;;
+      "${2:-$1}"*) value=${option#"$2"} ;;
+    esac
+  done
+  value=${value%[\"\']}
+  [ -n "$value" ]
+}
+
+# The same for a size such as 2g, which it converts to MiB. The JVM reports sizes that are not valid.
+user_mib() {
+  user_value "$@" || return 1
+  case ${value%[kKmMgGtT]} in '' | 0* | *[!0-9]*) return 1 ;; esac
+  case $value in
+    *[kK]) value=$((${value%?} >> 10)) ;;
+    *[mM]) value=${value%?} ;;
+    *[gG]) value=$((${value%?} << 10)) ;;
+    *[tT]) value=$((${value%?} << 20)) ;;
+    *) value=$((value >> 20)) ;;
+  esac
+}
+
+# Prints its arguments, except for the flags that the user sets too. Ours would override those in JAVA_TOOL_OPTIONS and
+# JDK_JAVA_OPTIONS, and the JVM does not start with two collectors.
+defaults() {
+  for flag in "$@"; do
+    case $flag in
+      -XX:+Use*GC) ! user_sets_collector || continue ;;
+      -XX:[+-]*) ! user_sets "-XX:+${flag#-XX:?}" "-XX:-${flag#-XX:?}" || continue ;;
+      -XX:*=* | -D*=*) ! user_sets "${flag%%=*}=" || continue ;;
+    esac
+    printf '%s ' "$flag"
+  done
+}
+
+# Lists sizes and times of all jars. This list is stored with each AOT cache, and a cache is not used after the jars
+# have changed. The JVM does not check the jars on the class path, and would run the old classes from the cache.
+libraries() {
+  (cd "$dist/lib" && stat -L -c '%n %s %Y' classpath/* modules/* tools/*)
+}
+
+# Prints the flags with which the server or ctl ($1) starts faster. They name a file of classes that are already parsed
+# and verified. This is the AOT cache, if "plinth train" has made one, or else the class archive, which is part of each
+# release. An AOT cache also records the hot methods.
+#
+# ArchiveRelocationMode=0 maps the file at the address for which it was made. At a random address, the JVM would have to
+# change every page of it, which takes 20 MB of memory in each process.
+archive_flags() {
+  if [ -f "$dist/lib/$1.aot" ] && libraries 2>/dev/null | cmp -s - "$dist/lib/$1.aot.libraries"; then
+    archive="-XX:AOTCache=$dist/lib/$1.aot"
+  elif [ -f "$dist/lib/$1.jsa" ]; then
+    archive="-XX:SharedArchiveFile=$dist/lib/$1.jsa"
+  else
+    return
+  fi
+  echo "$archive -Xlog:aot=off -Xlog:cds=off -XX:+UnlockDiagnosticVMOptions -XX:ArchiveRelocationMode=0"
+}
+
+# Netty puts the machine's hardware address into the names of its channels. Plinth does not use these names, so it sets
+# a made-up address. Netty would need time to find the real one, and print a warning if there is only a loopback device.
+# Netty's own events for the flight recorder would make each start load the recorder's classes. Its search
+# for leaks wraps some buffers and records their stack traces, which is for tests.
+netty_flags="-Dio.netty.machineId=02:00:00:00:00:01 -Dio.netty.jfr.enabled=false"
+netty_flags="$netty_flags -Dio.netty.leakDetection.level=disabled"
+
+# Only walio and Netty may call native code. The JVM can grant this to single modules, so these two are on the module
+# path. The server, protobuf and gRPC do not need it. They are on the class path, because not all of their jars are
+# modules. lib/native contains Netty's native libraries, epoll and BoringSSL.
+path_flags() {
+  [ ! -d "$dist/lib/native" ] || echo "-Djava.library.path=$dist/lib/native"
+  echo "$netty_flags --module-path $dist/lib/modules --add-modules ALL-MODULE-PATH" \
+    "--enable-native-access=dev.plinth.walio,io.netty.common,io.netty.transport.classes.epoll" \
+    "--enable-native-access=io.netty.tcnative.classes.openssl"
+}
+
+# Most ctl commands run for a fraction of a second. So ctl uses only the fast compiler (C1) and the simplest collector,
+# and a class path, which opens faster than a module path. "lock" and "watch" need native access, because they start
+# programs through the C library.
+ctl_flags() {
+  defaults -XX:+UseSerialGC -XX:TieredStopAtLevel=1 -XX:-UsePerfData -XX:+UseCompactObjectHeaders
+  echo "--enable-native-access=ALL-UNNAMED --sun-misc-unsafe-memory-access=allow" \
+    "-Dio.netty.transport.noNative=true -Djava.library.path=$dist/lib/native $netty_flags"
+}
+
+# Sets "millicores" and "memory_mib" to what the JVM will assume.
+find_resources() {
+  # shellcheck source=server/launcher/src/main/sh/limits.sh
+  . "$scripts/limits.sh"
+  find_limits "$system_root"
+  if user_value -XX:ActiveProcessorCount=; then
+    case $value in 0* | *[!0-9]*) ;; *) millicores=$((1000 * value)) ;; esac
+  fi
+  ! user_mib -XX:MaxRAM= || memory_mib=$value
+}
+
+# Prints the flag for the heap's limit, and sets "heap_mib". The heap gets a quarter of the memory, because the page
+# cache and the key index need the rest. Below 512 MiB, it gets three eighths, up to 128 MiB.
+#
+# UseCompressedOops limits that quarter to about 30 GiB. The JVM cannot use the class archives with a larger heap.
+heap_limit_flags() {
+  heap_mib=$((memory_mib / 4))
+  if user_mib -Xmx -XX:MaxHeapSize=; then
+    heap_mib=$value
+  elif user_sets -Xmx -Xms -XX:MaxHeapSize -XX:InitialHeapSize -XX:MinHeapSize -XX:MaxRAMPercentage \
+    -XX:MinRAMPercentage -XX:InitialRAMPercentage; then
+    defaults -XX:MaxRAMPercentage=25
+  elif [ "$memory_mib" -lt 512 ]; then
+    heap_mib=$((memory_mib < 342 ? memory_mib * 3 / 8 : 128))
+    echo "-Xmx${heap_mib}m"
+  else
+    defaults -XX:MaxRAMPercentage=25 -XX:+UseCompressedOops
+  fi
+}
+
+# Prints the flags for the collector and the generations of a heap of "heap_mib".
+#   collector         Serial. The data is in native memory and mapped files, and the objects on the heap live only for a
+#                     short time. A single thread without concurrent barriers then needs the least CPU time per request.
+#                     But its full collections take half a second for each GiB in use, and the log may use an eighth of
+#                     the heap. So a heap above 8 GiB gets G1, if there are more than four cores to run it.
+#   -Xms              Start with a small heap, which grows under load. The JVM's default is 1/64 of the memory. With one
+#                     client, a member then took 361 MB of resident memory instead of 164 MB.
+#   young generation  12 MiB for new objects, and two survivor spaces of the same size. The objects of a write are
+#                     needed until it is flushed and removed from the log in memory. With this much room, they are
+#                     collected before they would move to the old generation. With the JVM's default sizes, 1,000,000
+#                     puts left 529 MB there, nearly all of it garbage. The space for new objects always becomes
+#                     resident, but the survivor spaces only as far as the load fills them. A small heap gives them a
+#                     quarter.
+collector_flags() {
+  young_mib=$((heap_mib < 128 ? heap_mib / 4 : 36))
+  initial=-Xms$((young_mib + (heap_mib < 32 ? young_mib : 8)))m
+  if user_mib -Xms -XX:InitialHeapSize=; then
+    [ "$value" -gt "$young_mib" ] || young_mib=$(((value + 1) / 2))
+  fi
+  young=-Xmn${young_mib}m
+  ! user_sets -Xms -XX:InitialHeapSize -XX:MinHeapSize -XX:InitialRAMPercentage || initial=
+  ! user_sets -Xmn -XX:NewSize -XX:MaxNewSize -XX:NewRatio || initial='' young=''
+  is_large=$((millicores > 4000 && heap_mib > 8192))
+  if user_sets -XX:+UseSerialGC || { ! user_sets_collector && [ $is_large = 0 ]; }; then
+    defaults -XX:+UseSerialGC $initial $young -XX:SurvivorRatio=1 -XX:TargetSurvivorRatio=90
+  else
+    defaults -XX:+UseG1GC $initial
+  fi
+  user_sets -XX:MinHeapFreeRatio -XX:MaxHeapFreeRatio -Xminf -Xmaxf ||
+    echo "-XX:MinHeapFreeRatio=20 -XX:MaxHeapFreeRatio=40"
+}
+
+# The server's JVM flags:
+#   TrimNativeHeap    The JIT compiler's threads need native memory for short moments. This flag returns it to the
+#                     system afterwards. MALLOC_ARENA_MAX, set below, limits it.
+#   FreqInlineSize    The optimizing compiler copies only short methods into their callers. By default, it compiles
+#                     most of a put's path again for each method on it, which takes twice as long and 20 MB more.
+#   C1MaxInlineSize   The same for the quick compiler, whose work is the largest part of a start.
+#   ProfileInterpreter
+#                     The interpreter is faster if it collects no profiles. The AOT cache or compiled code provides them.
+#   NotifyFreqLog     How many calls or turns of a loop (as a power of two) pass until the JVM checks whether a method
+#                     needs better code. With the AOT cache, the first check always says yes. By default, the optimizing
+#                     compiler then takes a core during the start and the first requests, and the quick one compiles each
+#                     method with a loop twice. With these values, the most frequent methods come first.
+#   CompactHeaders    Object headers of 8 instead of 12 bytes.
+#   unsafe access     Netty and protobuf still use sun.misc.Unsafe. Without the flag, each start prints warnings.
+server_flags() {
+  find_resources
+  heap_limit_flags
+  collector_flags
+  defaults -XX:Tier0BackedgeNotifyFreqLog=16 -XX:Tier2InvokeNotifyFreqLog=13 -XX:Tier2BackedgeNotifyFreqLog=16 \
+    -XX:FreqInlineSize=50 -XX:C1MaxInlineSize=10 -XX:-ProfileInterpreter \
+    -XX:+UseCompactObjectHeaders -XX:+ExitOnOutOfMemoryError \
+    -XX:TrimNativeHeapInterval=5000 -XX:-UsePerfData --sun-misc-unsafe-memory-access=allow
+}
+
+# With the server's small young generation, the load's own pauses would show in the latencies.
+bench_flags() {
+  server_flags
+  [ "$heap_mib" -lt 512 ] || user_sets -Xms -Xmn || echo "-Xms256m -Xmn192m -XX:SurvivorRatio=6"
+}
+
+# shellcheck disable=SC2034  # the launcher uses it
+small_flags="-XX:+UseSerialGC -XX:-UsePerfData -XX:+UseCompactObjectHeaders --sun-misc-unsafe-memory-access=allow"

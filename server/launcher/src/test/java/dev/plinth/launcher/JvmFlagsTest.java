@@ -1,0 +1,120 @@
+package dev.plinth.launcher;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import dev.plinth.walio.peers.Launcher;
+import java.io.IOException;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.List;
+import java.util.Map;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.Timeout;
+import org.junit.jupiter.api.io.TempDir;
+
+/** The flags that the launcher chooses on a host with 64 cores and 512 GiB, and in containers. */
+@Timeout(60)
+class JvmFlagsTest {
+    private static final String SERIAL = "-XX:+UseSerialGC";
+    private static final String G1 = "-XX:+UseG1GC";
+
+    @TempDir private Path root = Path.of("");
+
+    @BeforeEach
+    void makeHost() throws IOException {
+        write("proc/self/status", "Name:\tsh\nCpus_allowed_list:\t0-127\nMems_allowed_list:\t0");
+        write("sys/devices/system/cpu/online", "0-63");
+        write("proc/meminfo", "MemTotal:       536870912 kB");
+        write("proc/self/cgroup", "0::/");
+    }
+
+    private void write(String file, String line) throws IOException {
+        Files.createDirectories(root.resolve(file).getParent());
+        Files.writeString(root.resolve(file), line + "\n");
+    }
+
+    private List<String> words(String command, Map<String, String> variables) throws IOException {
+        String script = "scripts=$1 system_root=$2; . \"$scripts/flags.sh\"; " + command;
+        Path scripts = Launcher.ofProject().resolveSibling("server/launcher/src/main/sh");
+        ProcessBuilder shell =
+                new ProcessBuilder("sh", "-euc", script, "sh", scripts.toString(), root.toString())
+                        .redirectErrorStream(true);
+        shell.environment().keySet().retainAll(List.of("PATH"));
+        shell.environment().putAll(variables);
+        byte[] output = shell.start().getInputStream().readAllBytes();
+        return List.of(new String(output, StandardCharsets.UTF_8).strip().split("\\s+"));
+    }
+
+    private String limits() throws IOException {
+        return String.join(" ", words("find_resources; echo $millicores $memory_mib", Map.of()));
+    }
+
+    private List<String> flags(String variable, String options) throws IOException {
+        return words("server_flags", Map.of(variable, options));
+    }
+
+    @Test
+    void withoutLimitsTheHostCounts() throws IOException {
+        write("sys/fs/cgroup/cpu.max", "max 100000");
+        write("sys/fs/cgroup/memory.max", "max");
+        assertThat(limits()).isEqualTo("64000 524288");
+    }
+
+    @Test
+    void onlyAllowedCoresCount() throws IOException {
+        write("proc/self/status", "Cpus_allowed_list:\t2-4,8,10-11");
+        assertThat(limits()).isEqualTo("6000 524288");
+    }
+
+    @Test
+    void theLowestLimitOfNestedCgroupsCounts() throws IOException {
+        write("proc/self/cgroup", "0::/pods/a pod/member");
+        write("sys/fs/cgroup/pods/cpu.max", "800000 100000");
+        write("sys/fs/cgroup/pods/a pod/cpu.max", "25000 50000");
+        write("sys/fs/cgroup/pods/a pod/member/cpu.max", "max 100000");
+        write("sys/fs/cgroup/pods/a pod/member/memory.max", "268435456");
+        assertThat(limits()).isEqualTo("500 256");
+    }
+
+    @Test
+    void aContainerWithCgroupV1SeesItsLimitsAtTheTop() throws IOException {
+        write("proc/self/cgroup", "4:memory:/docker/1\n3:cpuset:/\n2:cpu,cpuacct:/docker/1\n0::/");
+        write("sys/fs/cgroup/cpu/cpu.cfs_quota_us", "-1");
+        write("sys/fs/cgroup/cpu/cpu.cfs_period_us", "100000");
+        write("sys/fs/cgroup/memory/memory.limit_in_bytes", "9223372036854771712");
+        assertThat(limits()).isEqualTo("64000 524288");
+        write("sys/fs/cgroup/cpu/cpu.cfs_quota_us", "150000");
+        write("sys/fs/cgroup/memory/memory.limit_in_bytes", "1073741824");
+        assertThat(limits()).isEqualTo("1500 1024");
+    }
+
+    @Test
+    void onlyALargeMemberGetsG1() throws IOException {
+        assertThat(flags("PLINTH_JAVA_OPTS", "")).contains(G1).doesNotContain(SERIAL);
+        assertThat(flags("PLINTH_JAVA_OPTS", "-Xmx64m")).contains(SERIAL, "-Xms24m", "-Xmn16m");
+        write("sys/fs/cgroup/cpu.max", "400000 100000");
+        assertThat(flags("PLINTH_JAVA_OPTS", "")).contains(SERIAL, "-Xmn36m").doesNotContain(G1);
+    }
+
+    @Test
+    void aSmallContainerGetsASmallHeap() throws IOException {
+        write("sys/fs/cgroup/memory.max", "268435456");
+        assertThat(flags("PLINTH_JAVA_OPTS", "")).contains(SERIAL, "-Xmx96m", "-Xmn24m");
+    }
+
+    @Test
+    void theUsersOptionsReplaceOurs() throws IOException {
+        String options = "-XX:+UseZGC -XX:MaxRAMPercentage=75 -XX:+UsePerfData";
+        write("options", options.replace(' ', '\n'));
+        for (String variable :
+                List.of("PLINTH_JAVA_OPTS", "JAVA_TOOL_OPTIONS", "JDK_JAVA_OPTIONS")) {
+            for (String text : List.of(options, "-XX:VMOptionsFile=" + root.resolve("options"))) {
+                assertThat(words("server_flags; ctl_flags", Map.of(variable, text, "dist", "")))
+                        .contains("-XX:+ExitOnOutOfMemoryError", "-XX:TieredStopAtLevel=1")
+                        .doesNotContain(G1, SERIAL, "-XX:MaxRAMPercentage=25", "-XX:-UsePerfData");
+            }
+        }
+    }
+}
