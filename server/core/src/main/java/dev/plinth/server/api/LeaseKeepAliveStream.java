@@ -3,6 +3,8 @@ package dev.plinth.server.api;
 import dev.plinth.api.etcdserverpb.LeaseKeepAliveRequest;
 import dev.plinth.api.etcdserverpb.LeaseKeepAliveResponse;
 import dev.plinth.mvcc.KeyValueStore;
+import dev.plinth.server.activity.CallObservers;
+import dev.plinth.server.activity.EndedCall;
 import dev.plinth.server.auth.AuthStore;
 import dev.plinth.server.auth.RequestRights;
 import dev.plinth.server.call.CallGuard;
@@ -22,6 +24,8 @@ import io.grpc.Metadata;
 import io.grpc.ServerCall;
 import io.grpc.ServerCallHandler;
 import io.grpc.Status;
+import java.util.function.LongSupplier;
+import org.jspecify.annotations.Nullable;
 
 /**
  * A stream of lease renewals. It answers each request in order, one at a time.
@@ -41,6 +45,8 @@ final class LeaseKeepAliveStream
     private final Counter renewals;
     private final AuthStore auth;
     private final RequestRights rights;
+    private final CallObservers observers;
+    private final LongSupplier nanoClock;
 
     LeaseKeepAliveStream(
             ServiceContext context, CallGuard guard, LeaderWatch leaderWatch, Callers callers) {
@@ -58,6 +64,8 @@ final class LeaseKeepAliveStream
         this.leases = context.cluster().leases();
         this.guard = guard;
         this.leaderWatch = leaderWatch;
+        this.observers = context.measurements().observers();
+        this.nanoClock = context.measurements().nanoClock();
     }
 
     @Override
@@ -83,6 +91,11 @@ final class LeaseKeepAliveStream
         private Runnable leave = () -> {};
         private boolean busy;
 
+        /** The request that is being answered, if it is observed, and when it arrived. */
+        private @Nullable LeaseKeepAliveRequest observed;
+
+        private long observedNanos;
+
         /** Whether to read the next request as soon as the client takes more responses. */
         private boolean isRequestOwed;
 
@@ -105,6 +118,10 @@ final class LeaseKeepAliveStream
             }
             synchronized (this) {
                 busy = true;
+                if (observers.isActive()) {
+                    observed = request;
+                    observedNanos = nanoClock.getAsLong();
+                }
             }
             long revision = store.currentRevision();
             callers.identify(
@@ -140,13 +157,17 @@ final class LeaseKeepAliveStream
             }
             LeaseKeepAliveResponse response =
                     LeaseKeepAliveResponse.newBuilder().setID(id).setTTL(ttlSeconds).build();
-            call.sendMessage(
+            EncodedResponse encoded =
                     EncodedResponse.of(
                             member.clusterId(),
                             member.memberId(),
                             revision,
                             member.raftTerm(),
-                            ResponseBody.of(response)));
+                            ResponseBody.of(response));
+            call.sendMessage(encoded);
+            if (observed != null) {
+                report(encoded.asResult());
+            }
             busy = false;
             if (halfClosed) {
                 close(Status.OK);
@@ -154,6 +175,11 @@ final class LeaseKeepAliveStream
                 isRequestOwed = true;
                 readNextRequest();
             }
+        }
+
+        private void report(EndedCall.Result result) {
+            observers.ended(new EndedCall(call, headers, null, observed, observedNanos, result));
+            observed = null;
         }
 
         private void readNextRequest() {
@@ -181,6 +207,9 @@ final class LeaseKeepAliveStream
                 closed = true;
                 call.close(status, new Metadata());
                 leave.run();
+                if (observed != null) {
+                    report(EndedCall.Result.of(status));
+                }
             }
         }
 

@@ -449,7 +449,7 @@ public final class Services {
                     method.toBuilder(requests, ResponseMarshaller.INSTANCE).build(),
                     new UnaryHandler<>(
                             context.state().member(),
-                            context.measurements().slowCalls(),
+                            context.measurements(),
                             context.memory(),
                             guard,
                             learnerRule,
@@ -465,7 +465,12 @@ public final class Services {
             service.addMethod(
                     method.toBuilder(requests, ResponseMarshaller.INSTANCE).build(),
                     new ServerStreamHandler<>(
-                            guard, allowedOnLearner, callers, context.threads().background(), run));
+                            guard,
+                            allowedOnLearner,
+                            callers,
+                            context.threads().background(),
+                            context.measurements(),
+                            run));
             return this;
         }
 

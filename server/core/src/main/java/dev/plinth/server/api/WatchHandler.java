@@ -9,6 +9,10 @@ import dev.plinth.mvcc.error.MvccException;
 import dev.plinth.mvcc.watch.WatchEvents;
 import dev.plinth.mvcc.watch.WatchSink;
 import dev.plinth.mvcc.watch.WatchStream;
+import dev.plinth.server.activity.ActiveWatcher;
+import dev.plinth.server.activity.CallObservers;
+import dev.plinth.server.activity.EndedCall;
+import dev.plinth.server.activity.Origin;
 import dev.plinth.server.apply.RangeQueries;
 import dev.plinth.server.call.CallGuard;
 import dev.plinth.server.call.Callers;
@@ -32,6 +36,7 @@ import java.util.Objects;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.Future;
 import java.util.concurrent.TimeUnit;
+import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -57,6 +62,7 @@ final class WatchHandler
     private final CallGuard guard;
     private final LeaderWatch leaderWatch;
     private final Callers callers;
+    private final CallObservers observers;
 
     WatchHandler(
             ServiceContext context, CallGuard guard, LeaderWatch leaderWatch, Callers callers) {
@@ -76,6 +82,7 @@ final class WatchHandler
                 new WatchSendTimes(
                         context.measurements().metrics(), context.measurements().nanoClock());
         this.callers = callers;
+        this.observers = context.measurements().observers();
         this.context = context;
         this.guard = guard;
         this.leaderWatch = leaderWatch;
@@ -98,11 +105,13 @@ final class WatchHandler
     private static final class Watcher {
         final WatchOutbox.Delivery delivery;
         final boolean wantsProgress;
+        final ActiveWatcher description;
 
         /** Whether no event was sent since the last tick. Only then a notification is useful. */
         volatile boolean quiet = true;
 
-        Watcher(WatchCreateRequest request) {
+        Watcher(WatchCreateRequest request, ActiveWatcher description) {
+            this.description = description;
             this.delivery = new WatchOutbox.Delivery(request.getPrevKv(), request.getFragment());
             this.wantsProgress = request.getProgressNotify();
         }
@@ -113,7 +122,9 @@ final class WatchHandler
      * whether the outbox has taken what they bring. If not, the hub offers events again later.
      */
     private final class Receiver extends ServerCall.Listener<ReceivedMessage<WatchRequest>>
-            implements WatchSink {
+            implements WatchSink, CallObservers.WatcherSource {
+        private final ServerCall<?, ?> call;
+        private final Origin origin;
         private final Metadata headers;
         private final WatchStream stream;
         private final WatchOutbox outbox;
@@ -123,14 +134,16 @@ final class WatchHandler
         private boolean hasEnded;
 
         /**
-         * The request that {@link #add} passes to the hub. The hub calls {@link #created} before
-         * {@code add} returns, and that method needs the request.
+         * The watcher that {@link #add} passes to the hub. The hub calls {@link #created} before
+         * {@code add} returns, and that method needs it.
          */
-        private @Nullable WatchCreateRequest creating;
+        private @Nullable Watcher creating;
 
         Receiver(
                 ServerCall<ReceivedMessage<WatchRequest>, EncodedResponse> call, Metadata headers) {
             this.headers = headers;
+            this.call = call;
+            this.origin = Origin.of(call, headers);
             this.stream = context.state().store().watchHub().open(this);
             this.outbox = new WatchOutbox(call, context, sendTimes, stream::resume, this::abort);
             streams.add(1);
@@ -140,6 +153,7 @@ final class WatchHandler
          * @param wantsLeader whether the stream ends when this member loses its leader
          */
         void start(boolean wantsLeader) {
+            observers.opened(this);
             if (wantsLeader) {
                 leaveLeaderWatch = leaderWatch.join(() -> abort(EtcdError.NO_LEADER.status()));
             }
@@ -158,6 +172,7 @@ final class WatchHandler
             if (!hasEnded) {
                 hasEnded = true;
                 streams.add(-1);
+                observers.closed(this);
             }
             leaveLeaderWatch.run();
             stopTimer();
@@ -195,6 +210,7 @@ final class WatchHandler
             if (request.getStartRevision() < 0) {
                 // etcd gives the same response.
                 refuse(EtcdError.COMPACTED.text());
+                report(request, null, EtcdError.COMPACTED.status());
                 sendAndReadOn();
                 return;
             }
@@ -203,16 +219,31 @@ final class WatchHandler
                     headers,
                     caller -> {
                         context.state().auth().checkRead(caller, key, request.getRangeEnd());
-                        add(request, key);
+                        add(request, key, caller.user());
                         sendAndReadOn();
                     },
                     reason -> {
                         refuse(ErrorMapping.rendered(reason));
+                        report(request, null, ErrorMapping.status(reason));
                         sendAndReadOn();
                     });
         }
 
-        private synchronized void add(WatchCreateRequest request, ByteString key)
+        private void report(WatchCreateRequest request, @Nullable String user, Status status) {
+            if (observers.isActive()) {
+                long now = context.measurements().nanoClock().getAsLong();
+                observers.ended(
+                        new EndedCall(
+                                call, headers, user, request, now, EndedCall.Result.of(status)));
+            }
+        }
+
+        @Override
+        public void forEachWatcher(Consumer<ActiveWatcher> visitor) {
+            watchers.values().forEach(watcher -> visitor.accept(watcher.description));
+        }
+
+        private synchronized void add(WatchCreateRequest request, ByteString key, String user)
                 throws RefusedException {
             if (hasEnded) {
                 // The stream ended while this request waited for its user.
@@ -220,12 +251,13 @@ final class WatchHandler
             }
             context.memory().charge(Use.WATCHES, WATCHER_BYTES);
             boolean isAdded = false;
-            creating = request;
+            byte[] start = key.toByteArray();
+            creating = new Watcher(request, new ActiveWatcher(origin, user, start));
             try {
                 stream.watch(
                         new dev.plinth.mvcc.watch.WatchRequest(
                                 request.getWatchId(),
-                                key.toByteArray(),
+                                start,
                                 RangeQueries.end(request.getRangeEnd()),
                                 request.getStartRevision(),
                                 request.getFiltersList().contains(FilterType.NOPUT),
@@ -239,6 +271,7 @@ final class WatchHandler
                     context.memory().release(Use.WATCHES, WATCHER_BYTES);
                 }
             }
+            report(request, user, isAdded ? Status.OK : Status.INVALID_ARGUMENT);
             if (request.getProgressNotify()) {
                 startProgressTimer();
             }
@@ -272,8 +305,7 @@ final class WatchHandler
 
         @Override
         public void created(long watchId, long currentRevision) {
-            WatchCreateRequest request = Objects.requireNonNull(creating);
-            watchers.put(watchId, new Watcher(request));
+            watchers.put(watchId, Objects.requireNonNull(creating));
             outbox.answer(
                     currentRevision,
                     WatchResponse.newBuilder().setWatchId(watchId).setCreated(true).build());
@@ -288,6 +320,7 @@ final class WatchHandler
             boolean taken = outbox.offer(watchId, watcher.delivery, events, revision);
             if (taken) {
                 eventsSent.add(events.size());
+                observers.sent(watcher.description, events.encodedBytes());
                 watcher.quiet = false;
             }
             return taken;

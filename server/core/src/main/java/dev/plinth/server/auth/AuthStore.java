@@ -140,6 +140,11 @@ public final class AuthStore {
         state.checkAdmin(caller);
     }
 
+    /** Whether there is a user with this name. */
+    public boolean hasUser(String name) {
+        return state.users.containsKey(name);
+    }
+
     /** Whether the caller has all permissions. */
     public boolean isRoot(Caller caller) {
         return state.isRoot(caller.user());

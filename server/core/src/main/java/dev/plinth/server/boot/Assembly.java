@@ -2,6 +2,7 @@ package dev.plinth.server.boot;
 
 import dev.plinth.server.api.OwnLeases;
 import dev.plinth.server.apply.BackendQuota;
+import dev.plinth.server.audit.AuditLog;
 import dev.plinth.server.auth.AuthStore;
 import dev.plinth.server.auth.Caller;
 import dev.plinth.server.auth.Passwords;
@@ -47,6 +48,7 @@ import dev.plinth.server.tls.CertificateMetrics;
 import dev.plinth.walio.io.Clock;
 import dev.plinth.walio.io.Disk;
 import java.io.IOException;
+import java.nio.file.Path;
 import java.security.SecureRandom;
 import java.time.Instant;
 import java.util.concurrent.ExecutorService;
@@ -193,6 +195,14 @@ final class Assembly {
                         consensus.member(),
                         id -> transport.connectedSinceNanos(id).isPresent(),
                         lifecycle::startAgain);
+        String audited = config.flags().text("audit-log");
+        if (!audited.isEmpty()) {
+            // Stops after the last call has its result.
+            parts.onClose(
+                    "audit log",
+                    AuditLog.start(
+                            Path.of(audited), config.log().rotation(), services, clock, log));
+        }
         // Stops after the client listeners, which first wait for the calls in progress.
         parts.onClose("proposals", consensus);
         parts.onClose("client listeners", clients);

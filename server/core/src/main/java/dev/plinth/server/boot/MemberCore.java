@@ -2,6 +2,7 @@ package dev.plinth.server.boot;
 
 import dev.plinth.raft.Bytes;
 import dev.plinth.raft.RaftException;
+import dev.plinth.server.activity.CallObservers;
 import dev.plinth.server.api.SpaceCheck;
 import dev.plinth.server.apply.Applier;
 import dev.plinth.server.apply.ApplyRecorder;
@@ -12,6 +13,7 @@ import dev.plinth.server.auth.AuthStore;
 import dev.plinth.server.auth.Passwords;
 import dev.plinth.server.auth.SimpleTokens;
 import dev.plinth.server.call.CallThreads;
+import dev.plinth.server.call.Callers;
 import dev.plinth.server.call.ClusterActions;
 import dev.plinth.server.call.Measurements;
 import dev.plinth.server.call.MemberState;
@@ -216,7 +218,8 @@ record MemberCore(
                                 clock::monotonicNanos,
                                 clock::wallMillis,
                                 requests.warningUnaryNanos(),
-                                around.log())),
+                                around.log()),
+                        new CallObservers(headers -> Callers.userOf(auth, headers))),
                 passwords,
                 random);
     }

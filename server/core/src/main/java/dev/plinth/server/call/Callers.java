@@ -11,6 +11,7 @@ import dev.plinth.server.member.RefusedException;
 import io.grpc.Metadata;
 import java.lang.System.Logger;
 import java.lang.System.Logger.Level;
+import java.util.Objects;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.Executor;
@@ -61,7 +62,30 @@ public final class Callers {
 
     /** Runs the action with the call's user, or rejects the call. */
     public void identify(UnaryCall call, Action action) {
-        identify(call.headers(), action, call::refuse);
+        identify(call.headers(), call.isObserved() ? naming(call, action) : action, call::refuse);
+    }
+
+    /** Observers cannot look the user up afterwards, because the call may invalidate its token. */
+    private static Action naming(UnaryCall call, Action action) {
+        return caller -> {
+            call.madeBy(caller.user());
+            action.run(caller);
+        };
+    }
+
+    /** The user of a call, as far as this member knows it without waiting; otherwise empty. */
+    public static String userOf(AuthStore auth, Metadata headers) {
+        if (!auth.isEnabled()) {
+            return "";
+        }
+        String token = token(headers);
+        try {
+            return token == null
+                    ? Objects.requireNonNullElse(CertificateUser.of(headers), "")
+                    : auth.caller(token).user();
+        } catch (RefusedException _) {
+            return "";
+        }
     }
 
     /** Runs the action, immediately or on another thread, or reports the error. */

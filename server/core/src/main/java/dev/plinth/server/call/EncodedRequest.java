@@ -1,6 +1,7 @@
 package dev.plinth.server.call;
 
 import com.google.protobuf.MessageLite;
+import dev.plinth.server.activity.KeptRequest;
 import dev.plinth.server.apply.EntryWriter;
 
 /**
@@ -10,4 +11,10 @@ import dev.plinth.server.apply.EntryWriter;
  * @param message the request; its byte strings share the entry's array
  * @param entry the entry being built
  */
-public record EncodedRequest<T extends MessageLite>(T message, EntryWriter entry) {}
+public record EncodedRequest<T extends MessageLite>(T message, EntryWriter entry)
+        implements KeptRequest {
+    @Override
+    public int bytes() {
+        return entry.bodyLength();
+    }
+}

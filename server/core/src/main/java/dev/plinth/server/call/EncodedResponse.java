@@ -3,8 +3,10 @@ package dev.plinth.server.call;
 import com.google.protobuf.CodedOutputStream;
 import com.google.protobuf.WireFormat;
 import dev.plinth.api.etcdserverpb.ResponseHeader;
+import dev.plinth.server.activity.EndedCall;
 import dev.plinth.server.member.ResponseBody;
 import dev.plinth.server.rpc.EncodableMessage;
+import io.grpc.Status;
 import java.io.IOException;
 import java.io.OutputStream;
 import org.jspecify.annotations.Nullable;
@@ -77,6 +79,15 @@ public final class EncodedResponse implements EncodableMessage {
 
     ResponseBody body() {
         return body;
+    }
+
+    /** What observers learn about a call that ends with this response. */
+    public EndedCall.Result asResult() {
+        return new EndedCall.Result(
+                Status.OK,
+                revision,
+                size,
+                body instanceof ResponseBody.MessageBody(var message) ? message : null);
     }
 
     ResponseHeader header() {

@@ -1,5 +1,6 @@
 package dev.plinth.server.call;
 
+import dev.plinth.server.activity.CallObservers;
 import dev.plinth.server.apply.ApplyRecorder;
 import dev.plinth.server.observe.Metrics;
 import java.util.function.LongSupplier;
@@ -11,6 +12,11 @@ import java.util.function.LongSupplier;
  * @param metrics the services' metrics
  * @param recorder records reads
  * @param slowCalls logs calls that took long
+ * @param observers are told about every call, while there are any
  */
 public record Measurements(
-        LongSupplier nanoClock, Metrics metrics, ApplyRecorder recorder, SlowCalls slowCalls) {}
+        LongSupplier nanoClock,
+        Metrics metrics,
+        ApplyRecorder recorder,
+        SlowCalls slowCalls,
+        CallObservers observers) {}

@@ -2,6 +2,7 @@ package dev.plinth.server.call;
 
 import com.google.protobuf.CodedInputStream;
 import dev.plinth.api.etcdserverpb.TxnRequest;
+import dev.plinth.server.activity.KeptRequest;
 import dev.plinth.server.apply.EntryWriter;
 import dev.plinth.server.apply.RequestValidator;
 import java.io.IOException;
@@ -10,9 +11,15 @@ import java.io.IOException;
  * What a call remembers of its transaction while it waits for the log. A decoded transaction has
  * four objects per put, which each young collection in that time would have to copy.
  */
-public record ProposedTxn(EntryWriter entry) {
-    /** Decodes the transaction again, for the log of slow calls. */
-    TxnRequest message() {
+public record ProposedTxn(EntryWriter entry) implements KeptRequest {
+    @Override
+    public int bytes() {
+        return entry.bodyLength();
+    }
+
+    /** Decodes the transaction again. */
+    @Override
+    public TxnRequest message() {
         CodedInputStream in =
                 CodedInputStream.newInstance(entry.array(), entry.bodyOffset(), entry.bodyLength());
         in.setRecursionLimit(RequestValidator.NESTED_MESSAGES_MAX);

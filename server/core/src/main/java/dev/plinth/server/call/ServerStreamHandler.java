@@ -1,6 +1,7 @@
 package dev.plinth.server.call;
 
 import dev.plinth.mvcc.error.MvccException;
+import dev.plinth.server.activity.EndedCall;
 import dev.plinth.server.apply.MvccRefusals;
 import dev.plinth.server.auth.Caller;
 import dev.plinth.server.error.EtcdError;
@@ -33,6 +34,7 @@ public final class ServerStreamHandler<Q>
     private final boolean allowedOnLearner;
     private final Callers callers;
     private final Executor background;
+    private final Measurements measurements;
     private final Method<Q> method;
 
     public ServerStreamHandler(
@@ -40,7 +42,9 @@ public final class ServerStreamHandler<Q>
             boolean allowedOnLearner,
             Callers callers,
             Executor background,
+            Measurements measurements,
             Method<Q> method) {
+        this.measurements = measurements;
         this.callers = callers;
         this.guard = guard;
         this.allowedOnLearner = allowedOnLearner;
@@ -101,21 +105,38 @@ public final class ServerStreamHandler<Q>
             Metadata headers,
             Q request,
             StreamSender sender) {
+        long startNanos = measurements.nanoClock().getAsLong();
+        Status status = serve(call, headers, request, sender);
+        sender.close(status);
+        if (measurements.observers().isActive()) {
+            Status seen = status.isOk() && call.isCancelled() ? Status.CANCELLED : status;
+            EndedCall.Result result = new EndedCall.Result(seen, 0, sender.sentBytes(), null);
+            measurements
+                    .observers()
+                    .ended(new EndedCall(call, headers, null, request, startNanos, result));
+        }
+    }
+
+    private Status serve(
+            ServerCall<ReceivedMessage<Q>, EncodedResponse> call,
+            Metadata headers,
+            Q request,
+            StreamSender sender) {
         try {
             guard.check(allowedOnLearner, headers);
             call.sendHeaders(new Metadata());
             method.prepare(request);
             method.run(request, callers.await(headers), sender);
-            sender.close(Status.OK);
+            return Status.OK;
         } catch (RefusedException refused) {
-            sender.close(ErrorMapping.status(refused));
+            return ErrorMapping.status(refused);
         } catch (MvccException refused) {
-            sender.close(ErrorMapping.status(MvccRefusals.refusal(refused)));
+            return ErrorMapping.status(MvccRefusals.refusal(refused));
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt();
-            sender.close(EtcdError.STOPPED.status());
+            return EtcdError.STOPPED.status();
         } catch (RuntimeException | Error e) {
-            sender.close(CallGuard.unexpected(call, e));
+            return CallGuard.unexpected(call, e);
         }
     }
 }

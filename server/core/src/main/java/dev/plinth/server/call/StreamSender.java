@@ -15,6 +15,7 @@ import java.util.concurrent.TimeUnit;
 public final class StreamSender {
     private final ServerCall<?, EncodedResponse> call;
     private final Semaphore ready = new Semaphore(0);
+    private long sentBytes;
 
     StreamSender(ServerCall<?, EncodedResponse> call) {
         this.call = call;
@@ -34,8 +35,14 @@ public final class StreamSender {
         if (!awaitRoom()) {
             return false;
         }
+        sentBytes += response.size();
         call.sendMessage(response);
         return true;
+    }
+
+    /** The size of all messages so far. For the thread that sends them. */
+    long sentBytes() {
+        return sentBytes;
     }
 
     /** Waits for room. Returns false if the receiver has disconnected. */

@@ -1,5 +1,7 @@
 package dev.plinth.server.call;
 
+import dev.plinth.server.activity.CallObservers;
+import dev.plinth.server.activity.EndedCall;
 import dev.plinth.server.call.MemoryBudget.Use;
 import dev.plinth.server.member.LocalMember;
 import dev.plinth.server.member.RefusedException;
@@ -46,6 +48,12 @@ public final class UnaryCall {
     /** Set before the method starts, and perhaps again before it proposes the request. */
     private @Nullable Object request;
 
+    /** Null unless somebody observed calls when this one began. */
+    private @Nullable CallObservers observers;
+
+    /** Set only for {@link #observers}, before the call is passed to another thread. */
+    private @Nullable String user;
+
     private volatile boolean answered;
 
     /** Memory charged for the response until the call ends; {@link #ENDED} afterwards. */
@@ -87,6 +95,19 @@ public final class UnaryCall {
     /** Stores the request, for the log of slow calls. */
     public void asks(Object what) {
         request = what;
+    }
+
+    /** Reports the call's result to these observers. Call this before the method starts. */
+    void observedBy(CallObservers all) {
+        observers = all;
+    }
+
+    boolean isObserved() {
+        return observers != null;
+    }
+
+    void madeBy(String name) {
+        user = name;
     }
 
     /** Records when a read began and when it was complete, for the log of slow calls. */
@@ -247,7 +268,7 @@ public final class UnaryCall {
         call.sendHeaders(new Metadata());
         call.sendMessage(response);
         call.close(Status.OK, new Metadata());
-        logIfSlow(response);
+        report(response, Status.OK);
         if (call.isCancelled()) {
             // A closed transport does not read the response.
             response.release();
@@ -292,11 +313,16 @@ public final class UnaryCall {
     public void fail(Status status) {
         if (ANSWERED.compareAndSet(this, false, true)) {
             call.close(status, new Metadata());
-            logIfSlow(null);
+            report(null, status);
         }
     }
 
-    private void logIfSlow(@Nullable EncodedResponse response) {
+    private void report(@Nullable EncodedResponse response, Status status) {
+        if (observers != null) {
+            EndedCall.Result result =
+                    response == null ? EndedCall.Result.of(status) : response.asResult();
+            observers.ended(new EndedCall(call, headers, user, request, startNanos, result));
+        }
         slowCalls.answered(
                 call, request, response, new CallTimes(startNanos, readableNanos, foundNanos));
     }

@@ -1,5 +1,6 @@
 package dev.plinth.server.call;
 
+import dev.plinth.server.activity.CallObservers;
 import dev.plinth.server.member.LocalMember;
 import dev.plinth.server.member.RefusedException;
 import dev.plinth.server.rpc.ContextFreeHandler;
@@ -26,10 +27,11 @@ public final class UnaryHandler<Q>
     private final CallGuard.LearnerRule<? super Q> learnerRule;
     private final Method<Q> method;
     private final SlowCalls slowCalls;
+    private final CallObservers observers;
 
     public UnaryHandler(
             LocalMember member,
-            SlowCalls slowCalls,
+            Measurements measurements,
             MemoryBudget memory,
             CallGuard guard,
             CallGuard.LearnerRule<? super Q> learnerRule,
@@ -39,13 +41,17 @@ public final class UnaryHandler<Q>
         this.guard = guard;
         this.learnerRule = learnerRule;
         this.method = method;
-        this.slowCalls = slowCalls;
+        this.slowCalls = measurements.slowCalls();
+        this.observers = measurements.observers();
     }
 
     @Override
     public ServerCall.Listener<ReceivedMessage<Q>> startCall(
             ServerCall<ReceivedMessage<Q>, EncodedResponse> call, Metadata headers) {
         UnaryCall response = new UnaryCall(call, headers, member, slowCalls, memory);
+        if (observers.isActive()) {
+            response.observedBy(observers);
+        }
         if (memory.isBounded()) {
             ReceivedBytes.onExcess(ReceivedBytes.of(call), response::refuse);
         }

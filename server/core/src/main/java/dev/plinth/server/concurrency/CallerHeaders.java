@@ -1,5 +1,6 @@
 package dev.plinth.server.concurrency;
 
+import dev.plinth.server.activity.Origin;
 import dev.plinth.server.call.CertificateUser;
 import io.grpc.Context;
 import io.grpc.Contexts;
@@ -36,6 +37,7 @@ final class CallerHeaders implements ServerInterceptor {
             }
         }
         CertificateUser.copy(headers, forwarded);
+        Origin.of(call, headers).addTo(forwarded);
         Context context = Context.current().withValue(HEADERS, forwarded);
         return Contexts.interceptCall(context, call, headers, next);
     }

@@ -92,6 +92,7 @@ public final class ConfigRules {
             throw new ConfigException("multi logoutput for \"default\" is not supported yet");
         }
         if (flags.bool("enable-log-rotation")
+                && flags.text("audit-log").isEmpty()
                 && (outputs.size() != 1
                         || Set.of("default", "stderr", "stdout", "systemd/journal")
                                 .contains(outputs.getFirst()))) {

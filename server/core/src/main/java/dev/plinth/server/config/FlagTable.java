@@ -389,6 +389,10 @@ public final class FlagTable {
                 "enable-console",
                 "false",
                 "Serve a read-only web page about this member at /console.");
+        text(
+                "audit-log",
+                "",
+                "File that gets a line of JSON for each write, administrative call and refusal.");
         bool(
                 "strict-storage",
                 "false",

@@ -26,6 +26,7 @@ import io.netty.handler.codec.http.LastHttpContent;
 import io.netty.handler.codec.http.QueryStringDecoder;
 import io.netty.util.ReferenceCountUtil;
 import io.netty.util.concurrent.EventExecutor;
+import java.net.SocketAddress;
 import java.util.ArrayDeque;
 import java.util.concurrent.Executor;
 import java.util.concurrent.Future;
@@ -422,6 +423,11 @@ final class HttpConnection extends ChannelInboundHandlerAdapter {
         @Override
         public boolean isWritable() {
             return ctx.channel().isWritable();
+        }
+
+        @Override
+        public @Nullable SocketAddress client() {
+            return ctx.channel().remoteAddress();
         }
 
         @Override

@@ -4,6 +4,7 @@ import com.google.protobuf.Descriptors.Descriptor;
 import com.google.protobuf.Message;
 import dev.plinth.api.etcdserverpb.RangeRequest;
 import dev.plinth.api.etcdserverpb.RangeResponse;
+import dev.plinth.server.activity.Origin;
 import dev.plinth.server.gateway.json.JsonMapping;
 import dev.plinth.server.gateway.json.JsonResponses;
 import dev.plinth.server.gateway.json.JsonShape;
@@ -111,7 +112,9 @@ public final class HttpGateway implements DispatchedHttp {
                                 + " ignored and not used as expected\n");
                 return HttpConnection.IgnoredBody.INSTANCE;
             }
-            return call(request, path, response, loop);
+            Origin origin =
+                    Origin.of(response.client(), identity == null ? "" : identity.commonName());
+            return call(request, origin, path, response, loop);
         }
         for (Site site : sites) {
             if (site.handle(request.method(), path, response)) {
@@ -151,7 +154,12 @@ public final class HttpGateway implements DispatchedHttp {
                 && isAuthEnabled.getAsBoolean();
     }
 
-    private Exchange call(HttpRequest request, String path, HttpResponder response, Executor loop) {
+    private Exchange call(
+            HttpRequest request,
+            Origin origin,
+            String path,
+            HttpResponder response,
+            Executor loop) {
         MethodDescriptor<?, ?> method = Routes.method(path);
         if (method == null) {
             refuse(
@@ -171,7 +179,7 @@ public final class HttpGateway implements DispatchedHttp {
                 services,
                 ofMessages(method),
                 callOptions(request),
-                metadata(request),
+                metadata(request, origin),
                 new JsonResponses(
                         responseOf(method), !method.getType().serverSendsOneMessage(), shapes),
                 response,
@@ -241,8 +249,9 @@ public final class HttpGateway implements DispatchedHttp {
     }
 
     /** The headers that the services see, under the same names as behind etcd's gateway. */
-    private static Metadata metadata(HttpRequest request) {
+    private static Metadata metadata(HttpRequest request, Origin origin) {
         Metadata metadata = new Metadata();
+        origin.addTo(metadata);
         for (Map.Entry<String, String> header : request.headers()) {
             String name = header.getKey().toLowerCase(Locale.ROOT);
             if (name.startsWith(METADATA_PREFIX) && !name.endsWith("-bin")) {

@@ -1,9 +1,14 @@
 package dev.plinth.server.gateway;
 
 import io.netty.handler.codec.http.HttpResponseStatus;
+import java.net.SocketAddress;
+import org.jspecify.annotations.Nullable;
 
 /** The response to an HTTP request: either a single {@link #respond}, or a stream. Any thread. */
 public interface HttpResponder {
+    /** The address of the client; null if it is not known. */
+    @Nullable SocketAddress client();
+
     /** Sends the whole response. */
     void respond(HttpResponseStatus status, String contentType, byte[] body);
 

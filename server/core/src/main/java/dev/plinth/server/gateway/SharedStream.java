@@ -23,6 +23,7 @@ import io.netty.handler.codec.http2.Http2Error;
 import io.netty.handler.codec.http2.Http2Exception;
 import io.netty.handler.codec.http2.Http2Headers;
 import io.netty.handler.codec.http2.HttpConversionUtil;
+import java.net.SocketAddress;
 import java.util.ArrayDeque;
 import java.util.concurrent.Future;
 import java.util.concurrent.TimeUnit;
@@ -262,6 +263,11 @@ final class SharedStream implements HttpResponder, StreamListener {
     @Override
     public boolean isWritable() {
         return stream.isReady();
+    }
+
+    @Override
+    public @Nullable SocketAddress client() {
+        return stream.channel().remoteAddress();
     }
 
     @Override

@@ -26,6 +26,7 @@ import io.netty.handler.codec.http.websocketx.TextWebSocketFrame;
 import io.netty.handler.codec.http.websocketx.WebSocketServerHandshaker;
 import io.netty.handler.codec.http.websocketx.WebSocketServerHandshakerFactory;
 import io.netty.util.ReferenceCountUtil;
+import java.net.SocketAddress;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -201,6 +202,11 @@ final class WebSocketConnection extends ChannelInboundHandlerAdapter implements 
             isReadOwed = false;
             ctx.read();
         }
+    }
+
+    @Override
+    public @Nullable SocketAddress client() {
+        return context().channel().remoteAddress();
     }
 
     @Override

@@ -1,5 +1,6 @@
 package dev.plinth.server.listener;
 
+import dev.plinth.server.activity.Origin;
 import dev.plinth.server.call.CertificateUser;
 import dev.plinth.server.call.UnreadResponses;
 import dev.plinth.server.http2.ConnectionHandler;
@@ -83,15 +84,16 @@ final class ProtocolSniffer extends ByteToMessageDecoder {
 
     private void becomeHttp2(ChannelHandlerContext ctx) {
         Channel connection = ctx.channel();
+        RemoteIdentity identity = RemoteIdentity.of(connection);
+        String certificate = identity == null ? "" : identity.commonName();
         Attributes known =
                 Attributes.newBuilder()
                         .set(Grpc.TRANSPORT_ATTR_REMOTE_ADDR, connection.remoteAddress())
                         .set(UnreadResponses.KEY, new UnreadResponses())
+                        .set(Origin.KEY, Origin.of(connection.remoteAddress(), certificate))
                         .build();
         RequestHandler others =
-                plainHttp == null || RemoteIdentity.of(connection) == null
-                        ? null
-                        : plainHttp.sharedRequests();
+                plainHttp == null || identity == null ? null : plainHttp.sharedRequests();
         RequestHandler requests =
                 new GrpcRequests(methods, CertificateUser.remember(connection, known), others);
         ctx.pipeline().addLast(new ConnectionHandler(settings, requests)).remove(this);

@@ -110,7 +110,8 @@ public final class RotatingFile extends OutputStream {
                         PosixFilePermissions.asFileAttribute(permissions)));
     }
 
-    private void rotate() throws IOException {
+    /** Puts the file aside now, and begins a new one. */
+    public void rotate() throws IOException {
         out.close();
         Set<PosixFilePermission> readers = OWNER_ALONE;
         Path aside = file.resolveSibling(prefix + stamp(clock.instant()) + suffix);

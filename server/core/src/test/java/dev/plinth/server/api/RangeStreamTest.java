@@ -59,6 +59,7 @@ final class RangeStreamTest {
                                 false,
                                 around.callers,
                                 Runnable::run,
+                                around.context.measurements(),
                                 new RangeStream(around.context))
                         .startCall(call, headers);
         stream.onMessage(ReceivedMessage.of(request.build()));

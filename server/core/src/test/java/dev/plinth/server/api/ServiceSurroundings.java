@@ -17,6 +17,7 @@ import dev.plinth.mvcc.lease.LeaseTimeToLive;
 import dev.plinth.mvcc.lease.Lessor;
 import dev.plinth.mvcc.lease.LessorOptions;
 import dev.plinth.pagestore.Database;
+import dev.plinth.server.activity.CallObservers;
 import dev.plinth.server.apply.AlarmStore;
 import dev.plinth.server.apply.ApplyRecorder;
 import dev.plinth.server.apply.BackendQuota;
@@ -127,7 +128,8 @@ final class ServiceSurroundings implements AutoCloseable {
                                         System::nanoTime,
                                         () -> 0,
                                         Long.MAX_VALUE,
-                                        QuietLog.create())),
+                                        QuietLog.create()),
+                                new CallObservers(headers -> Callers.userOf(auth, headers))),
                         passwords,
                         new Random(1));
     }

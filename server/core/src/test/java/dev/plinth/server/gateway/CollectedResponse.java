@@ -4,6 +4,8 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 
 import io.netty.handler.codec.http.HttpResponseStatus;
 import java.io.ByteArrayOutputStream;
+import java.net.SocketAddress;
+import org.jspecify.annotations.Nullable;
 
 /** Keeps the body of a response. */
 final class CollectedResponse implements HttpResponder {
@@ -18,6 +20,11 @@ final class CollectedResponse implements HttpResponder {
     public void respond(HttpResponseStatus status, String contentType, byte[] whole) {
         chunk(whole, true);
         finish();
+    }
+
+    @Override
+    public @Nullable SocketAddress client() {
+        return null;
     }
 
     @Override

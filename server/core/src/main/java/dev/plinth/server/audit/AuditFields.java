@@ -1,0 +1,89 @@
+package dev.plinth.server.audit;
+
+import com.google.protobuf.ByteString;
+import dev.plinth.server.json.JsonStrings;
+import dev.plinth.server.observe.SafeText;
+
+/**
+ * Builds one line of JSON. Empty texts and zeros are left out. Everything from a client passes
+ * through {@link SafeText}, so a line contains no control characters, even after it is decoded.
+ */
+final class AuditFields {
+    /** Anybody can cause refusals, so their lines must be short. */
+    static final int REFUSED_KEYS_MAX = 16;
+
+    static final int REFUSED_KEY_BYTES_MAX = 512;
+
+    private final StringBuilder line = new StringBuilder(256).append('{');
+    private final StringBuilder keys = new StringBuilder();
+    private final boolean isRefusal;
+    private int keyCount;
+    private boolean isCut;
+
+    AuditFields(boolean isRefusal) {
+        this.isRefusal = isRefusal;
+    }
+
+    AuditFields text(String name, String text) {
+        if (!text.isEmpty()) {
+            append(name(name), ByteString.copyFromUtf8(text));
+        }
+        return this;
+    }
+
+    AuditFields number(String name, long number) {
+        if (number != 0) {
+            name(name).append(number);
+        }
+        return this;
+    }
+
+    /** The ID of a member or a lease, as the tools print it. */
+    AuditFields id(String name, long id) {
+        return text(name, id == 0 ? "" : Long.toHexString(id));
+    }
+
+    AuditFields flag(String name, boolean value) {
+        name(name).append(value);
+        return this;
+    }
+
+    /** Adds a key, or a range if there is an end, to the list at the end of the line. */
+    void key(String operation, ByteString key, ByteString end) {
+        if (isRefusal && keyCount == REFUSED_KEYS_MAX) {
+            isCut = true;
+            return;
+        }
+        keys.append(keyCount++ == 0 ? "" : ",").append("{\"op\":\"").append(operation);
+        append(keys.append("\",\"key\":"), key);
+        if (!end.isEmpty()) {
+            append(keys.append(",\"end\":"), end);
+        }
+        keys.append('}');
+    }
+
+    boolean hasKeys() {
+        return keyCount > 0;
+    }
+
+    String end() {
+        if (hasKeys()) {
+            name("keys").append('[').append(keys).append(']');
+        }
+        if (isCut) {
+            flag("cut", true);
+        }
+        return line.append("}\n").toString();
+    }
+
+    private StringBuilder name(String name) {
+        return line.append(line.length() == 1 ? "\"" : ",\"").append(name).append("\":");
+    }
+
+    private void append(StringBuilder out, ByteString bytes) {
+        boolean isLong = isRefusal && bytes.size() > REFUSED_KEY_BYTES_MAX;
+        isCut |= isLong;
+        ByteString shown = isLong ? bytes.substring(0, REFUSED_KEY_BYTES_MAX) : bytes;
+        JsonStrings.appendAsGo(out, SafeText.of(shown.toByteArray()));
+    }
+}

@@ -1,0 +1,147 @@
+package dev.plinth.server.audit;
+
+import java.io.IOException;
+import java.nio.ByteBuffer;
+import java.nio.channels.FileChannel;
+import java.nio.file.Files;
+import java.nio.file.NoSuchFileException;
+import java.nio.file.Path;
+import java.nio.file.StandardOpenOption;
+import java.nio.file.attribute.BasicFileAttributes;
+import java.nio.file.attribute.PosixFilePermissions;
+import java.util.Objects;
+import java.util.Set;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * The file of the audit log. It is only appended to, and opened again if its name has come to mean
+ * another file. So it can be renamed, deleted or truncated at any time, without a signal. One
+ * thread.
+ */
+final class AuditFile implements AuditQueue.Target, AutoCloseable {
+    /** Puts the file aside. */
+    interface Rotation {
+        void rotate() throws IOException;
+    }
+
+    private final Path path;
+    private final long bytesMax;
+    private final Rotation rotation;
+    private FileChannel channel;
+
+    /** Identifies the open file. */
+    private @Nullable Object identity;
+
+    /** Whether a full disk has left a part of a line, whose rest must go to the same file. */
+    private boolean isWithinLine;
+
+    /**
+     * Opens the file. If it is new, only its owner may read it.
+     *
+     * @param bytesMax size from which on {@code rotation} is called
+     */
+    AuditFile(Path path, long bytesMax, Rotation rotation) throws IOException {
+        this.path = path;
+        this.bytesMax = bytesMax;
+        this.rotation = rotation;
+        this.channel = open(path);
+        this.identity = identityAt(path);
+        endTornLine();
+    }
+
+    private static FileChannel open(Path path) throws IOException {
+        return FileChannel.open(
+                path,
+                Set.of(
+                        StandardOpenOption.CREATE,
+                        StandardOpenOption.WRITE,
+                        StandardOpenOption.APPEND),
+                PosixFilePermissions.asFileAttribute(PosixFilePermissions.fromString("rw-------")));
+    }
+
+    private static @Nullable Object identityAt(Path path) throws IOException {
+        try {
+            return Files.readAttributes(path, BasicFileAttributes.class).fileKey();
+        } catch (NoSuchFileException _) {
+            return null;
+        }
+    }
+
+    /** An earlier process may have ended within a line, which must not spoil the next one. */
+    private void endTornLine() {
+        if (!Files.isRegularFile(path)) {
+            return;
+        }
+        try (FileChannel in = FileChannel.open(path)) {
+            ByteBuffer last = ByteBuffer.allocate(1);
+            if (in.size() > 0 && in.read(last, in.size() - 1) == 1 && last.get(0) != '\n') {
+                var _ = channel.write(ByteBuffer.wrap(new byte[] {'\n'}));
+            }
+        } catch (IOException _) {
+            // The member must also start if it may not read the file, or if the disk is still full.
+        }
+    }
+
+    @Override
+    public void write(ByteBuffer bytes) throws IOException {
+        if (isWithinLine) {
+            int end = bytes.position();
+            while (bytes.get(end) != '\n') {
+                end++;
+            }
+            int limit = bytes.limit();
+            try {
+                finishLine(bytes.limit(end + 1));
+            } finally {
+                bytes.limit(limit);
+            }
+        }
+        if (Files.isRegularFile(path) && Files.size(path) >= bytesMax) {
+            rotation.rotate();
+        }
+        followName();
+        append(bytes);
+    }
+
+    /** The operator may have made room by deleting or truncating the file with the line's start. */
+    private void finishLine(ByteBuffer rest) throws IOException {
+        try {
+            if (channel.size() > 0) {
+                append(rest);
+            }
+        } catch (IOException e) {
+            // A file that was put aside may stay full. It must not hold up the new one.
+            if (Objects.equals(identity, identityAt(path))) {
+                throw e;
+            }
+        }
+        rest.position(rest.limit());
+        isWithinLine = false;
+    }
+
+    private void followName() throws IOException {
+        if (identity == null || !identity.equals(identityAt(path))) {
+            FileChannel old = channel;
+            channel = open(path);
+            identity = identityAt(path);
+            old.close();
+        }
+    }
+
+    private void append(ByteBuffer bytes) throws IOException {
+        while (bytes.hasRemaining()) {
+            if (channel.write(bytes) > 0) {
+                isWithinLine = bytes.get(bytes.position() - 1) != '\n';
+            }
+        }
+    }
+
+    @Override
+    public void close() throws IOException {
+        try (FileChannel open = channel) {
+            if (Files.isRegularFile(path)) {
+                open.force(false);
+            }
+        }
+    }
+}

@@ -1,0 +1,63 @@
+package dev.plinth.server.audit;
+
+import static java.nio.charset.StandardCharsets.UTF_8;
+import static org.assertj.core.api.Assertions.assertThat;
+
+import dev.plinth.server.observe.Metrics;
+import dev.plinth.server.observe.TextForm;
+import dev.plinth.server.testing.CapturedLog;
+import java.io.ByteArrayOutputStream;
+import java.io.IOException;
+import java.nio.ByteBuffer;
+import org.junit.jupiter.api.Test;
+
+class AuditQueueTest {
+    private final ByteArrayOutputStream disk = new ByteArrayOutputStream();
+    private final Metrics metrics = new Metrics();
+    private final CapturedLog log = new CapturedLog();
+    private final AuditQueue queue =
+            new AuditQueue(this::write, lost -> "lost " + lost + "\n", metrics, log.log());
+    private long room = Long.MAX_VALUE;
+
+    private void write(ByteBuffer bytes) throws IOException {
+        while (bytes.hasRemaining()) {
+            if (room == 0) {
+                throw new IOException("No space left on device");
+            }
+            room--;
+            disk.write(bytes.get());
+        }
+    }
+
+    @Test
+    void aFullDiskDelaysLinesAndTearsNone() {
+        room = 6;
+        queue.add("one\n");
+        queue.add("two\n");
+        assertThat(queue.write()).isFalse();
+        queue.add("three\n");
+        assertThat(queue.write()).isFalse();
+        assertThat(TextForm.PROMETHEUS.write(metrics)).contains("plinth_audit_failing 1");
+        assertThat(log.text()).containsOnlyOnce("No space left on device");
+
+        room = Long.MAX_VALUE;
+        assertThat(queue.write()).isTrue();
+        assertThat(disk.toString(UTF_8)).isEqualTo("one\ntwo\nthree\n");
+        assertThat(TextForm.PROMETHEUS.write(metrics))
+                .contains("plinth_audit_failing 0", "plinth_audit_lost_lines_total 0");
+    }
+
+    @Test
+    void linesBeyondTheLimitAreCountedInTheirPlace() {
+        String line = "x".repeat(AuditQueue.WAITING_BYTES_MAX / 4 - 1) + "\n";
+        for (int i = 0; i < 7; i++) {
+            queue.add(line);
+        }
+        assertThat(queue.write()).isTrue();
+        queue.add("later\n");
+        assertThat(queue.write()).isTrue();
+
+        assertThat(disk.toString(UTF_8).replace("x", "")).isEqualTo("\n\n\n\nlost 3\nlater\n");
+        assertThat(TextForm.PROMETHEUS.write(metrics)).contains("plinth_audit_lost_lines_total 3");
+    }
+}
