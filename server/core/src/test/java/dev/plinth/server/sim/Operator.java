@@ -68,7 +68,10 @@ final class Operator {
                 ask(member, "remove " + stray.peerUrls(), () -> remove(member, stray.id()));
             } else if (member != null) {
                 int draw = random.nextInt(6);
-                if (draw < 2) {
+                if (options.removesLeaders() && leadsOtherVoters(member)) {
+                    long id = member.memberId();
+                    ask(member, "remove " + name(id), () -> remove(member, id));
+                } else if (draw < 2) {
                     defragment(member);
                 } else if (draw < 3) {
                     transferLeadership(member);
@@ -80,6 +83,10 @@ final class Operator {
         time.after(
                 (long) (options.operatorPauseNanos() * (0.2 + 1.6 * random.nextDouble())),
                 this::act);
+    }
+
+    private static boolean leadsOtherVoters(SimulatedMember member) {
+        return member.isLeader() && member.up().view().confState().voters().size() > 1;
     }
 
     private @Nullable SimulatedMember anyUp() {

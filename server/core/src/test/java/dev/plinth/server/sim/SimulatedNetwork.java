@@ -1,5 +1,6 @@
 package dev.plinth.server.sim;
 
+import dev.plinth.raft.EntryType;
 import dev.plinth.raft.Message;
 import dev.plinth.raft.MessageType;
 import dev.plinth.raft.RaftDecodeException;
@@ -104,6 +105,7 @@ final class SimulatedNetwork {
     private final @Nullable Connected[] connected;
     private final boolean[][] cut;
     private final long[][] lastArrival;
+    private final long[][] silentUntil;
 
     /** When a member has read the backlog that another one sent during a pause. */
     private final long[][] backlogRead;
@@ -124,6 +126,7 @@ final class SimulatedNetwork {
         this.connected = new Connected[slots.length];
         this.cut = new boolean[slots.length][slots.length];
         this.lastArrival = new long[slots.length][slots.length];
+        this.silentUntil = new long[slots.length][slots.length];
         this.backlogRead = new long[slots.length][slots.length];
     }
 
@@ -274,7 +277,7 @@ final class SimulatedNetwork {
             sendSnapshot(from, to, message, sender);
             return;
         }
-        if (cut[from][to] || (isFaulty && random.nextDouble() < options.loss())) {
+        if (cut[from][to] || (isFaulty && isLost(from, to, message))) {
             if (random.nextInt(4) == 0) {
                 notSent(from, message, sender);
             }
@@ -287,6 +290,25 @@ final class SimulatedNetwork {
                 && random.nextDouble() < options.doubling()) {
             send(from, to, encoded);
         }
+    }
+
+    /**
+     * Where leaders are removed, half of the membership changes are the last thing that a follower
+     * hears for a while. It then has the entry, but does not know that it is committed.
+     */
+    private boolean isLost(int from, int to, Message message) {
+        if (time.now() < silentUntil[from][to] || random.nextDouble() < options.loss()) {
+            return true;
+        }
+        if (options.removesLeaders() && changesMembers(message) && random.nextBoolean()) {
+            silentUntil[from][to] = time.now() + options.electionNanos();
+        }
+        return false;
+    }
+
+    private static boolean changesMembers(Message message) {
+        return message.type() == MessageType.APP
+                && message.entries().stream().anyMatch(entry -> entry.type() != EntryType.NORMAL);
     }
 
     /**

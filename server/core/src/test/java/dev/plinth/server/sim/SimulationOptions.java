@@ -32,6 +32,8 @@ import java.util.random.RandomGeneratorFactory;
  * @param faults which kinds of faults happen
  * @param renewsLikeEtcd whether a deposed leader renews leases for as long as an etcd can
  * @param longKeyBytes length of the prefix that two of the keys have in common; 0 if all are short
+ * @param removesLeaders whether the operator removes one leader after the other, until a single
+ *     voter is left. The last removal is the risky one, and is rare otherwise
  */
 record SimulationOptions(
         long seed,
@@ -59,7 +61,8 @@ record SimulationOptions(
         long operatorPauseNanos,
         Faults faults,
         boolean renewsLikeEtcd,
-        int longKeyBytes) {
+        int longKeyBytes,
+        boolean removesLeaders) {
     static final long MICRO = 1_000L;
     static final long MILLI = 1_000_000L;
     static final long SECOND = 1_000_000_000L;
@@ -119,7 +122,8 @@ record SimulationOptions(
                         !isCalm && random.nextInt(2) == 0,
                         !isCalm && random.nextInt(2) == 0),
                 random.nextBoolean(),
-                random.nextInt(6) == 0 ? 1 << (8 + random.nextInt(7)) : 0);
+                random.nextInt(6) == 0 ? 1 << (8 + random.nextInt(7)) : 0,
+                random.nextInt(8) == 0);
     }
 
     private static Limits limits(RandomGenerator random) {
