@@ -10,6 +10,7 @@ import dev.plinth.pagestore.Database;
 import dev.plinth.pagestore.OnlineShrink;
 import dev.plinth.pagestore.PageScrub;
 import dev.plinth.pagestore.ReadTransaction;
+import dev.plinth.pagestore.Stats;
 import dev.plinth.pagestore.WriteTransaction;
 import dev.plinth.pagestore.options.Durability;
 import dev.plinth.pagestore.options.Options;
@@ -473,6 +474,15 @@ public final class Backend implements AutoCloseable {
     /** {@link #sizeBytes} without free pages. */
     public long sizeInUseBytes() {
         return database.stats().inUseBytes();
+    }
+
+    /**
+     * {@link #sizeInUseBytes} without the pages that only readers or the last checkpoint still
+     * need. Those count as in use until a later write, which may never come to a full database.
+     */
+    public long sizeOfContentBytes() {
+        Stats stats = database.stats();
+        return stats.inUseBytes() - stats.pendingPages() * stats.pageSize();
     }
 
     /** Total time spent merging small pages since the file was opened. */

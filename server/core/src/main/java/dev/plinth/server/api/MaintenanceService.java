@@ -34,7 +34,6 @@ import dev.plinth.server.member.LocalMember;
 import dev.plinth.server.member.RefusedException;
 import dev.plinth.server.member.ResponseBody;
 import dev.plinth.server.observe.Buckets;
-import dev.plinth.server.observe.Gauge;
 import dev.plinth.server.observe.Histogram;
 import dev.plinth.server.observe.Metrics;
 import io.grpc.Context;
@@ -42,7 +41,6 @@ import io.grpc.Status;
 import java.util.Objects;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
-import java.util.concurrent.TimeUnit;
 import java.util.function.LongSupplier;
 import java.util.function.Supplier;
 
@@ -66,8 +64,7 @@ final class MaintenanceService {
     private final LongSupplier nanoClock;
     private final Histogram hashSeconds;
     private final Histogram hashRevSeconds;
-    private final Histogram defragSeconds;
-    private final Gauge defragsInFlight;
+    private final Defragmenter defragmenter;
     private final Downgrades downgrades;
     private final ServingState serving;
 
@@ -86,16 +83,7 @@ final class MaintenanceService {
                         "etcd_mvcc_hash_rev_duration_seconds",
                         "The latency distribution of storage hash by revision operation.",
                         Buckets.doubling(0.01, 15));
-        this.defragSeconds =
-                metrics.histogram(
-                        "etcd_disk_backend_defrag_duration_seconds",
-                        "The latency distribution of backend defragmentation.",
-                        Buckets.doubling(0.1, 13));
-        this.defragsInFlight =
-                metrics.gauge(
-                        "etcd_disk_defrag_inflight",
-                        "Whether or not defrag is active on the member. 1 means active, 0 means"
-                                + " not.");
+        this.defragmenter = new Defragmenter(context);
         this.callers = callers;
         this.auth = context.state().auth();
         this.member = context.state().member();
@@ -244,36 +232,13 @@ final class MaintenanceService {
     }
 
     private void defragment(UnaryCall call) throws RefusedException {
-        long startNanos = nanoClock.getAsLong();
-        defragsInFlight.add(1);
         serving.defragBegun();
         try {
-            defragmentPresentBackend(call.nanosLeft());
+            defragmenter.run(call.nanosLeft());
         } finally {
             serving.defragEnded();
-            defragsInFlight.add(-1);
-            defragSeconds.observeNanos(nanoClock.getAsLong() - startNanos);
         }
         call.respond(EncodedResponse.withoutHeader(ResponseBody.EMPTY));
-    }
-
-    /**
-     * Defragments the backend. If a leader's snapshot replaces it meanwhile, starts over with the
-     * new one.
-     */
-    private void defragmentPresentBackend(long nanosLeft) throws RefusedException {
-        Backend present = backend.get();
-        GivingWay pace =
-                new GivingWay(member::appliedIndex, nanoClock, TimeUnit.NANOSECONDS::sleep);
-        Runnable betweenSteps = pace.betweenSteps(nanosLeft);
-        while (!present.defragment(betweenSteps)) {
-            Backend next = backend.get();
-            if (next == present) {
-                // It was closed and not replaced.
-                throw RefusedException.of(EtcdError.STOPPED);
-            }
-            present = next;
-        }
     }
 
     /**

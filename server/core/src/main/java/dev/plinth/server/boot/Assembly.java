@@ -1,11 +1,13 @@
 package dev.plinth.server.boot;
 
+import dev.plinth.server.agent.Timers;
 import dev.plinth.server.api.OwnLeases;
 import dev.plinth.server.apply.BackendQuota;
 import dev.plinth.server.audit.AuditLog;
 import dev.plinth.server.auth.AuthStore;
 import dev.plinth.server.auth.Caller;
 import dev.plinth.server.auth.Passwords;
+import dev.plinth.server.autopilot.AutopilotSetup;
 import dev.plinth.server.call.CallThreads;
 import dev.plinth.server.call.ClusterActions;
 import dev.plinth.server.call.ServiceContext;
@@ -15,6 +17,7 @@ import dev.plinth.server.config.ServerConfig;
 import dev.plinth.server.consensus.Consensus;
 import dev.plinth.server.consensus.ConsensusMember;
 import dev.plinth.server.consensus.EntryLog;
+import dev.plinth.server.consensus.PeerTransport;
 import dev.plinth.server.formation.FirstElection;
 import dev.plinth.server.gateway.DiskWatchdog;
 import dev.plinth.server.gateway.StatusEndpoints;
@@ -32,6 +35,7 @@ import dev.plinth.server.peer.ForwardedPromotions;
 import dev.plinth.server.peer.HashEndpoint;
 import dev.plinth.server.peer.LeaderLeases;
 import dev.plinth.server.peer.NettyPeerTransport;
+import dev.plinth.server.peer.PeerRoute;
 import dev.plinth.server.peer.PromotionEndpoint;
 import dev.plinth.server.peer.RejoinEndpoint;
 import dev.plinth.server.peer.RemoteCluster;
@@ -160,6 +164,7 @@ final class Assembly {
         ClusterActions cluster = clusterActions(engine, consensus.member(), transport, ownLeases);
         ServiceContext services =
                 core.services(around, engine, cluster, threads, passwords, random);
+        AutopilotSetup autopilot = autopilot(services, transport);
         peerPort.serve(
                 parts,
                 consensus.member(),
@@ -177,8 +182,7 @@ final class Assembly {
                         consensus.member(), engine.store()::hashKv, threads.computations()),
                 rejoins(consensus.member(), cluster.members(), transport));
         DiskWatchdog watchdog = watchdog(engine.found().log());
-        loops.startOne(
-                "maintenance",
+        Timers timers =
                 new PeriodicTasks(
                                 around,
                                 engine,
@@ -186,7 +190,11 @@ final class Assembly {
                                 services,
                                 remote,
                                 new Rejoining(peerPort.dialer(), clock::monotonicNanos))
-                        .timers(auth, corruption, () -> ready(clients, services, watchdog)));
+                        .timers(auth, corruption, () -> ready(clients, services, watchdog));
+        if (autopilot != null) {
+            autopilot.addTo(timers);
+        }
+        loops.startOne("maintenance", timers);
         new ScrubSetup(around)
                 .start(
                         engine,
@@ -265,7 +273,7 @@ final class Assembly {
     private @Nullable RejoinEndpoint rejoins(
             LocalMember local, ClusterCalls members, NettyPeerTransport transport)
             throws StartException {
-        if (!config.flags().bool("auto-repair")) {
+        if (!config.repairsItself()) {
             return null;
         }
         try {
@@ -276,6 +284,27 @@ final class Assembly {
                     new PeerHttp(peerPort.dialer()),
                     config.raft().requestTimeoutNanos(),
                     new RejoinMark(disk, dir).wantsVote());
+        } catch (IOException e) {
+            throw new StartException("cannot access member directory: " + e.getMessage(), e);
+        }
+    }
+
+    private @Nullable AutopilotSetup autopilot(ServiceContext services, PeerTransport transport)
+            throws StartException {
+        if (!config.flags().bool("autopilot")) {
+            return null;
+        }
+        try {
+            AutopilotSetup autopilot =
+                    new AutopilotSetup(
+                            config.flags(),
+                            services,
+                            transport,
+                            new PeerHttp(peerPort.dialer()),
+                            new RejoinMark(disk, dir).isSet(),
+                            log);
+            peerPort.add(PeerRoute.AUTOPILOT, autopilot);
+            return autopilot;
         } catch (IOException e) {
             throw new StartException("cannot access member directory: " + e.getMessage(), e);
         }

@@ -84,7 +84,7 @@ public final class Bootstrap {
         PortCheck.check(urls, listeners.reusePort());
         boolean isRestart = dir.hasWal();
         logSettings(isRestart);
-        boolean repairs = config.flags().bool("auto-repair");
+        boolean repairs = config.repairsItself();
         if (repairs && !isRestart && isRejoining(dir)) {
             return rejoin(dir, "an earlier repair did not end");
         }

@@ -20,6 +20,7 @@ import dev.plinth.server.peer.LeaseEndpoint;
 import dev.plinth.server.peer.MemberEndpoints;
 import dev.plinth.server.peer.NettyPeerTransport;
 import dev.plinth.server.peer.NetworkMetrics;
+import dev.plinth.server.peer.PeerRoute;
 import dev.plinth.server.peer.PeerRouter;
 import dev.plinth.server.peer.PromotionEndpoint;
 import dev.plinth.server.peer.RejoinEndpoint;
@@ -38,7 +39,9 @@ import java.io.IOException;
 import java.net.InetAddress;
 import java.net.SocketAddress;
 import java.util.ArrayList;
+import java.util.EnumMap;
 import java.util.List;
+import java.util.Map;
 import java.util.concurrent.Executor;
 import org.jspecify.annotations.Nullable;
 
@@ -58,6 +61,7 @@ final class PeerPort {
     private final @Nullable InetAddress source;
 
     private final PeerTimeouts timeouts;
+    private final Map<PeerRoute, PeerRouter.Endpoint> added = new EnumMap<>(PeerRoute.class);
 
     PeerPort(
             ServerConfig config,
@@ -168,6 +172,11 @@ final class PeerPort {
         return self == null ? ListenUrl.texts(config.cluster().advertisePeer()) : self.peerUrls();
     }
 
+    /** Adds the endpoint of a part that a flag turns on. Call this before {@link #serve}. */
+    void add(PeerRoute route, PeerRouter.Endpoint endpoint) {
+        added.put(route, endpoint);
+    }
+
     /**
      * Starts listening for other members.
      *
@@ -193,6 +202,7 @@ final class PeerPort {
                         promotions,
                         hashes,
                         rejoins);
+        added.forEach(router::add);
         for (ListenUrl url : config.listeners().peer()) {
             try {
                 PeerListener listener = listen(url, router);

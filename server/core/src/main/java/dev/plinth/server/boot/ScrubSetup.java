@@ -52,7 +52,7 @@ final class ScrubSetup {
             Runnable startAgain)
             throws StartException {
         long intervalNanos = config.flags().nanos("scrub-interval");
-        if (!config.flags().bool("auto-repair") || intervalNanos <= 0) {
+        if (!config.repairsItself() || intervalNanos <= 0) {
             return;
         }
         MarkFile mark = MarkFile.ofDamage(disk, dir);

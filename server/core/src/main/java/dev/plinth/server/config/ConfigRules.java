@@ -3,6 +3,7 @@ package dev.plinth.server.config;
 import java.math.BigInteger;
 import java.net.InetAddress;
 import java.nio.file.Path;
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.LinkedHashMap;
 import java.util.List;
@@ -49,6 +50,7 @@ public final class ConfigRules {
         checkCompaction();
         checkTls(listeners);
         checkTracing();
+        checkAutopilot();
         FeatureGates gates = flags.featureGates();
         if (gates.isOn("LeaseCheckpointPersist") && !gates.isOn("LeaseCheckpoint")) {
             throw new ConfigException(
@@ -277,6 +279,22 @@ public final class ConfigRules {
                                         + " host)")
                                 .formatted(url.text()));
             }
+        }
+    }
+
+    private void checkAutopilot() throws ConfigException {
+        Duration interval = Duration.ofNanos(flags.nanos("autopilot-interval"));
+        if (interval.toMillis() < 10 || interval.compareTo(Duration.ofMinutes(1)) > 0) {
+            throw new ConfigException("--autopilot-interval must be between 10ms and 1m");
+        }
+        if (flags.bool("autopilot")) {
+            return;
+        }
+        if (flags.number("leader-priority") != 0) {
+            throw new ConfigException("--leader-priority needs --autopilot");
+        }
+        if (flags.bool("become-voter")) {
+            throw new ConfigException("--become-voter needs --autopilot");
         }
     }
 

@@ -405,11 +405,30 @@ public final class FlagTable {
         time(
                 "scrub-interval",
                 "24h0m0s",
-                "With auto-repair: how often to check all files for damage; 0 turns this off.");
+                "With auto-repair or autopilot: how often to check all files for damage; 0 turns this off.");
         uint64(
                 "scrub-rate",
                 "8388608",
                 "Bytes per second to read for these checks; 0 means no limit.");
+        bool(
+                "autopilot",
+                "false",
+                "Repair, defragment, warn before the quota, lift NOSPACE and place the leader."
+                        + " Includes auto-repair.");
+        time(
+                "autopilot-interval",
+                "1s",
+                "With autopilot: how often to look at the member. All its waiting times are"
+                        + " multiples of this.");
+        uint64(
+                "leader-priority",
+                "0",
+                "With autopilot: the leadership goes to the voter with the highest number, unless"
+                        + " its disk is slow.");
+        bool(
+                "become-voter",
+                "false",
+                "With autopilot: if this member is a learner, promote it once it has caught up.");
         add(
                 "wal-write-path",
                 new Choice(

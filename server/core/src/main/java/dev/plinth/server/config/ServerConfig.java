@@ -31,6 +31,11 @@ public record ServerConfig(
         CompatVersion compat,
         FeatureGates gates,
         FlagValues flags) {
+    /** Whether the member scrubs its files and replaces itself if they are damaged. */
+    public boolean repairsItself() {
+        return flags.bool("auto-repair") || flags.bool("autopilot");
+    }
+
     /** Returns these settings with other initial members and another cluster token. */
     public ServerConfig withInitial(InitialCluster initial, String token) {
         return new ServerConfig(

@@ -12,10 +12,10 @@ import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
 /** Proposes requests that no client has sent, such as the end of an expired lease. Any thread. */
-final class OwnProposals {
+public final class OwnProposals {
     private final LocalMember member;
 
-    OwnProposals(LocalMember member) {
+    public OwnProposals(LocalMember member) {
         this.member = member;
     }
 
@@ -25,7 +25,8 @@ final class OwnProposals {
      * @param field the request's field in {@code InternalRaftRequest}
      * @param outcome receives null if the request was executed, otherwise the error
      */
-    void propose(int field, MessageLite request, Consumer<@Nullable RefusedException> outcome) {
+    public void propose(
+            int field, MessageLite request, Consumer<@Nullable RefusedException> outcome) {
         propose(field, request, Caller.NOBODY, false, 0, outcome);
     }
 

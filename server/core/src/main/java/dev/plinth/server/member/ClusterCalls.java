@@ -41,6 +41,9 @@ public interface ClusterCalls {
     /** Like {@link #promote}, but fails with NOT_LEADER if this member is not the leader. */
     CompletionStage<List<ClusterMember>> promoteAsLeader(long id);
 
+    /** Promotes this member, which must have made sure that it has caught up. */
+    CompletionStage<List<ClusterMember>> promoteSelf();
+
     /**
      * Transfers the leadership to a voter. Completes when that member is the leader. There is no
      * timeout. A caller that stops waiting should complete the stage, so that it is forgotten.

@@ -41,7 +41,17 @@ public final class Histogram implements Series {
         return counts[bucket].sum();
     }
 
-    double sum() {
+    /** Number of all values. */
+    public long count() {
+        long all = 0;
+        for (LongAdder count : counts) {
+            all += count.sum();
+        }
+        return all;
+    }
+
+    /** Sum of all values. */
+    public double sum() {
         return sum.sum();
     }
 }

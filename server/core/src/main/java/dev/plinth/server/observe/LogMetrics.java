@@ -19,11 +19,7 @@ public final class LogMetrics implements WalObserver {
 
     /** Registers the metrics. */
     public LogMetrics(Metrics metrics) {
-        syncSeconds =
-                metrics.histogram(
-                        "etcd_disk_wal_fsync_duration_seconds",
-                        "The latency distributions of fsync called by WAL.",
-                        Buckets.SYNC_SECONDS);
+        syncSeconds = syncSeconds(metrics);
         writeSeconds =
                 metrics.histogram(
                         "etcd_disk_wal_write_duration_seconds",
@@ -46,6 +42,14 @@ public final class LogMetrics implements WalObserver {
                         "plinth_wal_reserved_segments_total",
                         "Log segments that were used before they were filled with zeros, which "
                                 + "makes commits slower.");
+    }
+
+    /** The durations of the log's syncs. */
+    public static Histogram syncSeconds(Metrics metrics) {
+        return metrics.histogram(
+                "etcd_disk_wal_fsync_duration_seconds",
+                "The latency distributions of fsync called by WAL.",
+                Buckets.SYNC_SECONDS);
     }
 
     @Override

@@ -39,7 +39,9 @@ public enum PeerRoute {
     /** Lets a damaged member rejoin with a new id. */
     REJOIN(Route.with("auto-repair", Access.CONFIRMED, RejoinEndpoint.REJOIN)),
     /** Makes a repaired member a voter again. */
-    VOTE(Route.with("auto-repair", Access.CONFIRMED, RejoinEndpoint.VOTE + "*"));
+    VOTE(Route.with("auto-repair", Access.CONFIRMED, RejoinEndpoint.VOTE + "*")),
+    /** What this member's autopilot tells the others. */
+    AUTOPILOT(Route.with("autopilot", Access.ANYBODY, "/plinth/autopilot"));
 
     private static final List<PeerRoute> ALL = List.of(values());
 

@@ -8,12 +8,14 @@ import dev.plinth.server.peer.http.PeerHeaders;
 import dev.plinth.server.peer.http.PeerIdentity;
 import dev.plinth.server.peer.http.PeerRequests;
 import dev.plinth.server.peer.http.RequestBody;
+import java.util.EnumMap;
+import java.util.Map;
 import org.jspecify.annotations.Nullable;
 
 /** Finds the endpoint for a request, using {@link PeerRoute}. */
 public final class PeerRouter implements PeerRequests {
     /** Handles the requests for one path, or for everything below a path. */
-    interface Endpoint {
+    public interface Endpoint {
         /** Starts handling a request. */
         RequestBody begin(PeerExchange exchange);
     }
@@ -27,6 +29,7 @@ public final class PeerRouter implements PeerRequests {
     private final @Nullable PromotionEndpoint promotions;
     private final @Nullable HashEndpoint hashes;
     private final @Nullable RejoinEndpoint rejoins;
+    private final Map<PeerRoute, Endpoint> added = new EnumMap<>(PeerRoute.class);
     private final Log log;
 
     /**
@@ -59,6 +62,11 @@ public final class PeerRouter implements PeerRequests {
         this.rejoins = rejoins;
     }
 
+    /** Adds the endpoint of a part that a flag turns on. Call this before the first request. */
+    public void add(PeerRoute route, Endpoint endpoint) {
+        added.put(route, endpoint);
+    }
+
     @Override
     public Log log() {
         return log;
@@ -66,7 +74,8 @@ public final class PeerRouter implements PeerRequests {
 
     @Override
     public RequestBody route(PeerExchange exchange) {
-        return switch (PeerRoute.of(exchange.path())) {
+        PeerRoute route = PeerRoute.of(exchange.path());
+        return switch (route) {
             case PIPELINE -> beginRaft(pipeline, "POST", exchange);
             case SNAPSHOT -> beginRaft(snapshots, "POST", exchange);
             case STREAM -> beginRaft(streams, "GET", exchange);
@@ -76,6 +85,7 @@ public final class PeerRouter implements PeerRequests {
             case PROMOTE -> begin(promotions, exchange);
             case HASH -> begin(hashes, exchange);
             case REPAIR, REJOIN, VOTE -> begin(rejoins, exchange);
+            case AUTOPILOT -> begin(added.get(route), exchange);
             case null ->
                     // RejoinEndpoint rejects unknown paths below its prefix itself.
                     begin(

@@ -123,10 +123,19 @@ public final class ClusterOperations implements ClusterCalls {
         CompletableFuture<Status> known = new CompletableFuture<>();
         member.inspect(known::complete);
         return known.thenCompose(status -> settle(() -> checkReady(status, id)))
-                .thenCompose(_ -> checked(ReconfigurationChecks::checkPromote))
-                .thenCompose(
-                        _ -> change(ConfChangeType.ADD_NODE, id, MemberJson.writePromotion(id)))
+                .thenCompose(_ -> makeVoter(id))
                 .whenComplete((_, failure) -> report(failure));
+    }
+
+    @Override
+    public CompletionStage<List<ClusterMember>> promoteSelf() {
+        return makeVoter(member.memberId());
+    }
+
+    private CompletionStage<List<ClusterMember>> makeVoter(long id) {
+        return checked(ReconfigurationChecks::checkPromote)
+                .thenCompose(
+                        _ -> change(ConfChangeType.ADD_NODE, id, MemberJson.writePromotion(id)));
     }
 
     private void report(@Nullable Throwable failure) {

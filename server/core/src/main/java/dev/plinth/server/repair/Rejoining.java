@@ -129,7 +129,7 @@ public final class Rejoining {
                     lastReason = url + ": " + e.getMessage();
                 }
             } else if (response != null && response.status() == 404) {
-                lastReason = url + " does not run with --auto-repair";
+                lastReason = url + " does not run with --auto-repair or --autopilot";
             } else if (response != null
                     && !(hasDecision && response.text().equals(RepairListener.REFUSAL))) {
                 hasDecision = !response.text().equals(RepairListener.REFUSAL);

@@ -13,7 +13,7 @@ import org.jspecify.annotations.Nullable;
  * high enough for the other.
  */
 public final class PeerHeaders {
-    static final String FROM = "X-Server-From";
+    public static final String FROM = "X-Server-From";
     public static final String VERSION = "X-Server-Version";
     static final String CLUSTER_VERSION_MIN = "X-Min-Cluster-Version";
     public static final String CLUSTER = "X-Etcd-Cluster-ID";

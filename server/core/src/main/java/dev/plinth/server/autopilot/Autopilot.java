@@ -1,0 +1,176 @@
+package dev.plinth.server.autopilot;
+
+import java.util.ArrayList;
+import java.util.List;
+import java.util.concurrent.CompletableFuture;
+import java.util.function.LongSupplier;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Lets a member's chores act, one member at a time and only in a healthy cluster.
+ *
+ * <p>No member commands another, and nothing is stored. A member with a due chore surveys the
+ * others. If all are healthy and idle, it reports itself as busy and surveys them <em>again</em>.
+ * It acts only if they are still idle. Of two members that do this together, the one that became
+ * busy later sees the other in its second survey, so they never both act. That needs no clocks and
+ * no leader. If both see each other, they wait for different times.
+ *
+ * <p>One thread calls {@link #turn}, which never blocks.
+ */
+final class Autopilot {
+    /** How long to wait after a survey that has led to nothing. */
+    private static final int RETRY_INTERVALS = 2;
+
+    private sealed interface Phase {
+        record Idle() implements Phase {}
+
+        record Surveying(List<Chore> due, CompletableFuture<Survey> survey) implements Phase {}
+
+        record Acting(Chore chore, Chore.Step step, long since, CompletableFuture<String> result)
+                implements Phase {}
+    }
+
+    private final Controls controls;
+    private final Pace pace;
+    private final Logbook logbook;
+    private final LongSupplier nanoClock;
+    private final long startNanos;
+    private final DiskSpeed disk = new DiskSpeed();
+
+    /** The most urgent comes first. */
+    private final List<Chore> chores = new ArrayList<>();
+
+    private Phase phase = new Phase.Idle();
+    private long observeAt;
+    private long surveyAt;
+    private volatile boolean isBusy;
+
+    /**
+     * @param priority this member's claim to the leadership
+     * @param wantsVote whether this member promotes itself if it is a learner
+     */
+    Autopilot(
+            Controls controls,
+            Pace pace,
+            long priority,
+            boolean wantsVote,
+            Logbook logbook,
+            LongSupplier nanoClock) {
+        this.controls = controls;
+        this.pace = pace;
+        this.logbook = logbook;
+        this.nanoClock = nanoClock;
+        this.startNanos = nanoClock.getAsLong();
+        chores.add(new Defragmenting(pace));
+        chores.add(new AlarmLifting(pace));
+        if (wantsVote) {
+            chores.add(new Promotion(pace));
+        }
+        chores.add(new QuotaWarning(pace, logbook::closeToQuota));
+        chores.add(new Leadership(pace, priority, disk::typicalNanos));
+    }
+
+    /** What this member tells the others. Any thread. */
+    Report report() {
+        return controls.report(isBusy, disk.typicalNanos());
+    }
+
+    /** Continues where it is possible. Call this several times per interval. */
+    void turn() {
+        long now = nanoClock.getAsLong() - startNanos;
+        switch (phase) {
+            case Phase.Surveying(List<Chore> due, var survey) when survey.isDone() ->
+                    surveyed(due, survey.exceptionally(_ -> Survey.WITHOUT_QUORUM).join(), now);
+            case Phase.Acting acting when acting.result().isDone() -> acted(acting, now);
+            default -> {}
+        }
+        if (now >= observeAt) {
+            observeAt = now + pace.times(1);
+            observe(now);
+        }
+    }
+
+    private void observe(long now) {
+        Situation here = controls.look();
+        disk.sample(here.syncs(), here.syncsNanos());
+        List<Chore> due = new ArrayList<>();
+        for (Chore chore : chores) {
+            if (chore.observe(here, now)) {
+                due.add(chore);
+            }
+        }
+        if (!(phase instanceof Phase.Idle) || now < surveyAt) {
+            return;
+        }
+        if (due.isEmpty()) {
+            logbook.waitsNoMore();
+        } else {
+            survey(due);
+        }
+    }
+
+    private void survey(List<Chore> due) {
+        phase = new Phase.Surveying(due, controls.survey().toCompletableFuture());
+    }
+
+    private void surveyed(List<Chore> due, Survey survey, long now) {
+        Situation here = controls.look();
+        for (Chore chore : due) {
+            Chore.Step step = chore.plan(here, survey, now);
+            if (step != null) {
+                attempt(chore, step, survey.trouble(here, pace), survey.isAnyBusy(), here, now);
+                return;
+            }
+        }
+        logbook.waitsNoMore();
+        rest(now, RETRY_INTERVALS);
+    }
+
+    private void attempt(
+            Chore chore,
+            Chore.Step step,
+            @Nullable String trouble,
+            boolean isAnotherBusy,
+            Situation here,
+            long now) {
+        if (trouble != null) {
+            logbook.waits(step, trouble);
+            rest(now, RETRY_INTERVALS);
+            return;
+        }
+        logbook.waitsNoMore();
+        if (isAnotherBusy) {
+            long rank = here.members().stream().filter(each -> each.id() < here.selfId()).count();
+            rest(now, isBusy ? 2 * rank : 0);
+        } else if (!isBusy) {
+            isBusy = true;
+            survey(List.of(chore));
+        } else {
+            logbook.began(step);
+            phase =
+                    new Phase.Acting(
+                            chore, step, now, step.work().apply(controls).toCompletableFuture());
+        }
+    }
+
+    private void acted(Phase.Acting acting, long now) {
+        CompletableFuture<String> result = acting.result();
+        boolean hasSucceeded = !result.isCompletedExceptionally();
+        if (hasSucceeded) {
+            logbook.completed(acting.step(), result.join(), now - acting.since());
+        } else {
+            Throwable cause = result.exceptionNow();
+            logbook.failed(
+                    acting.step(),
+                    cause.getMessage() == null ? cause.toString() : cause.getMessage());
+        }
+        acting.chore().ended(hasSucceeded, controls.look(), now);
+        rest(now, 0);
+    }
+
+    private void rest(long now, long intervals) {
+        isBusy = false;
+        phase = new Phase.Idle();
+        surveyAt = now + pace.times(intervals);
+    }
+}

@@ -1,0 +1,40 @@
+package dev.plinth.server.autopilot;
+
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Makes this learner a voter, for {@code --become-voter}. The survey's linearizable read proves
+ * that it has caught up, so it needs no help from the leader, which may be an etcd.
+ */
+final class Promotion implements Chore {
+    private static final int PAUSE_INTERVALS = 5;
+
+    private final Pace pace;
+    private long notBefore;
+
+    Promotion(Pace pace) {
+        this.pace = pace;
+    }
+
+    @Override
+    public boolean observe(Situation here, long now) {
+        return here.isLearner() && now >= notBefore;
+    }
+
+    @Override
+    public @Nullable Step plan(Situation here, Survey survey, long now) {
+        if (!here.isLearner() || !survey.hasQuorum()) {
+            return null;
+        }
+        return new Step(
+                Action.PROMOTE,
+                "this learner runs with --become-voter and has applied all entries up to "
+                        + survey.appliedIndex(),
+                controls -> controls.promoteSelf().thenApply(_ -> "this member is a voter"));
+    }
+
+    @Override
+    public void ended(boolean hasSucceeded, Situation here, long now) {
+        notBefore = now + pace.times(PAUSE_INTERVALS);
+    }
+}
