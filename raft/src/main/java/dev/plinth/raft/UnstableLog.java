@@ -1,7 +1,6 @@
 package dev.plinth.raft;
 
 import dev.plinth.raft.encoding.U64;
-import java.util.Arrays;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 
@@ -14,10 +13,12 @@ import org.jspecify.annotations.Nullable;
  * <p>The entries are in a single array. It only grows after the part that was handed out, and
  * truncating creates a new array, so existing views never change. Stored entries stay in their
  * slots, and so in memory, until the array is replaced. One with more than {@link #CAPACITY_KEPT}
- * slots is replaced as soon as less than half of it is in use.
+ * slots is replaced as soon as less than half of it is in use. Any array is replaced once its
+ * stored entries have more than {@link #STORED_BYTES_KEPT} bytes, and more than a copy would move.
  */
 final class UnstableLog {
     private static final int CAPACITY_KEPT = 64;
+    private static final long STORED_BYTES_KEPT = 1 << 20;
     private static final Entry[] NO_ENTRIES = {};
 
     private final NodeLog log;
@@ -26,6 +27,10 @@ final class UnstableLog {
     private Entry[] array = NO_ENTRIES;
     private int start;
     private int count;
+
+    /** The payload of the entries before {@code start}. */
+    private long storedBytes;
+
     private long offset;
     private long offsetInProgress;
 
@@ -138,6 +143,9 @@ final class UnstableLog {
             return;
         }
         int dropped = (int) (index + 1 - offset);
+        for (int i = 0; i < dropped; i++) {
+            storedBytes += array[start + i].dataLength();
+        }
         start += dropped;
         count -= dropped;
         offset = index + 1;
@@ -146,14 +154,18 @@ final class UnstableLog {
     }
 
     private void shrink() {
-        if (count == 0 && array.length > CAPACITY_KEPT) {
-            array = NO_ENTRIES;
-            start = 0;
-        } else if (array.length > CAPACITY_KEPT && count * 2 < array.length) {
-            array = Arrays.copyOfRange(array, start, start + Math.max(CAPACITY_KEPT, count * 2));
-            Arrays.fill(array, count, array.length, null);
-            start = 0;
+        boolean isSparse = array.length > CAPACITY_KEPT && count * 2 < array.length;
+        if (isSparse || storedBytes > Math.max(STORED_BYTES_KEPT, (long) count * Long.BYTES)) {
+            moveTo(count == 0 ? NO_ENTRIES : new Entry[Math.max(CAPACITY_KEPT, count * 2)]);
         }
+    }
+
+    /** Continues in another array, because there may be views of this one. */
+    private void moveTo(Entry[] other) {
+        System.arraycopy(array, start, other, 0, count);
+        array = other;
+        start = 0;
+        storedBytes = 0;
     }
 
     void stableSnapshotTo(long index) {
@@ -167,9 +179,7 @@ final class UnstableLog {
     void restore(Snapshot restored) {
         offset = restored.index() + 1;
         offsetInProgress = offset;
-        array = NO_ENTRIES;
-        start = 0;
-        count = 0;
+        keep(0);
         snapshot = restored;
         snapshotInProgress = false;
     }
@@ -193,21 +203,17 @@ final class UnstableLog {
         }
     }
 
-    /** Keeps only a prefix, in a new array, because there may be views of the old one. */
+    /** Keeps only a prefix. */
     private void keep(int prefix) {
-        array = Arrays.copyOfRange(array, start, start + prefix);
-        start = 0;
         count = prefix;
+        moveTo(new Entry[prefix]);
     }
 
     private void append(List<Entry> entries) {
         int added = entries.size();
         if (start + count + added > array.length) {
             int capacity = Math.max(CAPACITY_KEPT, Math.max(count + added, count * 2));
-            Entry[] larger = new Entry[capacity];
-            System.arraycopy(array, start, larger, 0, count);
-            array = larger;
-            start = 0;
+            moveTo(new Entry[capacity]);
         }
         int at = start + count;
         for (int i = 0; i < added; i++) {
