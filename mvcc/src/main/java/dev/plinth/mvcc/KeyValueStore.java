@@ -373,6 +373,13 @@ public final class KeyValueStore implements PreviousPairs, AutoCloseable {
     }
 
     /**
+     * The part of that memory that is not free for new keys. Other threads see it a little late.
+     */
+    public long indexUsedBytes() {
+        return published.index().usedBytes();
+    }
+
+    /**
      * Stops a running compaction; it resumes the next time the store opens. All views must be
      * closed. Does not close the backend.
      */

@@ -48,12 +48,21 @@ public final class Lessor {
 
     private static final long NOT_PRIMARY = 0;
 
+    /** The objects of a lease, with its set of keys and its places in the queues of a primary. */
+    private static final long LEASE_BYTES = 400;
+
+    /** The objects of an attached key besides its bytes: its name, and entries in two maps. */
+    private static final long KEY_BYTES = 128;
+
     private final LessorOptions options;
     private final ReentrantLock lock = new ReentrantLock();
     private final Map<Long, Lease> leases = new HashMap<>();
     private final Map<ByteKey, Lease> leaseOfKey = new HashMap<>();
     private final LeaseHeap expiries = new LeaseHeap();
     private final LeaseHeap checkpoints = new LeaseHeap();
+
+    /** Written with the lock held. */
+    private volatile long heapBytes;
 
     private Backend backend;
     private volatile BooleanSupplier persistsCheckpoints;
@@ -101,6 +110,7 @@ public final class Lessor {
                                 stored.id(),
                                 new Lease(stored.id(), ttl, stored.remainingTtlSeconds()));
                     });
+            heapBytes = leases.size() * LEASE_BYTES;
         } finally {
             lock.unlock();
         }
@@ -128,6 +138,7 @@ public final class Lessor {
             }
             Lease lease = new Lease(id, ttl, 0);
             leases.put(id, lease);
+            count(LEASE_BYTES);
             if (primaryTerm != NOT_PRIMARY) {
                 lease.refresh(nowNanos, 0);
                 expiries.set(id, lease.expiryNanos);
@@ -180,11 +191,22 @@ public final class Lessor {
                                     lease.keys.size()));
                 }
                 told = lease.waiters;
+                count(-LEASE_BYTES);
             }
         } finally {
             lock.unlock();
         }
         told.forEach(Runnable::run);
+    }
+
+    /** An estimate of the heap that the leases and their keys take. Takes no lock. */
+    public long heapBytes() {
+        return heapBytes;
+    }
+
+    private void count(long bytes) {
+        long sum = heapBytes + bytes;
+        heapBytes = sum;
     }
 
     /**
@@ -271,6 +293,9 @@ public final class Lessor {
                         "cannot attach a key to lease %x: it is still attached to lease %x"
                                 .formatted(id, before.id));
             }
+            if (before == null) {
+                count(KEY_BYTES + key.length);
+            }
             if (lease.keys.add(name) && lease.review != null) {
                 lease.review.attached(name, lease.keys.size());
             }
@@ -294,6 +319,7 @@ public final class Lessor {
             ByteKey name = new ByteKey(key);
             if (lease != null && lease.keys.remove(name)) {
                 leaseOfKey.remove(name);
+                count(-KEY_BYTES - key.length);
             }
         } finally {
             lock.unlock();

@@ -116,6 +116,7 @@ final class KvService {
 
     void put(EncodedRequest<PutRequest> request, UnaryCall call) throws RefusedException {
         space.check(BackendQuota.charge(request.message()));
+        context.state().memory().check(request.message());
         validator.check(request.message());
         if (request.message().getPrevKv()) {
             // The response contains a value. So this put waits while the client has many unread
@@ -169,6 +170,7 @@ final class KvService {
     void txn(EncodedRequest<TxnRequest> request, UnaryCall call) throws RefusedException {
         TxnRequest txn = request.message();
         space.check(BackendQuota.charge(txn));
+        context.state().memory().check(txn);
         if (validator.checkOperations(txn) <= SHORT_TXN_OPERATIONS) {
             checkedTxn(request, call);
             return;

@@ -18,6 +18,7 @@ import dev.plinth.server.auth.Caller;
 import dev.plinth.server.auth.RequestRights;
 import dev.plinth.server.call.Callers;
 import dev.plinth.server.call.ServiceContext;
+import dev.plinth.server.call.StoreMemory;
 import dev.plinth.server.call.UnaryCall;
 import dev.plinth.server.error.EtcdError;
 import dev.plinth.server.member.LeaseCalls;
@@ -35,6 +36,7 @@ final class LeaseService {
     private final Lessor lessor;
     private final LeaseCalls leaderLeases;
     private final SpaceCheck space;
+    private final StoreMemory memory;
     private final Proposer proposer;
     private final LongSupplier nanoClock;
     private final Callers callers;
@@ -51,6 +53,7 @@ final class LeaseService {
         this.lessor = context.state().lessor();
         this.leaderLeases = context.cluster().leases();
         this.space = space;
+        this.memory = context.state().memory();
         this.proposer = proposer;
         this.nanoClock = context.measurements().nanoClock();
         this.reads = context.threads().reads();
@@ -58,6 +61,7 @@ final class LeaseService {
 
     void grant(LeaseGrantRequest request, UnaryCall call) throws RefusedException {
         space.check(BackendQuota.LEASE_CHARGE_BYTES);
+        memory.checkGrant();
         LeaseGrantRequest granted = request;
         // 0 lets the server choose the id, which must be positive.
         while (granted.getID() == 0) {

@@ -205,7 +205,7 @@ public final class Bootstrap {
         Engine engine =
                 new EngineOpener(
                                 config,
-                                EngineOptions.SERVER,
+                                EngineOptions.SERVER.forHeap(Runtime.getRuntime().maxMemory()),
                                 disk,
                                 clock,
                                 new LogMetrics(metrics),

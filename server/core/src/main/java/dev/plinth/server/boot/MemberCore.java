@@ -1,5 +1,6 @@
 package dev.plinth.server.boot;
 
+import com.sun.management.OperatingSystemMXBean;
 import dev.plinth.raft.Bytes;
 import dev.plinth.raft.RaftException;
 import dev.plinth.server.activity.CallObservers;
@@ -21,6 +22,7 @@ import dev.plinth.server.call.MemoryBudget;
 import dev.plinth.server.call.ServiceContext;
 import dev.plinth.server.call.ServiceLimits;
 import dev.plinth.server.call.SlowCalls;
+import dev.plinth.server.call.StoreMemory;
 import dev.plinth.server.config.CompatVersion;
 import dev.plinth.server.config.ServerConfig;
 import dev.plinth.server.consensus.Consensus;
@@ -42,6 +44,7 @@ import dev.plinth.server.storage.StateReplacement;
 import dev.plinth.server.storage.StorageVersionKeeper;
 import dev.plinth.server.storage.WalFiles;
 import dev.plinth.walio.io.Clock;
+import java.lang.management.ManagementFactory;
 import java.util.concurrent.Executor;
 import java.util.concurrent.TimeUnit;
 import java.util.random.RandomGenerator;
@@ -186,13 +189,15 @@ record MemberCore(
         ServerConfig config = around.config();
         ServerConfig.Requests requests = config.requests();
         Clock clock = around.clock();
+        long heapBytes = Runtime.getRuntime().maxMemory();
         MemoryBudget memory =
                 new MemoryBudget(
-                        requests.memoryBytesMax()
-                                .orElse(
-                                        MemoryBudget.defaultBytes(
-                                                Runtime.getRuntime().maxMemory())));
-        new MemoryMetrics(around.metrics()).register(memory);
+                        requests.memoryBytesMax().orElse(MemoryBudget.defaultBytes(heapBytes)));
+        StoreMemory stored =
+                memory.isBounded()
+                        ? StoreMemory.of(engine.store(), heapBytes, MemberCore::memoryBytes)
+                        : StoreMemory.unbounded(engine.store());
+        new MemoryMetrics(around.metrics()).register(memory, stored);
         return new ServiceContext(
                 new MemberState(
                         consensus.member(),
@@ -200,7 +205,8 @@ record MemberCore(
                         engine.backend(),
                         engine.alarms(),
                         auth,
-                        quota),
+                        quota,
+                        stored),
                 cluster,
                 threads,
                 new ServiceLimits(
@@ -222,6 +228,12 @@ record MemberCore(
                         new CallObservers(headers -> Callers.userOf(auth, headers))),
                 passwords,
                 random);
+    }
+
+    /** The memory of the machine, or the limit of this process's cgroup. */
+    private static long memoryBytes() {
+        return ((OperatingSystemMXBean) ManagementFactory.getOperatingSystemMXBean())
+                .getTotalMemorySize();
     }
 
     private static SnapshotInstaller checkedAndCounted(

@@ -18,6 +18,7 @@ import java.util.function.Supplier;
  * @param alarms the alarms
  * @param auth users, roles and tokens
  * @param quota limit for the size of the database
+ * @param memory limits for the key index and the leases
  */
 public record MemberState(
         LocalMember member,
@@ -25,7 +26,8 @@ public record MemberState(
         Supplier<Backend> backend,
         AlarmStore alarms,
         AuthStore auth,
-        BackendQuota quota) {
+        BackendQuota quota,
+        StoreMemory memory) {
     /** The leases. */
     public Lessor lessor() {
         return store.lessor();

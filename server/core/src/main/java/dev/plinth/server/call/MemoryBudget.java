@@ -42,8 +42,13 @@ public final class MemoryBudget {
 
     private record Counts(AtomicLong chargedBytes, AtomicLong refusals) {}
 
-    /** Without a flag, requests may use half of the heap, but at least this much. */
-    private static final long DEFAULT_BYTES_MIN = 32 << 20;
+    private static final long DEFAULT_BYTES_MIN = 16 << 20;
+
+    /**
+     * The default leaves at least this much of the heap alone. Beside a small heap there is little
+     * room for network buffers, and a large write is copied several times on its way to the disk.
+     */
+    private static final long SPARED_HEAP_BYTES = 80 << 20;
 
     /** Larger charges leave a part of the budget free, so that small requests go on beside them. */
     private static final int SMALL_BYTES_MAX = 64 << 10;
@@ -80,7 +85,7 @@ public final class MemoryBudget {
 
     /** The limit for a member that was given none. Charges are estimates, so it leaves room. */
     public static long defaultBytes(long heapBytes) {
-        return Math.max(DEFAULT_BYTES_MIN, heapBytes / 2);
+        return Math.max(DEFAULT_BYTES_MIN, Math.min(heapBytes / 2, heapBytes - SPARED_HEAP_BYTES));
     }
 
     /** Whether there is a limit. Without one, there is no need to estimate sizes. */

@@ -375,7 +375,7 @@ public final class FlagTable {
                 "memory-budget-bytes",
                 "0",
                 "Most bytes of memory for all reads, watches and writes together. Without this"
-                        + " flag, half of the heap; 0 means no limit.");
+                        + " flag, up to half of the heap. 0 means no limit, also for keys and leases.");
         uint64(
                 "snapshot-catchup-bytes",
                 "0",

@@ -1,12 +1,13 @@
 package dev.plinth.server.metrics;
 
 import dev.plinth.server.call.MemoryBudget;
+import dev.plinth.server.call.StoreMemory;
 import dev.plinth.server.observe.Metrics;
 import java.util.LinkedHashMap;
 import java.util.Map;
 import java.util.function.ToDoubleFunction;
 
-/** Metrics about the memory that requests use. */
+/** Metrics about the memory that requests and the store use. */
 public final class MemoryMetrics {
     private final Metrics metrics;
 
@@ -14,7 +15,7 @@ public final class MemoryMetrics {
         this.metrics = metrics;
     }
 
-    public void register(MemoryBudget budget) {
+    public void register(MemoryBudget budget, StoreMemory stored) {
         metrics.gauge(
                 "plinth_memory_budget_bytes",
                 "Memory budget for all requests together; 0 means no limit.",
@@ -28,7 +29,28 @@ public final class MemoryMetrics {
                 "plinth_memory_refusals",
                 "Requests rejected and events delayed because the memory budget was used up.",
                 "use",
-                () -> perUse(budget::refusals));
+                () -> {
+                    Map<String, Double> refusals = perUse(budget::refusals);
+                    refusals.putAll(perPart(stored, StoreMemory.Part::refusals));
+                    return refusals;
+                });
+        metrics.gauges(
+                "plinth_memory_stored_bytes",
+                "Memory that the key index and the leases take.",
+                "use",
+                () -> perPart(stored, StoreMemory.Part::usedBytes));
+        metrics.gauges(
+                "plinth_memory_stored_limit_bytes",
+                "Size of the key index or the leases at which writes are refused; 0 means no limit.",
+                "use",
+                () -> perPart(stored, StoreMemory.Part::limitBytes));
+    }
+
+    private static Map<String, Double> perPart(
+            StoreMemory stored, ToDoubleFunction<StoreMemory.Part> value) {
+        Map<String, Double> values = new LinkedHashMap<>();
+        stored.parts().forEach(part -> values.put(part.label(), value.applyAsDouble(part)));
+        return values;
     }
 
     private static Map<String, Double> perUse(ToDoubleFunction<MemoryBudget.Use> value) {

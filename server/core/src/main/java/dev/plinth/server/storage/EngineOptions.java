@@ -17,4 +17,25 @@ public record EngineOptions(WalOptions wal, Options database, BackendOptions bac
     public static final EngineOptions SERVER =
             new EngineOptions(
                     WalOptions.defaults(), Backend.databaseOptions(), BackendOptions.DEFAULT);
+
+    /** From this size of the heap on, a member uses the buffers' full sizes. */
+    private static final long FULL_HEAP_BYTES = 512L << 20;
+
+    /**
+     * Shrinks the write buffer and the dirty pages between checkpoints in proportion to a small
+     * heap. Under large writes, the buffer and its copies would take 100 MiB, and the pages 64 MiB
+     * more.
+     */
+    public EngineOptions forHeap(long heapBytes) {
+        long share = Math.min(heapBytes, FULL_HEAP_BYTES);
+        return new EngineOptions(
+                wal,
+                database,
+                new BackendOptions(
+                        backend.flushIntervalNanos(),
+                        backend.flushOperations(),
+                        backend.flushBytes() * share / FULL_HEAP_BYTES,
+                        backend.checkpointIntervalNanos(),
+                        backend.checkpointBytes() * share / FULL_HEAP_BYTES));
+    }
 }

@@ -34,6 +34,7 @@ import dev.plinth.server.call.MemoryBudget;
 import dev.plinth.server.call.ServiceContext;
 import dev.plinth.server.call.ServiceLimits;
 import dev.plinth.server.call.SlowCalls;
+import dev.plinth.server.call.StoreMemory;
 import dev.plinth.server.maintenance.Downgrades;
 import dev.plinth.server.member.LeaseCalls;
 import dev.plinth.server.member.RefusedException;
@@ -106,7 +107,8 @@ final class ServiceSurroundings implements AutoCloseable {
                         () -> backend,
                         new AlarmStore(backend),
                         auth,
-                        new BackendQuota(-1, () -> 0));
+                        new BackendQuota(-1, () -> 0),
+                        StoreMemory.unbounded(store));
         callers = new Callers(state, 1, threads);
         context =
                 new ServiceContext(
