@@ -34,6 +34,12 @@ public record WritePathChoice(WritePath path, List<Figure> figures) {
     /** Another path must take less than this fraction of the preferred one's time to replace it. */
     private static final double WORTHWHILE = 0.95;
 
+    /**
+     * The same if that gives up direct writes. The probe does not see what the page cache costs for
+     * long batches, and its figures differ by a tenth from start to start.
+     */
+    private static final double WORTH_THE_CACHE = 0.8;
+
     public WritePathChoice {
         figures = List.copyOf(figures);
     }
@@ -60,9 +66,18 @@ public record WritePathChoice(WritePath path, List<Figure> figures) {
         Figure preferred = Collections.min(measured, Comparator.comparing(Figure::path));
         List<Figure> sorted =
                 measured.stream().sorted(Comparator.comparingLong(Figure::medianNanos)).toList();
-        Figure fastest = sorted.getFirst();
-        boolean isClearlyFaster = fastest.medianNanos() < preferred.medianNanos() * WORTHWHILE;
-        return new WritePathChoice(isClearlyFaster ? fastest.path() : preferred.path(), sorted);
+        Figure chosen =
+                sorted.stream()
+                        .filter(figure -> replaces(figure, preferred))
+                        .findFirst()
+                        .orElse(preferred);
+        return new WritePathChoice(chosen.path(), sorted);
+    }
+
+    private static boolean replaces(Figure other, Figure preferred) {
+        boolean needsCache = preferred.path().isDirect() && !other.path().isDirect();
+        return other.medianNanos()
+                < preferred.medianNanos() * (needsCache ? WORTH_THE_CACHE : WORTHWHILE);
     }
 
     /** The measurements as one line for the log. */

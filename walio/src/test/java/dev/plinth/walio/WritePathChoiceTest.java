@@ -95,15 +95,21 @@ class WritePathChoiceTest {
     @Test
     void directWritesArePreferredUnlessAnotherPathIsClearlyFaster() {
         Figure direct = new Figure(WritePath.DIRECT_DSYNC, 100_000);
-        Figure little = new Figure(WritePath.BUFFERED_DSYNC, 96_000);
-        Figure much = new Figure(WritePath.BUFFERED_FDATASYNC, 94_000);
+        Figure little = new Figure(WritePath.BUFFERED_DSYNC, 81_000);
+        Figure much = new Figure(WritePath.BUFFERED_FDATASYNC, 79_000);
         assertThat(WritePathChoice.byFigures(List.of(direct, little)).path())
                 .isEqualTo(WritePath.DIRECT_DSYNC);
         WritePathChoice choice = WritePathChoice.byFigures(List.of(direct, little, much));
         assertThat(choice.path()).isEqualTo(WritePath.BUFFERED_FDATASYNC);
         assertThat(choice.measured())
                 .isEqualTo(
-                        "buffered+fdatasync 94.0us, buffered+dsync 96.0us, direct+dsync 100.0us");
+                        "buffered+fdatasync 79.0us, buffered+dsync 81.0us, direct+dsync 100.0us");
+        Figure noise = new Figure(WritePath.DIRECT_FDATASYNC, 96_000);
+        Figure faster = new Figure(WritePath.DIRECT_FDATASYNC, 94_000);
+        assertThat(WritePathChoice.byFigures(List.of(direct, little, noise)).path())
+                .isEqualTo(WritePath.DIRECT_DSYNC);
+        assertThat(WritePathChoice.byFigures(List.of(direct, little, faster)).path())
+                .isEqualTo(WritePath.DIRECT_FDATASYNC);
     }
 
     @Test
