@@ -22,8 +22,14 @@ public final class WatchEvents {
 
     WatchEvents(List<WatchEvent> events) {
         this.events = List.copyOf(events);
-        this.encoded = this.events.stream().map(WatchEvent::encoded).toList();
-        this.encodedBytes = encoded.stream().mapToLong(event -> event.length).sum();
+        byte[][] all = new byte[events.size()][];
+        long bytes = 0;
+        for (int i = 0; i < all.length; i++) {
+            all[i] = events.get(i).encoded();
+            bytes += all[i].length;
+        }
+        this.encoded = List.of(all);
+        this.encodedBytes = bytes;
     }
 
     public int size() {
@@ -56,7 +62,11 @@ public final class WatchEvents {
 
     /** {@link WatchEvent#encodedWithPrevious} for each event. */
     public List<byte[]> encodedWithPrevious(PreviousPairs pairs) {
-        return events.stream().map(event -> event.encodedWithPrevious(pairs)).toList();
+        byte[][] all = new byte[events.size()][];
+        for (int i = 0; i < all.length; i++) {
+            all[i] = events.get(i).encodedWithPrevious(pairs);
+        }
+        return List.of(all);
     }
 
     /** The build renames this to {@code encodedWithPrevious}; see {@code OldMethods}. */

@@ -282,7 +282,8 @@ final class KvService {
             return true;
         }
         HeldRevision held = null;
-        if (PacedRange.suits(request, body, call.isOfGateway())) {
+        if (PacedRange.suits(request, body, call.isOfGateway())
+                && (call.isOfGateway() || !PacedRange.fitsAtOnce(body, memory))) {
             long revision = request.getRevision() > 0 ? request.getRevision() : result.revision();
             held = store.hold(revision);
             if (held == null) {

@@ -23,13 +23,16 @@ import dev.plinth.server.call.ServiceContext;
 import dev.plinth.server.call.StreamSender;
 import dev.plinth.server.key.KeyBytes;
 import dev.plinth.server.member.Barrier;
+import dev.plinth.server.member.DirectBody;
 import dev.plinth.server.member.LocalMember;
 import dev.plinth.server.member.RefusedException;
 import dev.plinth.server.member.ResponseBody;
 import java.io.IOException;
+import java.nio.channels.WritableByteChannel;
 import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.Semaphore;
 import java.util.concurrent.atomic.AtomicReference;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Sends a range in parts, all at the revision of the first one, as fast as the receiver accepts
@@ -235,8 +238,9 @@ final class RangeStream implements ServerStreamHandler.Method<RangeRequest> {
         return EncodedResponse.withoutHeader(
                 new Nested(range.size()) {
                     @Override
-                    void writeNested(CodedOutputStream out) throws IOException {
-                        range.writeTo(out);
+                    void writeNested(CodedOutputStream out, @Nullable WritableByteChannel direct)
+                            throws IOException {
+                        range.writeTo(out, direct);
                     }
                 });
     }
@@ -244,21 +248,23 @@ final class RangeStream implements ServerStreamHandler.Method<RangeRequest> {
     private static ResponseBody wrapped(ResponseBody body) {
         return new Nested(body.size()) {
             @Override
-            void writeNested(CodedOutputStream out) throws IOException {
-                body.writeTo(out);
+            void writeNested(CodedOutputStream out, @Nullable WritableByteChannel direct)
+                    throws IOException {
+                DirectBody.write(body, out, direct);
             }
         };
     }
 
     /** A range response as the only field of a stream message. */
-    private abstract static class Nested implements ResponseBody {
+    private abstract static class Nested implements DirectBody {
         private final int nestedSize;
 
         Nested(int nestedSize) {
             this.nestedSize = nestedSize;
         }
 
-        abstract void writeNested(CodedOutputStream out) throws IOException;
+        abstract void writeNested(CodedOutputStream out, @Nullable WritableByteChannel direct)
+                throws IOException;
 
         @Override
         public int size() {
@@ -267,11 +273,17 @@ final class RangeStream implements ServerStreamHandler.Method<RangeRequest> {
 
         @Override
         public void writeTo(CodedOutputStream out) throws IOException {
+            writeTo(out, null);
+        }
+
+        @Override
+        public void writeTo(CodedOutputStream out, @Nullable WritableByteChannel direct)
+                throws IOException {
             out.writeTag(
                     RangeStreamResponse.RANGE_RESPONSE_FIELD_NUMBER,
                     WireFormat.WIRETYPE_LENGTH_DELIMITED);
             out.writeUInt32NoTag(nestedSize);
-            writeNested(out);
+            writeNested(out, direct);
         }
     }
 }

@@ -4,8 +4,12 @@ import com.google.protobuf.CodedOutputStream;
 import com.google.protobuf.WireFormat;
 import dev.plinth.api.etcdserverpb.RangeResponse;
 import dev.plinth.mvcc.RangeResult;
+import dev.plinth.server.member.DirectBody;
 import dev.plinth.server.member.ResponseBody;
 import java.io.IOException;
+import java.nio.ByteBuffer;
+import java.nio.channels.WritableByteChannel;
+import org.jspecify.annotations.Nullable;
 
 /**
  * The body of a range response, built from the stored pairs' bytes.
@@ -15,7 +19,10 @@ import java.io.IOException;
  * the body before closing the view of the result. Needs two words of memory in addition to the
  * result.
  */
-public final class RangeBody implements ResponseBody {
+public final class RangeBody implements DirectBody {
+    /** For shorter pairs, another copy costs less than flushing the encoder. */
+    private static final int DIRECT_BYTES_MIN = 1024;
+
     private final RangeResult result;
     private final Tail tail;
     private final long bytes;
@@ -63,16 +70,27 @@ public final class RangeBody implements ResponseBody {
 
     @Override
     public void writeTo(CodedOutputStream out) throws IOException {
-        int _ = writePairs(result, Integer.MAX_VALUE, out);
+        writeTo(out, null);
+    }
+
+    @Override
+    public void writeTo(CodedOutputStream out, @Nullable WritableByteChannel direct)
+            throws IOException {
+        int _ = writePairs(result, Integer.MAX_VALUE, out, direct);
         tail.writeTo(out);
     }
 
     /**
      * Writes some pairs of a result: at least one, then more until {@code bytesMax} is reached.
      *
+     * @param direct see {@link DirectBody#writeTo(CodedOutputStream, WritableByteChannel)}
      * @return how many pairs were written
      */
-    public static int writePairs(RangeResult result, int bytesMax, CodedOutputStream out)
+    public static int writePairs(
+            RangeResult result,
+            int bytesMax,
+            CodedOutputStream out,
+            @Nullable WritableByteChannel direct)
             throws IOException {
         int pairs = result.size();
         long bytes = 0;
@@ -80,7 +98,13 @@ public final class RangeBody implements ResponseBody {
         for (int i = 0; i < pairs && bytes < bytesMax; i++, written++) {
             bytes += result.encodedSize(i);
             writeHead(result, i, out);
-            out.writeRawBytes(result.encoded(i).asByteBuffer());
+            ByteBuffer pair = result.encoded(i).asByteBuffer();
+            if (direct == null || pair.remaining() < DIRECT_BYTES_MIN) {
+                out.writeRawBytes(pair);
+            } else {
+                out.flush();
+                var _ = direct.write(pair);
+            }
         }
         return written;
     }

@@ -4,11 +4,13 @@ import com.google.protobuf.CodedOutputStream;
 import com.google.protobuf.WireFormat;
 import dev.plinth.api.etcdserverpb.ResponseHeader;
 import dev.plinth.server.activity.EndedCall;
+import dev.plinth.server.member.DirectBody;
 import dev.plinth.server.member.ResponseBody;
 import dev.plinth.server.rpc.EncodableMessage;
 import io.grpc.Status;
 import java.io.IOException;
 import java.io.OutputStream;
+import java.nio.channels.WritableByteChannel;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -27,6 +29,9 @@ import org.jspecify.annotations.Nullable;
 public final class EncodedResponse implements EncodableMessage {
     private static final int HEADER_FIELD = 1;
     private static final int BUFFER_BYTES = 4096;
+
+    /** Enough for what comes before shared bytes. */
+    private static final int HEAD_BUFFER_BYTES = 128;
 
     /** Largest size of the header's field: its tag and length, and four numbers with their tags. */
     public static final int HEADER_BYTES_MAX = 2 + 4 * (1 + 10);
@@ -101,14 +106,15 @@ public final class EncodedResponse implements EncodableMessage {
 
     @Override
     public void writeTo(OutputStream stream) throws IOException {
-        CodedOutputStream out = CodedOutputStream.newInstance(stream, BUFFER_BYTES);
-        writeTo(out);
+        int bufferBytes = sharedEnd() == null ? BUFFER_BYTES : HEAD_BUFFER_BYTES;
+        CodedOutputStream out = CodedOutputStream.newInstance(stream, bufferBytes);
+        writeTo(out, stream instanceof WritableByteChannel direct ? direct : null);
         out.flush();
     }
 
     @Override
     public byte @Nullable [] sharedEnd() {
-        return body instanceof WatchBody events ? events.joined() : null;
+        return body instanceof WatchBody events ? events.sharedEnd() : null;
     }
 
     /** Writes a possibly long message as fast as the receiver accepts it. */
@@ -147,17 +153,22 @@ public final class EncodedResponse implements EncodableMessage {
     public void writeTo(byte[] target, int offset) {
         CodedOutputStream out = CodedOutputStream.newInstance(target, offset, size);
         try {
-            writeTo(out);
+            writeTo(out, null);
         } catch (IOException e) {
             throw new IllegalStateException("the size of a reply differs from what it declared", e);
         }
         out.checkNoSpaceLeft();
     }
 
-    /** Writes the message as a part of a larger one. */
-    public void writeTo(CodedOutputStream out) throws IOException {
+    /**
+     * Writes the message as a part of a larger one.
+     *
+     * @param direct see {@link DirectBody#writeTo(CodedOutputStream, WritableByteChannel)}
+     */
+    public void writeTo(CodedOutputStream out, @Nullable WritableByteChannel direct)
+            throws IOException {
         writeHeader(out);
-        body.writeTo(out);
+        DirectBody.write(body, out, direct);
     }
 
     private void writeHeader(CodedOutputStream out) throws IOException {

@@ -14,10 +14,13 @@ import dev.plinth.server.apply.RangeBody;
 import dev.plinth.server.apply.RangeQueries;
 import dev.plinth.server.call.MemoryBudget.Use;
 import dev.plinth.server.key.KeyBytes;
+import dev.plinth.server.member.DirectBody;
 import dev.plinth.server.member.ResponseBody;
 import java.io.IOException;
 import java.io.InterruptedIOException;
+import java.nio.channels.WritableByteChannel;
 import java.util.concurrent.Semaphore;
+import org.jspecify.annotations.Nullable;
 
 /**
  * The body of a long range response. It reads the range again, part by part, as fast as the
@@ -35,12 +38,15 @@ import java.util.concurrent.Semaphore;
  * pair that reaches {@value #PIECE_BYTES} bytes. If the first pair of a part is longer, it is read
  * in several parts. gRPC's frames need additional memory.
  */
-public final class PacedRange implements ResponseBody, AutoCloseable {
+public final class PacedRange implements DirectBody, AutoCloseable {
     /** Shorter responses are built in memory, except for the gateway. */
     private static final int BODY_BYTES_MIN = 1 << 20;
 
     /** How much memory it uses at a time. */
     public static final int HELD_BYTES = 3 << 20;
+
+    private static final long AT_ONCE_BYTES_MAX = 16 << 20;
+    private static final int AT_ONCE_BUDGET_PARTS = 8;
 
     private static final int PIECE_KEYS = 256;
     private static final int PIECE_BYTES = 512 << 10;
@@ -100,6 +106,16 @@ public final class PacedRange implements ResponseBody, AutoCloseable {
                 && request.getSortOrder() != SortOrder.DESCEND;
     }
 
+    /**
+     * Whether a long response may be built in memory all the same, which spares it the second pass.
+     * It must be no longer than what a paced one is charged, and all responses together must hold
+     * little.
+     */
+    public static boolean fitsAtOnce(RangeBody body, MemoryBudget memory) {
+        long room = Math.min(AT_ONCE_BYTES_MAX, memory.limitBytes() / AT_ONCE_BUDGET_PARTS);
+        return body.size() <= HELD_BYTES && memory.chargedBytes(Use.READS) + body.size() <= room;
+    }
+
     @Override
     public int size() {
         return size;
@@ -107,7 +123,13 @@ public final class PacedRange implements ResponseBody, AutoCloseable {
 
     @Override
     public void writeTo(CodedOutputStream out) throws IOException {
-        write(out, pace, PIECE_BYTES);
+        writeTo(out, (WritableByteChannel) null);
+    }
+
+    @Override
+    public void writeTo(CodedOutputStream out, @Nullable WritableByteChannel direct)
+            throws IOException {
+        write(out, direct, pace, PIECE_BYTES);
     }
 
     /**
@@ -118,7 +140,7 @@ public final class PacedRange implements ResponseBody, AutoCloseable {
     void writeTo(CodedOutputStream out, Pace receiver) throws IOException {
         memory.chargeBacklog(Use.READS, HELD_BYTES);
         try {
-            write(out, receiver, GATEWAY_PIECE_BYTES);
+            write(out, null, receiver, GATEWAY_PIECE_BYTES);
         } finally {
             memory.releaseBacklog(Use.READS, HELD_BYTES);
         }
@@ -130,13 +152,22 @@ public final class PacedRange implements ResponseBody, AutoCloseable {
         held.close();
     }
 
-    private void write(CodedOutputStream out, Pace receiver, int bytesMax) throws IOException {
+    private void write(
+            CodedOutputStream out,
+            @Nullable WritableByteChannel direct,
+            Pace receiver,
+            int bytesMax)
+            throws IOException {
         try (held) {
-            writePieces(out, receiver, bytesMax);
+            writePieces(out, direct, receiver, bytesMax);
         }
     }
 
-    private void writePieces(CodedOutputStream out, Pace receiver, int bytesMax)
+    private void writePieces(
+            CodedOutputStream out,
+            @Nullable WritableByteChannel direct,
+            Pace receiver,
+            int bytesMax)
             throws IOException {
         long revision = held.revision();
         ByteString key = request.getKey();
@@ -161,7 +192,7 @@ public final class PacedRange implements ResponseBody, AutoCloseable {
                     }
                     writtenOfPair = 0;
                 } else {
-                    written = RangeBody.writePairs(piece, bytesMax, out);
+                    written = RangeBody.writePairs(piece, bytesMax, out, direct);
                 }
                 left -= written;
                 key = UnsafeByteOperations.unsafeWrap(piece.key(written - 1)).concat(KeyBytes.ZERO);

@@ -42,6 +42,11 @@ public record WatchBody(
         return new WatchBody(watchId, false, events.encoded(), joined, size);
     }
 
+    /** The array that is all of the events, if there is one. Other watchers share it. */
+    byte @Nullable [] sharedEnd() {
+        return joined == null && events.size() == 1 ? events.getFirst() : joined;
+    }
+
     /** How much an event adds to the size of a response. */
     public static int fieldSize(int eventBytes) {
         return 1 + CodedOutputStream.computeUInt32SizeNoTag(eventBytes) + eventBytes;

@@ -9,6 +9,7 @@ import io.netty.handler.codec.http2.Http2CodecUtil;
 import io.netty.handler.codec.http2.Http2Error;
 import io.netty.handler.codec.http2.Http2Flags;
 import io.netty.handler.codec.http2.Http2FrameTypes;
+import io.netty.handler.ssl.SslHandler;
 import java.nio.charset.StandardCharsets;
 import java.util.ArrayList;
 import java.util.List;
@@ -16,10 +17,14 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * Collects the frames for a client, and passes them to the socket together. Short frames share a
- * buffer; long data is not copied. For the connection's event loop.
+ * buffer, and a {@link ServerStream#newChunk chunk} becomes a frame where it is. Each buffer fits
+ * into one TLS record, so TLS need not copy them together. For the connection's event loop.
  */
 final class Http2FrameWriter {
     private static final int BUFFER_BYTES_MIN = 512;
+
+    /** The most that a TLS record holds. */
+    static final int RECORD_BYTES = 16 << 10;
 
     // The first bytes of HPACK's instructions, and the index of the newest entry of its table.
     private static final int INDEXED = 0x80;
@@ -38,11 +43,14 @@ final class Http2FrameWriter {
     private boolean owesTableSize;
 
     private @Nullable ByteBuf out;
-    private int bufferBytes = BUFFER_BYTES_MIN;
     private boolean needsFlush;
 
     Http2FrameWriter(ChannelHandlerContext ctx) {
         this.ctx = ctx;
+        SslHandler tls = ctx.pipeline().get(SslHandler.class);
+        if (tls != null) {
+            tls.setWrapDataSize(0);
+        }
     }
 
     /** Call this if the client makes its header table smaller than usual. */
@@ -97,11 +105,19 @@ final class Http2FrameWriter {
         begin(length, Http2FrameTypes.DATA, 0, streamId).writeBytes(bytes, offset, length);
     }
 
-    /** Takes the next {@code length} bytes of a buffer. */
+    /** Copies the next {@code length} bytes of a buffer. */
     void data(int streamId, ByteBuf bytes, int length) {
-        var _ = header(room(FRAME_HEADER_LENGTH), length, Http2FrameTypes.DATA, 0, streamId);
+        begin(length, Http2FrameTypes.DATA, 0, streamId).writeBytes(bytes, length);
+    }
+
+    /** Takes over a buffer that has room for a frame's header before its data. */
+    void wholeChunk(int streamId, ByteBuf chunk) {
+        int end = chunk.writerIndex();
+        int length = chunk.readableBytes();
+        header(chunk.clear(), length, Http2FrameTypes.DATA, 0, streamId).writerIndex(end);
         passOn();
-        var _ = ctx.write(bytes.readRetainedSlice(length), ctx.voidPromise());
+        out = chunk;
+        passOn();
     }
 
     void endOfData(int streamId) {
@@ -154,14 +170,13 @@ final class Http2FrameWriter {
 
     private ByteBuf room(int bytes) {
         ByteBuf present = out;
-        if (present != null && present.writableBytes() >= bytes) {
-            return present;
+        if (present != null && present.writerIndex() + bytes <= RECORD_BYTES) {
+            // Growing in one step copies the frames so far only once.
+            return present.isWritable(bytes) ? present : present.capacity(RECORD_BYTES);
         }
-        if (present != null) {
-            passOn();
-            bufferBytes = Math.min(4 * bufferBytes, DEFAULT_MAX_FRAME_SIZE);
-        }
-        ByteBuf next = ctx.alloc().ioBuffer(Math.max(bytes, bufferBytes));
+        passOn();
+        int usual = needsFlush ? RECORD_BYTES : BUFFER_BYTES_MIN;
+        ByteBuf next = ctx.alloc().ioBuffer(Math.max(bytes, usual));
         out = next;
         return next;
     }
@@ -178,7 +193,6 @@ final class Http2FrameWriter {
     /** Sends all frames, as far as the socket accepts them. */
     void flush() {
         passOn();
-        bufferBytes = BUFFER_BYTES_MIN;
         if (needsFlush) {
             needsFlush = false;
             ctx.flush();

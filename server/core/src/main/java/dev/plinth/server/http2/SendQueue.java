@@ -62,8 +62,12 @@ final class SendQueue {
     private static final class Buffer extends Part {
         final ByteBuf content;
 
-        Buffer(ByteBuf content) {
+        /** Whether it is a full chunk of which nothing has been sent. */
+        boolean isWholeFrame;
+
+        Buffer(ByteBuf content, boolean isWholeFrame) {
             this.content = content;
+            this.isWholeFrame = isWholeFrame;
         }
     }
 
@@ -140,12 +144,17 @@ final class SendQueue {
         }
     }
 
-    /** Takes over the buffer. */
-    synchronized void add(ByteBuf content) {
+    /**
+     * Takes over the buffer.
+     *
+     * @param isWholeFrame whether it fills a record, with a frame's header in the room before its
+     *     data
+     */
+    synchronized void add(ByteBuf content, boolean isWholeFrame) {
         if (isComplete || !content.isReadable()) {
             content.release();
         } else {
-            append(new Buffer(content));
+            append(new Buffer(content, isWholeFrame));
             count(content.readableBytes());
         }
     }
@@ -179,6 +188,8 @@ final class SendQueue {
         int left = bytesMax;
         Part part = first;
         for (; part != null; part = part.next) {
+            // If framing fails, the earlier parts must not be released a second time.
+            first = part;
             boolean isLast = isComplete && part.next == null;
             if (part instanceof Headers headers) {
                 out.headers(streamId, headers.block, isLast);
@@ -193,10 +204,19 @@ final class SendQueue {
                     break;
                 }
             } else if (part instanceof Buffer some) {
-                int length = Math.min(left, some.content.readableBytes());
-                if (length > 0) {
-                    out.data(streamId, some.content, length);
+                int length = some.content.readableBytes();
+                if (some.isWholeFrame && length <= left) {
+                    out.wholeChunk(streamId, some.content);
+                    left -= length;
+                    continue;
                 }
+                if (left == 0 || (some.isWholeFrame && left < bytesMax)) {
+                    // The next turn may have room for all of it.
+                    break;
+                }
+                length = Math.min(left, length);
+                out.data(streamId, some.content, length);
+                some.isWholeFrame = false;
                 left -= length;
                 if (some.content.isReadable()) {
                     break;

@@ -1,6 +1,5 @@
 package dev.plinth.server.http2;
 
-import static io.netty.handler.codec.http2.Http2CodecUtil.DEFAULT_MAX_FRAME_SIZE;
 import static io.netty.handler.codec.http2.Http2CodecUtil.DEFAULT_WINDOW_SIZE;
 
 import io.netty.channel.Channel;
@@ -195,7 +194,7 @@ final class Sender implements Runnable {
     private int takeTurn(ServerStream stream) {
         turnsTaken++;
         SendQueue unsent = stream.unsent;
-        int allowed = Math.clamp(Math.min(window, window(stream)), 0, DEFAULT_MAX_FRAME_SIZE);
+        int allowed = Math.clamp(Math.min(window, window(stream)), 0, ServerStream.CHUNK_BYTES_MAX);
         SendQueue.Rest rest = unsent.drain(out, stream.id, allowed);
         int sent = unsent.drainedBytes;
         window -= sent;

@@ -1,5 +1,7 @@
 package dev.plinth.server.http2;
 
+import static io.netty.handler.codec.http2.Http2CodecUtil.FRAME_HEADER_LENGTH;
+
 import io.netty.buffer.ByteBuf;
 import io.netty.channel.Channel;
 import io.netty.handler.codec.http2.Http2Error;
@@ -12,6 +14,9 @@ import org.jspecify.annotations.Nullable;
  * {@link #flush}. Whatever is written after the end of the response, or of the stream, is dropped.
  */
 public final class ServerStream {
+    /** So much data makes a frame that fills a TLS record. */
+    public static final int CHUNK_BYTES_MAX = Http2FrameWriter.RECORD_BYTES - FRAME_HEADER_LENGTH;
+
     /** Writes an item into an array. */
     @FunctionalInterface
     public interface Encoder<T> {
@@ -91,7 +96,24 @@ public final class ServerStream {
 
     /** Writes a part of the body. The stream releases the buffer. */
     public void write(ByteBuf bytes) {
-        unsent.add(bytes);
+        unsent.add(bytes, /* isWholeFrame= */ false);
+    }
+
+    /**
+     * A buffer for the next part of a long body, to be filled and passed to {@link #writeChunk}. It
+     * has room for {@code bytes}, but for at most {@link #CHUNK_BYTES_MAX}.
+     */
+    public ByteBuf newChunk(long bytes) {
+        int capacity = FRAME_HEADER_LENGTH + (int) Math.min(bytes, CHUNK_BYTES_MAX);
+        return channel()
+                .alloc()
+                .ioBuffer(capacity, capacity)
+                .setIndex(FRAME_HEADER_LENGTH, FRAME_HEADER_LENGTH);
+    }
+
+    /** Writes a buffer from {@link #newChunk}, and releases it. A full one is not copied. */
+    public void writeChunk(ByteBuf chunk) {
+        unsent.add(chunk, chunk.readableBytes() == CHUNK_BYTES_MAX);
     }
 
     /** Writes an array from an offset to its end. It is not copied, so it must never change. */

@@ -9,6 +9,8 @@ import java.io.IOException;
 import java.io.InputStream;
 import java.io.OutputStream;
 import java.io.UncheckedIOException;
+import java.nio.ByteBuffer;
+import java.nio.channels.WritableByteChannel;
 import org.jspecify.annotations.Nullable;
 
 /** Writes the messages of a response into its stream, each with gRPC's prefix. Any thread. */
@@ -16,8 +18,10 @@ final class MessageWriter {
     /** Shorter messages are encoded into the stream's arrays, others into pooled buffers. */
     static final int LONG_BYTES_MIN = 4096;
 
-    /** One frame. Netty gets larger buffers from the system again and again, and zeroes them. */
-    private static final int CHUNK_BYTES = 16 << 10;
+    /**
+     * An encoder may copy the start of a shared end into its own buffer, and pass it on from there.
+     */
+    private static final int SHARED_SLACK_BYTES = 256;
 
     private static final ServerStream.Encoder<EncodableMessage> SHORT = new ShortEncoder();
 
@@ -57,7 +61,8 @@ final class MessageWriter {
         }
     }
 
-    private static final class Chunks extends OutputStream {
+    /** As a channel, it takes stored pairs without a detour through an array. */
+    private static final class Chunks extends OutputStream implements WritableByteChannel {
         private final ServerStream stream;
         private final byte @Nullable [] sharedEnd;
         private long missingBytes;
@@ -77,40 +82,71 @@ final class MessageWriter {
         @Override
         @SuppressWarnings("ReferenceEquality") // only that very array never changes
         public void write(byte[] bytes, int offset, int length) throws IOException {
-            if (length > missingBytes) {
-                throw new IOException("a message is longer than it has declared");
-            }
+            requireRoom(length);
             if (bytes == sharedEnd && length == missingBytes && offset + length == bytes.length) {
                 endWith(bytes, offset);
                 return;
             }
             for (int at = offset, end = offset + length; at < end; ) {
-                ByteBuf chunk = filling;
-                if (chunk == null) {
-                    int capacity = (int) Math.min(missingBytes, CHUNK_BYTES);
-                    chunk = stream.channel().alloc().ioBuffer(capacity, capacity);
-                    filling = chunk;
-                }
+                ByteBuf chunk = chunk();
                 int part = Math.min(end - at, chunk.writableBytes());
-                chunk.writeBytes(bytes, at, part);
+                filled(chunk.writeBytes(bytes, at, part), part);
                 at += part;
-                missingBytes -= part;
-                if (!chunk.isWritable()) {
-                    filling = null;
-                    stream.write(chunk);
-                    // The call decides when the end of a message is sent.
-                    if (missingBytes > 0) {
-                        stream.flush();
-                    }
+            }
+        }
+
+        @Override
+        public int write(ByteBuffer bytes) throws IOException {
+            int length = bytes.remaining();
+            requireRoom(length);
+            for (int end = bytes.limit(); bytes.position() < end; ) {
+                ByteBuf chunk = chunk();
+                int part = Math.min(end - bytes.position(), chunk.writableBytes());
+                filled(chunk.writeBytes(bytes.limit(bytes.position() + part)), part);
+            }
+            return length;
+        }
+
+        private void requireRoom(int bytes) throws IOException {
+            if (bytes > missingBytes) {
+                throw new IOException("a message is longer than it has declared");
+            }
+        }
+
+        private ByteBuf chunk() {
+            ByteBuf chunk = filling;
+            if (chunk == null) {
+                long copied = missingBytes - (sharedEnd == null ? 0 : sharedEnd.length);
+                chunk =
+                        stream.newChunk(
+                                Math.min(missingBytes, Math.max(copied, 0) + SHARED_SLACK_BYTES));
+                filling = chunk;
+            }
+            return chunk;
+        }
+
+        private void filled(ByteBuf chunk, int bytes) {
+            missingBytes -= bytes;
+            if (!chunk.isWritable()) {
+                filling = null;
+                stream.writeChunk(chunk);
+                // The call decides when the end of a message is sent.
+                if (missingBytes > 0) {
+                    stream.flush();
                 }
             }
+        }
+
+        @Override
+        public boolean isOpen() {
+            return true;
         }
 
         private void endWith(byte[] shared, int offset) {
             ByteBuf begun = filling;
             if (begun != null) {
                 filling = null;
-                stream.write(begun);
+                stream.writeChunk(begun);
             }
             stream.writeShared(shared, offset);
             missingBytes = 0;

@@ -5,12 +5,13 @@ import static dev.plinth.server.http2.ReceiveWindow.STREAM_BYTES;
 import static io.netty.handler.codec.http2.Http2CodecUtil.DEFAULT_WINDOW_SIZE;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.netty.buffer.Unpooled;
 import java.util.ArrayList;
 import java.util.List;
 import org.junit.jupiter.api.Test;
 
 final class FlowControlTest extends OpenConnection {
-    private static final int FRAME_BYTES = 16 << 10;
+    private static final int FRAME_BYTES = ServerStream.CHUNK_BYTES_MAX;
 
     @Test
     void responseWaitsForTheWindowOfItsStream() {
@@ -66,7 +67,24 @@ final class FlowControlTest extends OpenConnection {
         three.get(2).send(bytes(1));
         assertThat(client.exchange())
                 .containsExactly(
-                        "DATA 1 16384", "DATA 3 16384", "DATA 5 1", "DATA 1 16384", "DATA 3 1");
+                        "DATA 1 16375", "DATA 3 16375", "DATA 5 1", "DATA 1 16375", "DATA 3 1");
+    }
+
+    @Test
+    void chunksStayWholeUnlessAWindowEndsWithinOne() {
+        client.initialWindow(FRAME_BYTES + 15);
+        Request request = ask(1);
+        byte[] body = bytes(5 + 3 * FRAME_BYTES);
+        request.stream.write(Unpooled.wrappedBuffer(body, 0, 5));
+        for (int at = 5; at < body.length; at += FRAME_BYTES) {
+            request.stream.writeChunk(
+                    request.stream.newChunk(body.length - at).writeBytes(body, at, FRAME_BYTES));
+        }
+        request.stream.flush();
+        assertThat(client.exchange()).containsExactly("DATA 1 5", "DATA 1 16375", "DATA 1 10");
+        assertThat(client.window(1, 1 << 20).exchange())
+                .containsExactly("DATA 1 16365", "DATA 1 16375");
+        assertThat(client.body(1)).isEqualTo(body);
     }
 
     @Test

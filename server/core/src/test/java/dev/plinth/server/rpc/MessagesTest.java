@@ -11,6 +11,7 @@ import java.io.ByteArrayOutputStream;
 import java.io.IOException;
 import java.io.OutputStream;
 import java.nio.ByteBuffer;
+import java.nio.channels.WritableByteChannel;
 import java.util.Arrays;
 import java.util.HexFormat;
 import java.util.List;
@@ -262,7 +263,7 @@ final class MessagesTest extends OpenCalls {
         public void writeTo(OutputStream target) throws IOException {
             target.write(new byte[HALF]);
             between.run();
-            target.write(new byte[HALF]);
+            ((WritableByteChannel) target).write(ByteBuffer.allocateDirect(HALF));
         }
 
         @Override
@@ -274,7 +275,7 @@ final class MessagesTest extends OpenCalls {
     @Test
     void longMessageIsSentWhileItIsBeingWritten() {
         client.wideWindows();
-        Runnable look = () -> assertThat(client.exchange()).contains("DATA 1 16384");
+        Runnable look = () -> assertThat(client.exchange()).contains("DATA 1 16375");
         LongMessage message = new LongMessage(2 * LongMessage.HALF, look);
         Call call = start(UNARY);
         call.begin(message);
