@@ -19,8 +19,7 @@ final class Comparison {
     private Comparison() {}
 
     static boolean holds(Compare compare, ReadView view) {
-        byte[] end = RangeQueries.end(compare.getRangeEnd());
-        RangeResult pairs = view.range(RangeQuery.of(compare.getKey().toByteArray(), end, 0, 0));
+        RangeResult pairs = view.range(query(compare));
         if (pairs.size() == 0) {
             return compare.getTarget() != Compare.CompareTarget.VALUE
                     && satisfied(compare, Long.compare(0, operand(compare)));
@@ -31,6 +30,26 @@ final class Comparison {
             }
         }
         return true;
+    }
+
+    /** The index knows revisions and versions, so most compares need no page of the database. */
+    private static RangeQuery query(Compare compare) {
+        boolean needsPairs =
+                compare.getTarget() == Compare.CompareTarget.VALUE
+                        || compare.getTarget() == Compare.CompareTarget.LEASE;
+        byte[] end = RangeQueries.end(compare.getRangeEnd());
+        return new RangeQuery(
+                compare.getKey().toByteArray(),
+                end,
+                0,
+                0,
+                RangeQuery.SortOrder.NONE,
+                RangeQuery.SortTarget.KEY,
+                // For an interval, the copies of its keys would take more memory than the pairs'
+                // places.
+                needsPairs || end != null ? RangeQuery.KeysOnly.NO : RangeQuery.KeysOnly.FROM_INDEX,
+                /* countOnly= */ false,
+                RangeQuery.RevisionFilter.NONE);
     }
 
     private static int compared(Compare compare, RangeResult pairs, int i) {
