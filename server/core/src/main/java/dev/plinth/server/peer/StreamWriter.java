@@ -4,12 +4,12 @@ import dev.plinth.raft.Message;
 import dev.plinth.server.cluster.MemberIds;
 import dev.plinth.server.peer.codec.StreamEncoder;
 import dev.plinth.server.peer.codec.StreamKind;
+import dev.plinth.server.peer.http.StreamChunks;
 import io.netty.buffer.ByteBuf;
 import io.netty.channel.Channel;
 import io.netty.channel.ChannelFutureListener;
 import io.netty.channel.ChannelHandlerContext;
 import io.netty.channel.ChannelInboundHandlerAdapter;
-import io.netty.handler.codec.http.DefaultHttpContent;
 import io.netty.util.concurrent.ScheduledFuture;
 import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
@@ -33,15 +33,20 @@ final class StreamWriter {
     /** Waiting messages are put into one buffer until it has this size, and written together. */
     private static final int BURST_BYTES = 64 << 10;
 
+    /** Room in that buffer for a few messages without entries after the first one. */
+    private static final int SHORT_MESSAGES_BYTES = 512;
+
     /** A connection to write to. Only the event loop uses its fields. */
     private final class Link extends ChannelInboundHandlerAdapter {
         private final Channel channel;
+        private final StreamChunks chunks;
         private final StreamEncoder encoder;
         private @Nullable ScheduledFuture<?> heartbeats;
         private int unwrittenHeartbeats;
 
         Link(Channel channel, StreamEncoder encoder) {
             this.channel = channel;
+            this.chunks = new StreamChunks(channel);
             this.encoder = encoder;
         }
 
@@ -62,14 +67,15 @@ final class StreamWriter {
                 return;
             }
             unwrittenHeartbeats++;
-            ByteBuf frame = channel.alloc().ioBuffer(64);
+            ByteBuf frame = chunks.begin(64);
             encoder.encodeLinkHeartbeat(frame);
-            channel.writeAndFlush(new DefaultHttpContent(frame))
+            chunks.write(frame)
                     .addListener(done -> {
                         if (done.isSuccess()) {
                             unwrittenHeartbeats = 0;
                         }
                     });
+            chunks.flush();
         }
 
         private void drain() {
@@ -78,7 +84,7 @@ final class StreamWriter {
                 ByteBuf burst = null;
                 for (Message message = take(this); message != null; message = take(this)) {
                     if (burst == null) {
-                        burst = channel.alloc().ioBuffer((int) firstCapacity(message));
+                        burst = chunks.begin(firstCapacity(message));
                     }
                     encoder.encode(message, burst);
                     if (burst.readableBytes() >= BURST_BYTES) {
@@ -89,16 +95,16 @@ final class StreamWriter {
                     break;
                 }
                 metrics.sent(burst.readableBytes());
-                channel.write(new DefaultHttpContent(burst)).addListener(onWritten);
+                chunks.write(burst).addListener(onWritten);
                 hasWritten = true;
             }
             if (hasWritten) {
-                channel.flush();
+                chunks.flush();
             }
         }
 
-        private static long firstCapacity(Message message) {
-            return Math.max(4096, Math.min(MessageQueue.size(message) + 1024, Integer.MAX_VALUE));
+        private static int firstCapacity(Message message) {
+            return Math.toIntExact(MessageQueue.size(message) + SHORT_MESSAGES_BYTES);
         }
 
         private final ChannelFutureListener onWritten =

@@ -21,6 +21,12 @@ public final class SplitFieldReader {
     private int payloadLength = -1;
 
     /**
+     * How much to allocate on the peer's word: little, or twice what it has already sent in one
+     * payload.
+     */
+    private int trustedBytes = FIRST_BYTES;
+
+    /**
      * @param payloadBytesMax longest payload to accept
      */
     public SplitFieldReader(long payloadBytesMax) {
@@ -60,7 +66,7 @@ public final class SplitFieldReader {
         }
         payloadLength = (int) length;
         payloadFilled = 0;
-        payload = new byte[Math.min(payloadLength, FIRST_BYTES)];
+        payload = new byte[Math.min(payloadLength, trustedBytes)];
     }
 
     /**
@@ -79,6 +85,7 @@ public final class SplitFieldReader {
         }
         byte[] whole =
                 payload.length == payloadLength ? payload : Arrays.copyOf(payload, payloadLength);
+        trustedBytes = Math.clamp(2L * payloadLength, trustedBytes, Integer.MAX_VALUE);
         payload = new byte[0];
         payloadLength = -1;
         return whole;
