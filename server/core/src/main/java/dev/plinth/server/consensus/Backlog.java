@@ -123,7 +123,7 @@ final class Backlog {
         }
     }
 
-    private static long bytesOf(List<Entry> entries) {
+    static long bytesOf(List<Entry> entries) {
         long sum = 0;
         for (int i = 0; i < entries.size(); i++) {
             sum += entries.get(i).dataLength();

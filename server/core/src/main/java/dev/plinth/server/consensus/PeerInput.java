@@ -1,12 +1,24 @@
 package dev.plinth.server.consensus;
 
+import dev.plinth.raft.Entry;
 import dev.plinth.raft.Message;
+import dev.plinth.raft.MessageType;
 import dev.plinth.raft.RawNode;
 import dev.plinth.walio.io.Clock;
+import java.util.ArrayList;
 import java.util.List;
 
-/** Passes the other members' messages, and the transport's reports about them, to raft. */
+/**
+ * Passes the other members' messages, and the transport's reports about them, to raft. On a leader,
+ * forwarded proposals wait for the next batch like its own. Clients that use all members would
+ * otherwise bypass the {@link ProposalPacer} with most of their writes.
+ */
 final class PeerInput implements MessageReceiver {
+    /** So much of forwarded proposals is a full batch. */
+    private static final long BATCH_BYTES = 1 << 20;
+
+    private record Forwarded(Message message, long receivedNanos) {}
+
     private final RaftInbox inbox;
     private final StatusPublisher publisher;
     private final WalWriter wal;
@@ -15,6 +27,11 @@ final class PeerInput implements MessageReceiver {
     private final Departure departure;
     private final Clock clock;
     private final SnapshotDeliveries deliveries = new SnapshotDeliveries();
+
+    // Only for the raft loop.
+    private final List<Forwarded> forwarded = new ArrayList<>();
+    private int forwardedEntries;
+    private long forwardedBytes;
 
     PeerInput(
             RaftInbox inbox,
@@ -38,12 +55,50 @@ final class PeerInput implements MessageReceiver {
         long receivedNanos = clock.monotonicNanos();
         return inbox.offerFromPeer(_ -> {
             for (int i = 0; i < messages.size(); i++) {
-                if (isAccepted(messages.get(i), receivedNanos)) {
-                    inbox.step(messages.get(i));
+                Message message = messages.get(i);
+                if (message.type() == MessageType.PROP && publisher.status().isLeader()) {
+                    forwarded.add(new Forwarded(message, receivedNanos));
+                    forwardedEntries += message.entries().size();
+                    forwardedBytes += Backlog.bytesOf(message.entries());
+                } else if (isAccepted(message, receivedNanos)) {
+                    inbox.step(message);
                 }
             }
             taken.run();
         });
+    }
+
+    /**
+     * How many forwarded entries wait. Much data counts as a full batch. Only for the raft loop.
+     */
+    int waitingProposals() {
+        return forwardedBytes < BATCH_BYTES ? forwardedEntries : ProposalPacer.FULL_BATCH_ENTRIES;
+    }
+
+    /**
+     * Passes the forwarded proposals to raft, joined so that each follower gets few appends.
+     * Returns their number. Only for the raft loop.
+     */
+    int stepProposals() {
+        int taken = forwarded.size();
+        for (int next = 0; next < taken; ) {
+            long from = forwarded.get(next).message().from();
+            List<Entry> entries = new ArrayList<>();
+            for (long bytes = 0; next < taken && bytes < BATCH_BYTES; next++) {
+                Forwarded one = forwarded.get(next);
+                if (isAccepted(one.message(), one.receivedNanos())) {
+                    entries.addAll(one.message().entries());
+                    bytes += Backlog.bytesOf(one.message().entries());
+                }
+            }
+            if (!entries.isEmpty()) {
+                inbox.step(Message.of(MessageType.PROP).from(from).entries(entries).build());
+            }
+        }
+        forwarded.clear();
+        forwardedEntries = 0;
+        forwardedBytes = 0;
+        return taken;
     }
 
     /** A message that is not accepted is lost, as on a broken connection. */

@@ -311,12 +311,16 @@ public final class RaftLoop implements Agent {
         long done = node.appliedIndex();
         pacer.applied(done, now);
         long last = node.lastIndex();
-        long delay = isPaced ? pacer.delayNanos(proposals.size(), last - done, now) : 0;
+        int waiting = proposals.size() + peers.waitingProposals();
+        long delay = isPaced ? pacer.delayNanos(waiting, last - done, now) : 0;
         nextTurnNanos = delay > 0 && delay < nextTickNanos - now ? now + delay : nextTickNanos;
-        if (delay > 0 || wal.isBehind()) {
+        if (delay > 0) {
             return 0;
         }
-        int taken = proposals.append(node, backlog.room());
+        int taken = peers.stepProposals();
+        if (!wal.isBehind()) {
+            taken += proposals.append(node, backlog.room());
+        }
         if (isPaced && node.lastIndex() > last) {
             pacer.appended(node.lastIndex(), now);
         }

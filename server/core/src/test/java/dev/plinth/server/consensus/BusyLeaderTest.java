@@ -65,6 +65,36 @@ final class BusyLeaderTest {
     }
 
     @Test
+    void forwardedProposalsAreCollectedToo() {
+        List<OneMember.Outcome> outcomes = new ArrayList<>();
+        for (int i = 0; i < 4; i++) {
+            OneMember follower = cluster.at((cluster.leader() + 1 + i % 2) % 3);
+            outcomes.add(follower.propose());
+            follower.raftTurn();
+            cluster.deliver(sent -> sent.is(MessageType.PROP));
+            leader.raftTurn();
+        }
+        assertThat(batchesToAFollower()).containsExactly(ProposalPacer.BUSY_ENTRIES);
+        leader.stall(raft.idleNanosMax());
+        leader.raftTurn();
+        assertThat(batchesToAFollower()).containsExactly(ProposalPacer.BUSY_ENTRIES, 4);
+        cluster.settle();
+        assertThat(outcomes).allMatch(outcome -> outcome.result != null);
+    }
+
+    @Test
+    void collectedProposalIsDroppedIfTheLeaderWasFrozenMeanwhile() {
+        OneMember follower = cluster.at((cluster.leader() + 1) % 3);
+        follower.propose();
+        follower.raftTurn();
+        cluster.deliver(sent -> sent.is(MessageType.PROP));
+        leader.raftTurn();
+        leader.stall(MessageReceiver.PROPOSAL_WAIT_NANOS_MAX);
+        leader.raftTurn();
+        assertThat(batchesToAFollower()).containsExactly(ProposalPacer.BUSY_ENTRIES);
+    }
+
+    @Test
     void collectedProposalsFollowAsSoonAsTheBatchIsApplied() {
         OneMember.Outcome late = leader.propose();
         cluster.settle();
