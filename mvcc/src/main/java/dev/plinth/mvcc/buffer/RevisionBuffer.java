@@ -45,12 +45,19 @@ public final class RevisionBuffer {
      */
     public byte[] append(long main, int sub, boolean tombstone, int bytes) {
         if (!isOpen || !open.hasRoom(bytes)) {
-            openSegment(main, sub, Math.max(bytes, RevisionSegment.DATA_BYTES));
+            openSegment(main, sub, segmentBytes(bytes));
         }
         lastOffset = open.append(main, tombstone, bytes);
         // Cheaper than a volatile write, and there is no other writer.
         APPENDED.setRelease(this, appendedBytes + bytes);
         return open.data();
+    }
+
+    /** A long pair gets a segment of its own size, because the rest might not hold another one. */
+    private static int segmentBytes(int firstPairBytes) {
+        return firstPairBytes > RevisionSegment.DATA_BYTES / 4
+                ? firstPairBytes
+                : RevisionSegment.DATA_BYTES;
     }
 
     /** Where the data of the last appended entry starts in its segment. */

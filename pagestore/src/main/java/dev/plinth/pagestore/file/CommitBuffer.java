@@ -23,9 +23,6 @@ public final class CommitBuffer {
 
     private static final long CHUNK_BYTES_MAX = 1 << 20;
 
-    /** How much memory to keep for the next commit. */
-    private static final long RETAINED_BYTES_MAX = 64L << 20;
-
     /** For sorting, a page id and the number of its run are packed into one long. */
     private static final int RUN_BITS = 24;
 
@@ -36,6 +33,7 @@ public final class CommitBuffer {
 
     private final int pageSize;
     private final List<Chunk> chunks = new ArrayList<>();
+    private final RetainedBytes retained = new RetainedBytes();
     private int chunk = -1;
 
     /** How many bytes of the current chunk are in use. */
@@ -216,7 +214,12 @@ public final class CommitBuffer {
 
     /** Forgets all runs and frees memory above a limit. */
     public void reset() {
-        while (allocated > RETAINED_BYTES_MAX) {
+        long needed = 0;
+        for (int i = 0; i <= chunk && i < chunks.size(); i++) {
+            needed += chunks.get(i).segment.byteSize();
+        }
+        long limit = retained.after(needed);
+        while (allocated > limit) {
             release(chunks.removeLast());
         }
         chunk = -1;

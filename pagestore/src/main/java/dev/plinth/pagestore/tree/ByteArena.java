@@ -1,5 +1,6 @@
 package dev.plinth.pagestore.tree;
 
+import dev.plinth.pagestore.file.RetainedBytes;
 import java.lang.foreign.Arena;
 import java.lang.foreign.MemorySegment;
 import java.util.ArrayList;
@@ -17,10 +18,8 @@ public final class ByteArena {
     private static final int FIRST_CHUNK_BYTES = 64 << 10;
     private static final int CHUNK_BYTES_MAX = 8 << 20;
 
-    /** How much memory to keep for the next transaction. */
-    private static final long RETAINED_BYTES_MAX = 64L << 20;
-
     private final List<Chunk> chunks = new ArrayList<>();
+    private final RetainedBytes retained = new RetainedBytes();
     private int current = -1;
 
     /** How many bytes of the current chunk are in use. */
@@ -73,7 +72,12 @@ public final class ByteArena {
 
     /** Discards the content and frees memory above a limit. */
     public void reset() {
-        while (total > RETAINED_BYTES_MAX) {
+        long needed = 0;
+        for (int i = 0; i <= current && i < chunks.size(); i++) {
+            needed += chunks.get(i).segment.byteSize();
+        }
+        long limit = retained.after(needed);
+        while (total > limit) {
             release(chunks.removeLast());
         }
         current = -1;

@@ -307,7 +307,10 @@ record MemberCore(
                                     engine.membership().localId(),
                                     raft.snapshotCount(),
                                     raft.catchUpEntries(),
-                                    raft.catchUpBytes() > 0 ? raft.catchUpBytes() : heapPartBytes)),
+                                    raft.catchUpBytes() > 0 ? raft.catchUpBytes() : heapPartBytes,
+                                    raft.catchUpBytes() > 0
+                                            ? raft.catchUpBytes()
+                                            : Math.min(heapPartBytes, SnapshotKeeper.SPARE_BYTES))),
                     new Consensus.Recovered(
                             found.snapshotIndex(),
                             found.snapshotTerm(),

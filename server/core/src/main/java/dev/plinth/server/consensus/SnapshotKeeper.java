@@ -32,6 +32,9 @@ import org.jspecify.annotations.Nullable;
  * methods.
  */
 public final class SnapshotKeeper {
+    /** The usual {@link Settings#spareBytes}: room for 5,000 entries with Kubernetes' objects. */
+    public static final long SPARE_BYTES = 32 << 20;
+
     /** How many entries to apply between two trims of the log in memory. */
     private static final long TRIM_STEP = 1000;
 
@@ -63,9 +66,20 @@ public final class SnapshotKeeper {
      * @param catchUpEntries number of entries to keep in memory for slow followers
      * @param catchUpBytes approximate maximum size of these entries; it may be exceeded by a
      *     {@value #SLACK_SHARE}th
+     * @param spareBytes how much of them to keep although no follower is known to lack them. A
+     *     member needs those if it becomes the leader
      */
     public record Settings(
-            long localId, long snapshotCount, long catchUpEntries, long catchUpBytes) {}
+            long localId,
+            long snapshotCount,
+            long catchUpEntries,
+            long catchUpBytes,
+            long spareBytes) {
+        /** Keeps entries up to the limits, whether a follower lacks them or not. */
+        public Settings(long localId, long snapshotCount, long catchUpEntries, long catchUpBytes) {
+            this(localId, snapshotCount, catchUpEntries, catchUpBytes, catchUpBytes);
+        }
+    }
 
     private final Settings settings;
     private final MemoryStorage storage;
@@ -76,6 +90,10 @@ public final class SnapshotKeeper {
     private final CatchUpHolds holds = new CatchUpHolds();
     private final Log log;
     private long trimmedAt;
+
+    /** Size of the log in memory after the last trim. */
+    private long keptBytes;
+
     private long packedAt;
     private boolean isLowered;
 
@@ -190,21 +208,32 @@ public final class SnapshotKeeper {
 
     private void dropUnneeded(long appliedIndex, long confirmedIndex) {
         long bytesMax = settings.catchUpBytes();
-        boolean isTooLarge = storage.bytes() > bytesMax + bytesMax / SLACK_SHARE;
-        if (appliedIndex == trimmedAt || (appliedIndex - trimmedAt < TRIM_STEP && !isTooLarge)) {
+        long spareBytes = settings.spareBytes();
+        long bytes = storage.bytes();
+        boolean isTooLarge = bytes > bytesMax + bytesMax / SLACK_SHARE;
+        boolean hasGrown = bytes > Math.max(spareBytes, keptBytes) + spareBytes / SLACK_SHARE;
+        if (appliedIndex == trimmedAt
+                || (appliedIndex - trimmedAt < TRIM_STEP && !isTooLarge && !hasGrown)) {
             return;
         }
         trimmedAt = appliedIndex;
         long excess = Math.min(appliedIndex, storage.excessUpTo(bytesMax));
-        if (isTooLarge) {
+        long surplus = Math.min(appliedIndex, storage.excessUpTo(spareBytes));
+        if (isTooLarge || hasGrown) {
             // A restart reads all entries since the last snapshot, and needs memory for them.
-            leastIndex = Math.max(leastIndex, excess);
+            leastIndex = Math.max(leastIndex, surplus);
         }
-        long compactIndex =
-                Math.max(
-                        holds.floor(progress.get(), appliedIndex - settings.catchUpEntries()),
-                        excess);
-        compactIndex = Math.min(compactIndex, confirmedIndex);
+        SortedMap<Long, ProgressStatus> members = progress.get();
+        for (ProgressStatus member : members.values()) {
+            surplus = Math.min(surplus, member.match());
+        }
+        long unneeded = Math.max(surplus, appliedIndex - settings.catchUpEntries());
+        long compactIndex = Math.max(holds.floor(members, unneeded), excess);
+        compact(Math.min(compactIndex, confirmedIndex), appliedIndex);
+        keptBytes = storage.bytes();
+    }
+
+    private void compact(long compactIndex, long appliedIndex) {
         if (compactIndex < storage.firstIndex()) {
             return;
         }

@@ -15,11 +15,19 @@ import java.util.function.LongSupplier;
  *
  * <p>The old generation may grow by as much as is live, but at least by {@link #GROWTH_BYTES_MIN}.
  * A pause takes time proportional to the live data, so pauses take only a limited share of the time
- * that it takes to produce this much garbage. Other collectors handle this themselves. One thread.
+ * that it takes to produce this much garbage. Other collectors handle this themselves.
+ *
+ * <p>Once nothing has moved there for a while, the load is over, and less growth is enough. That
+ * collection lets the JVM return the memory. One thread.
  */
 public final class OldGenerationWatch {
     /** How much the old generation may always grow before we collect it. */
     static final long GROWTH_BYTES_MIN = 256L << 20;
+
+    /** The same after {@link #QUIET_TURNS} turns without growth. */
+    static final long QUIET_GROWTH_BYTES_MIN = 64L << 20;
+
+    static final int QUIET_TURNS = 10;
 
     /** Only the serial collector calls its old generation this. */
     private static final String SERIAL_POOL = "Tenured Gen";
@@ -27,6 +35,9 @@ public final class OldGenerationWatch {
     private final LongSupplier usedBytes;
     private final LongSupplier aliveBytes;
     private final Runnable collection;
+
+    private long lastUsed;
+    private int quietTurns;
 
     /**
      * Watches a memory pool.
@@ -59,7 +70,14 @@ public final class OldGenerationWatch {
     /** Checks once. */
     public void turn() {
         long alive = aliveBytes.getAsLong();
-        if (usedBytes.getAsLong() - alive > Math.max(GROWTH_BYTES_MIN, alive)) {
+        long used = usedBytes.getAsLong();
+        quietTurns = used == lastUsed ? Math.min(quietTurns + 1, QUIET_TURNS) : 0;
+        lastUsed = used;
+        long allowed =
+                quietTurns == QUIET_TURNS
+                        ? Math.max(QUIET_GROWTH_BYTES_MIN, alive / 4)
+                        : Math.max(GROWTH_BYTES_MIN, alive);
+        if (used - alive > allowed) {
             collection.run();
         }
     }

@@ -470,7 +470,7 @@ class ConsensusTest {
             }
             // A minimum is always kept, and unapplied entries are never dropped.
             assertThat(member.consensus.logMemoryBytes())
-                    .isGreaterThan(OneMember.CATCH_UP_BYTES / 2);
+                    .isGreaterThan(OneMember.SPARE_BYTES - entryBytes);
             for (int i = 0; i < 30; i++) {
                 member.proposeBytes(entryBytes);
             }

@@ -14,6 +14,30 @@ final class FarBehindFollowerTest {
     @TempDir Path dir;
 
     @Test
+    void onlyTheLeaderKeepsMoreThanTheSpareBytesAndOnlyForAFollowerThatLacksThem() {
+        int entryBytes = (int) (OneMember.CATCH_UP_BYTES / 5) - 100;
+        try (MemberCluster cluster = new MemberCluster(dir, 3)) {
+            OneMember leader = cluster.at(cluster.leader());
+            OneMember other = cluster.at((cluster.leader() + 1) % 3);
+            Runnable writes =
+                    () -> {
+                        for (int i = 0; i < 5; i++) {
+                            leader.proposeBytes(entryBytes);
+                            cluster.pass(OneMember.TICK_NANOS);
+                        }
+                    };
+            long spareMax = OneMember.SPARE_BYTES * 9 / 8;
+            writes.run();
+            assertThat(leader.consensus.logMemoryBytes()).isLessThan(spareMax);
+
+            cluster.stop((cluster.leader() + 2) % 3);
+            writes.run();
+            assertThat(leader.consensus.logMemoryBytes()).isGreaterThan(5L * entryBytes);
+            assertThat(other.consensus.logMemoryBytes()).isLessThan(spareMax);
+        }
+    }
+
+    @Test
     void eachEntryIsSentOnce() {
         try (MemberCluster cluster = new MemberCluster(dir, 2)) {
             OneMember leader = cluster.at(cluster.leader());

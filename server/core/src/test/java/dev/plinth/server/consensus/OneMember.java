@@ -39,6 +39,7 @@ final class OneMember implements AutoCloseable {
     static final long WAITING_BYTES = 1 << 30;
     static final long BACKLOG_BYTES = 32 << 20;
     static final long CATCH_UP_BYTES = 1 << 20;
+    static final long SPARE_BYTES = CATCH_UP_BYTES / 2;
 
     /** A proposal and its outcome. */
     static final class Outcome extends EntryProposal {
@@ -182,7 +183,8 @@ final class OneMember implements AutoCloseable {
                                     drivesWorkers,
                                     WAITING_BYTES,
                                     BACKLOG_BYTES,
-                                    new SnapshotKeeper.Settings(localId, 10, 5, CATCH_UP_BYTES)),
+                                    new SnapshotKeeper.Settings(
+                                            localId, 10, 5, CATCH_UP_BYTES, SPARE_BYTES)),
                             new Consensus.Recovered(
                                     0, 0, log.durableState(), log.durableEntries(), peers),
                             new Consensus.Parts(

@@ -29,7 +29,8 @@ final class SlowSnapshotTest {
         leader = cluster.at(cluster.leader());
         slow = (cluster.leader() + 1) % 3;
         cluster.stop(slow);
-        writeFor(TICKS);
+        // Enough to fill the window for appends, but the leader still has the next entry.
+        writeFor(TICKS - 3);
         cluster.wire.removeIf(sent -> sent.to() == slow);
         leader.consensus.receiver().unreachable(OneMember.id(slow));
         writeFor(TICKS);

@@ -32,6 +32,29 @@ class OldGenerationWatchTest {
     }
 
     @Test
+    void garbageOfALoadIsCollectedWhenItHasEnded() {
+        OldGenerationWatch watch =
+                new OldGenerationWatch(() -> used, () -> alive, collections::incrementAndGet);
+        alive = 40 * MIB;
+        used = 140 * MIB;
+        for (int turn = 0; turn < 3 * OldGenerationWatch.QUIET_TURNS; turn++) {
+            used += MIB;
+            watch.turn();
+        }
+        for (int turn = 1; turn < OldGenerationWatch.QUIET_TURNS; turn++) {
+            watch.turn();
+        }
+        assertThat(collections).hasValue(0);
+        watch.turn();
+        assertThat(collections).hasValue(1);
+        used = alive + OldGenerationWatch.QUIET_GROWTH_BYTES_MIN;
+        for (int turn = 0; turn < 3 * OldGenerationWatch.QUIET_TURNS; turn++) {
+            watch.turn();
+        }
+        assertThat(collections).hasValue(1);
+    }
+
+    @Test
     void shrinkingTriggersNoCollection() {
         assertThat(collectionsAfterTurnWith(10, 1000)).isZero();
     }
