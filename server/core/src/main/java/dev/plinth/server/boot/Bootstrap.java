@@ -160,7 +160,7 @@ public final class Bootstrap {
         try {
             SocketLoops sockets =
                     SocketLoops.open(
-                            Math.min(4, Runtime.getRuntime().availableProcessors()),
+                            SocketLoops.countFor(Runtime.getRuntime().availableProcessors()),
                             config.listeners().reusePort(),
                             Scheduling::urgently);
             parts.onClose("sockets", sockets);

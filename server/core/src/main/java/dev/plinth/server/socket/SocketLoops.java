@@ -56,6 +56,15 @@ public record SocketLoops(
     public static final long UNSENT_BYTES_MAX = 128 << 10;
 
     private static final int BACKLOG = 4096;
+    private static final int LOOPS_MAX = 4;
+
+    /**
+     * How many loops a member should have. One core is left to the log writer and the apply loop. A
+     * loop without a core would add nothing but hand-overs between threads.
+     */
+    public static int countFor(int cores) {
+        return Math.clamp(cores - 1, 1, LOOPS_MAX);
+    }
 
     /** Starts event loops. Their listeners do not share ports with other processes. */
     public static SocketLoops open(int loops) {
