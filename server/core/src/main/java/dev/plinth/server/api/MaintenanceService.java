@@ -29,6 +29,7 @@ import dev.plinth.server.call.ServiceContext;
 import dev.plinth.server.call.UnaryCall;
 import dev.plinth.server.error.EtcdError;
 import dev.plinth.server.maintenance.Downgrades;
+import dev.plinth.server.maintenance.Upgrades;
 import dev.plinth.server.member.ClusterCalls;
 import dev.plinth.server.member.LocalMember;
 import dev.plinth.server.member.RefusedException;
@@ -66,6 +67,7 @@ final class MaintenanceService {
     private final Histogram hashRevSeconds;
     private final Defragmenter defragmenter;
     private final Downgrades downgrades;
+    private final Upgrades upgrades;
     private final ServingState serving;
 
     MaintenanceService(
@@ -94,6 +96,7 @@ final class MaintenanceService {
         this.proposer = proposer;
         this.cluster = context.cluster().members();
         this.downgrades = context.cluster().downgrades();
+        this.upgrades = context.cluster().upgrades();
     }
 
     /**
@@ -297,6 +300,9 @@ final class MaintenanceService {
 
     private CompletionStage<String> downgradeStep(DowngradeRequest request)
             throws RefusedException {
+        if (request.getActionValue() == Upgrades.ACTION) {
+            return upgrades.raise(request.getVersion());
+        }
         return switch (request.getAction()) {
             case VALIDATE -> downgrades.validate(request.getVersion());
             case ENABLE -> downgrades.enable(request.getVersion());

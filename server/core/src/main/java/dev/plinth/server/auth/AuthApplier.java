@@ -35,6 +35,7 @@ import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.List;
 import java.util.Set;
+import java.util.function.BooleanSupplier;
 
 /** Executes the auth requests in the log. Only for the apply thread. */
 public final class AuthApplier {
@@ -50,7 +51,7 @@ public final class AuthApplier {
                     InternalRaftRequest.AUTH_ROLE_GET_FIELD_NUMBER);
 
     private final AuthStore store;
-    private final boolean isRootRightShown;
+    private final BooleanSupplier isRootRightShown;
 
     /**
      * Uses the given store.
@@ -59,7 +60,7 @@ public final class AuthApplier {
      *     everything, like etcd since 3.6, or with the permissions granted to it, like 3.5. This
      *     does not affect any state
      */
-    public AuthApplier(AuthStore store, boolean isRootRightShown) {
+    public AuthApplier(AuthStore store, BooleanSupplier isRootRightShown) {
         this.store = store;
         this.isRootRightShown = isRootRightShown;
     }
@@ -328,7 +329,7 @@ public final class AuthApplier {
         }
         Role role = role(name);
         AuthRoleGetResponse.Builder response = AuthRoleGetResponse.newBuilder();
-        if (isRootRightShown && name.equals(AuthState.ROOT)) {
+        if (name.equals(AuthState.ROOT) && isRootRightShown.getAsBoolean()) {
             Permission everything =
                     Permission.newBuilder()
                             .setPermType(Permission.Type.READWRITE)

@@ -22,6 +22,7 @@ import dev.plinth.server.formation.FirstElection;
 import dev.plinth.server.gateway.DiskWatchdog;
 import dev.plinth.server.gateway.StatusEndpoints;
 import dev.plinth.server.maintenance.Downgrades;
+import dev.plinth.server.maintenance.Upgrades;
 import dev.plinth.server.member.ClusterCalls;
 import dev.plinth.server.member.LocalMember;
 import dev.plinth.server.member.StartException;
@@ -121,7 +122,11 @@ final class Assembly {
         Consensus consensus = core.consensus();
         NettyPeerTransport transport =
                 peerPort.transport(
-                        engine.membership(), consensus.receiver(), core.states(), transfers);
+                        engine.membership(),
+                        engine.version().current(),
+                        consensus.receiver(),
+                        core.states(),
+                        transfers);
         AuthStore auth = core.auth();
         tellMetrics(engine, consensus, core.quota());
         String clusterVersion = engine.membership().view().version();
@@ -130,7 +135,7 @@ final class Assembly {
                 "local-member-id",
                 MemberIds.text(engine.membership().localId()),
                 "local-server-version",
-                config.compat().release(),
+                consensus.member().serverVersion(),
                 "cluster-version",
                 clusterVersion == null ? "to_be_decided" : clusterVersion);
         RemoteCluster remote = new RemoteCluster(new PeerHttp(peerPort.dialer()));
@@ -161,7 +166,8 @@ final class Assembly {
                         (int) config.requests().requestBytesMax(),
                         threads.background(),
                         clock::monotonicNanos);
-        ClusterActions cluster = clusterActions(engine, consensus.member(), transport, ownLeases);
+        ClusterActions cluster =
+                clusterActions(engine, consensus.member(), transport, ownLeases, threads);
         ServiceContext services =
                 core.services(around, engine, cluster, threads, passwords, random);
         AutopilotSetup autopilot = autopilot(services, transport);
@@ -324,8 +330,7 @@ final class Assembly {
         sources.database(engine.backend(), engine.store(), quota);
         sources.consensus(consensus);
         LocalMember local = consensus.member();
-        sources.member(
-                local, () -> local.leaderId() == local.memberId(), config.compat().release());
+        sources.member(local, () -> local.leaderId() == local.memberId());
     }
 
     /**
@@ -348,7 +353,9 @@ final class Assembly {
             Engine engine,
             ConsensusMember local,
             NettyPeerTransport transport,
-            OwnLeases ownLeases) {
+            OwnLeases ownLeases,
+            CallThreads threads) {
+        RemoteCluster remote = new RemoteCluster(new PeerHttp(peerPort.dialer()));
         long timeoutNanos = config.raft().requestTimeoutNanos();
         return new ClusterActions(
                 new ClusterOperations(
@@ -364,7 +371,12 @@ final class Assembly {
                                 () -> clock.wallMillis() / 1000)),
                 new LeaderLeases(
                         local, ownLeases, peerPort.dialer(), timeoutNanos, clock::monotonicNanos),
-                new Downgrades(local, log));
+                new Downgrades(local, log),
+                new Upgrades(
+                        local,
+                        other -> remote.highestVersion(other.peerUrls(), Upgrades.ASK_NANOS),
+                        threads.background(),
+                        log));
     }
 
     private void ready(ClientPort clients, ServiceContext services, DiskWatchdog watchdog) {

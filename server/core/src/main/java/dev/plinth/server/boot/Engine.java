@@ -4,6 +4,7 @@ import dev.plinth.mvcc.KeyValueStore;
 import dev.plinth.mvcc.lease.Lessor;
 import dev.plinth.raft.Peer;
 import dev.plinth.server.apply.AlarmStore;
+import dev.plinth.server.cluster.MemberVersion;
 import dev.plinth.server.cluster.Membership;
 import dev.plinth.server.member.ClusterMember;
 import dev.plinth.server.storage.BackendOpener;
@@ -28,6 +29,7 @@ record Engine(
         Lessor lessor,
         AlarmStore alarms,
         Membership membership,
+        MemberVersion version,
         FoundLog found,
         List<Peer> peers,
         List<ClusterMember> existing) {
@@ -40,6 +42,7 @@ record Engine(
                 lessor,
                 alarms,
                 membership,
+                version,
                 found.withoutEntries(),
                 peers,
                 existing);

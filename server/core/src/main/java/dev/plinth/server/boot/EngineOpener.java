@@ -7,8 +7,11 @@ import dev.plinth.mvcc.lease.Lessor;
 import dev.plinth.mvcc.lease.LessorOptions;
 import dev.plinth.server.apply.AlarmStore;
 import dev.plinth.server.apply.V2Data;
+import dev.plinth.server.cluster.ClusterView;
 import dev.plinth.server.cluster.MemberIds;
+import dev.plinth.server.cluster.MemberVersion;
 import dev.plinth.server.cluster.Membership;
+import dev.plinth.server.config.CompatVersion;
 import dev.plinth.server.config.GoDuration;
 import dev.plinth.server.config.ServerConfig;
 import dev.plinth.server.formation.ClusterPlan;
@@ -79,13 +82,15 @@ final class EngineOpener {
         boolean isRestart = plan == null;
         boolean hadDatabase = dir.hasDatabase();
         BackendOpener opener = new BackendOpener(config, options, disk, clock, log);
-        WalFiles files = new WalFiles(disk, clock, dir, config, options.wal(), observer, log);
         BackendSlot slot = new BackendSlot(openBackend(opener, dir));
         parts.onClose("database", slot);
         if (isRestart) {
-            finishReplacement(opener, dir, files, slot);
+            // Nothing is written yet, so the encoding does not matter.
+            finishReplacement(opener, dir, walFiles(dir, config.compat()), slot);
         }
         Backend backend = slot.get();
+        CompatVersion first = version(() -> Membership.read(backend), plan).current();
+        WalFiles files = walFiles(dir, first);
         if (hadDatabase) {
             new StartDefragmentation(
                             config.flags().number("bootstrap-defrag-threshold-megabytes"), log)
@@ -122,6 +127,15 @@ final class EngineOpener {
         membership.load();
         checks.requireOwner(metadata, membership.view());
         checks.requireVersion(membership.view(), config.compat());
+        if (first != config.compat()) {
+            log.info(
+                    "keeping the cluster's version, so that etcd can still use the data",
+                    "cluster-version",
+                    first.minor(),
+                    "remedy",
+                    "once you stay with Plinth, run: plinth ctl upgrade "
+                            + config.compat().minor());
+        }
         if (isRestart && config.storage().allowsLostLog()) {
             // If the log ends before the state in the database, this begins a new one after it.
             found =
@@ -134,7 +148,7 @@ final class EngineOpener {
         }
         if (isRestart && config.cluster().forceNewCluster()) {
             found =
-                    new ForcedCluster(WalFiles.form(config.compat()), log)
+                    new ForcedCluster(WalFiles.form(first), log)
                             .apply(found, backend.consistentIndex(), membership.view());
         }
         long beginNanos = clock.monotonicNanos();
@@ -191,9 +205,21 @@ final class EngineOpener {
                 lessor,
                 new AlarmStore(backend),
                 membership,
+                version(membership::view, plan),
                 found,
                 plan == null ? List.of() : plan.firstMembers(),
                 plan == null ? List.of() : plan.existing());
+    }
+
+    private MemberVersion version(Supplier<ClusterView> cluster, @Nullable ClusterPlan plan) {
+        return config.flags().isGiven("compat-version")
+                ? MemberVersion.fixed(config.compat())
+                : MemberVersion.following(cluster, plan == null ? null : plan.clusterVersion());
+    }
+
+    private WalFiles walFiles(DataDir dir, CompatVersion version) {
+        return new WalFiles(
+                disk, clock, dir, config, WalFiles.form(version), options.wal(), observer, log);
     }
 
     private static int restoreBytesMax() {

@@ -23,6 +23,7 @@ import dev.plinth.server.call.ServiceContext;
 import dev.plinth.server.call.ServiceLimits;
 import dev.plinth.server.call.SlowCalls;
 import dev.plinth.server.call.StoreMemory;
+import dev.plinth.server.cluster.MemberVersion;
 import dev.plinth.server.config.CompatVersion;
 import dev.plinth.server.config.ServerConfig;
 import dev.plinth.server.consensus.Consensus;
@@ -47,6 +48,7 @@ import dev.plinth.walio.io.Clock;
 import java.lang.management.ManagementFactory;
 import java.util.concurrent.Executor;
 import java.util.concurrent.TimeUnit;
+import java.util.function.BooleanSupplier;
 import java.util.random.RandomGenerator;
 
 /**
@@ -143,7 +145,7 @@ record MemberCore(
                         new SnapFiles(
                                 around.disk(),
                                 dir.snap(),
-                                WalFiles.form(config.compat()),
+                                WalFiles.form(engine.version().current()),
                                 clock,
                                 around.metrics()),
                         installer,
@@ -158,7 +160,8 @@ record MemberCore(
         Consensus consensus =
                 consensus(engine, around, parts, hooks, heapBytes / HEAP_PARTS, random);
         // Since 3.6, etcd shows the root role with permission for everything.
-        boolean isRootRightShown = config.compat() != CompatVersion.V3_5;
+        MemberVersion version = engine.version();
+        BooleanSupplier isRootRightShown = () -> version.current() != CompatVersion.V3_5;
         Applier applier =
                 new Applier(
                         new Applier.State(
@@ -297,9 +300,9 @@ record MemberCore(
                             raft.tickMillis() * MILLI,
                             raft.electionTicks(),
                             raft.isPreVote(),
-                            WalFiles.form(config.compat()),
+                            WalFiles.form(engine.version().current()),
                             raft.requestTimeoutNanos(),
-                            config.compat().release(),
+                            engine.version(),
                             drivesWorkers,
                             /* waitingBytesMax= */ heapPartBytes,
                             /* backlogBytesMax= */ heapPartBytes,

@@ -3,6 +3,7 @@ package dev.plinth.server.boot;
 import dev.plinth.raft.WireForm;
 import dev.plinth.server.cluster.ClusterView;
 import dev.plinth.server.cluster.Membership;
+import dev.plinth.server.config.CompatVersion;
 import dev.plinth.server.config.GoDuration;
 import dev.plinth.server.config.ListenUrl;
 import dev.plinth.server.config.ServerConfig;
@@ -140,19 +141,22 @@ final class PeerPort {
     /**
      * Creates the transport. It does not know any other members yet.
      *
+     * @param version what the member runs as at its start. Every version reads every encoding, so
+     *     the transport need not follow an upgrade
      * @param transfers runs the transfers of snapshots, in both directions
      */
     NettyPeerTransport transport(
             Membership membership,
+            CompatVersion version,
             MessageReceiver receiver,
             SnapshotSource snapshots,
             Executor transfers) {
-        WireForm form = WalFiles.form(config.compat());
+        WireForm form = WalFiles.form(version);
         PeerIdentity self =
                 new PeerIdentity(
                         membership.localId(),
                         membership.clusterId(),
-                        config.compat().release(),
+                        version.release(),
                         form,
                         () -> ownUrls(membership.view(), membership.localId()));
         return new NettyPeerTransport(

@@ -90,7 +90,10 @@ final class PeriodicTasks {
                         config.identity().name(),
                         ListenUrl.texts(config.cluster().advertiseClient()),
                         config.raft().requestTimeoutNanos(),
-                        () -> services.threads().background().execute(onReady),
+                        () -> {
+                            engine.version().caughtUp();
+                            services.threads().background().execute(onReady);
+                        },
                         log);
         MemberReleases releases =
                 new MemberReleases(

@@ -16,6 +16,7 @@ import dev.plinth.server.consensus.PeerTransport;
 import dev.plinth.server.error.EtcdError;
 import dev.plinth.server.formation.NewCluster;
 import dev.plinth.server.maintenance.Downgrades;
+import dev.plinth.server.maintenance.Upgrades;
 import dev.plinth.server.member.RefusedException;
 import dev.plinth.server.member.StartException;
 import dev.plinth.server.metrics.PromotionMetrics;
@@ -150,7 +151,8 @@ final class ScratchMember implements AutoCloseable {
                         (int) config.requests().requestBytesMax(),
                         threads.background(),
                         clock::monotonicNanos),
-                new Downgrades(local, log));
+                new Downgrades(local, log),
+                new Upgrades(local, _ -> null, threads.background(), log));
     }
 
     @Override

@@ -1,6 +1,7 @@
 package dev.plinth.server.call;
 
 import dev.plinth.server.maintenance.Downgrades;
+import dev.plinth.server.maintenance.Upgrades;
 import dev.plinth.server.member.ClusterCalls;
 import dev.plinth.server.member.LeaseCalls;
 
@@ -10,5 +11,7 @@ import dev.plinth.server.member.LeaseCalls;
  * @param members changes the membership and the leader
  * @param leases sends lease requests to the current leader
  * @param downgrades prepares the cluster for a downgrade
+ * @param upgrades raises the cluster version
  */
-public record ClusterActions(ClusterCalls members, LeaseCalls leases, Downgrades downgrades) {}
+public record ClusterActions(
+        ClusterCalls members, LeaseCalls leases, Downgrades downgrades, Upgrades upgrades) {}

@@ -1,5 +1,7 @@
 package dev.plinth.server.config;
 
+import org.jspecify.annotations.Nullable;
+
 /**
  * The etcd version that a member is compatible with. This determines the version that it announces
  * and the encodings that it writes. A member reads the encodings of all versions.
@@ -33,6 +35,25 @@ public enum CompatVersion {
     /** The version as a cluster version, whose patch number is 0. */
     public String clusterVersion() {
         return minor + ".0";
+    }
+
+    /** The next newer version, or this one if it is the newest. */
+    public CompatVersion next() {
+        return this == V3_5 ? V3_6 : V3_7;
+    }
+
+    /**
+     * The nearest version to a cluster version such as {@code 3.6.0}. Null for none, and for {@code
+     * 3.0.0}, which a cluster has until it has heard from all its members.
+     */
+    public static @Nullable CompatVersion ofCluster(@Nullable String version) {
+        if (version == null || version.startsWith("3.0.")) {
+            return null;
+        }
+        if (version.startsWith("3.6.")) {
+            return V3_6;
+        }
+        return version.matches("3\\.[1-5]\\..*") ? V3_5 : V3_7;
     }
 
     /** The version for a flag's text, which was checked before. */

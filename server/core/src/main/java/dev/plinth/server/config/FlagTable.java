@@ -365,7 +365,8 @@ public final class FlagTable {
                 "compat-version",
                 new Choice(List.of("3.5", "3.6", "3.7")),
                 "3.7",
-                "The etcd version that this member announces and whose file formats it writes.",
+                "The etcd version to run as. Without this flag, a member keeps the version of its"
+                        + " data or cluster until 'ctl upgrade' raises it.",
                 ACTIVE);
         bool(
                 "allow-lost-log",

@@ -16,7 +16,7 @@ import org.jspecify.annotations.Nullable;
  * @param storage limits of the write-ahead log and the database
  * @param requests limits for requests and connections
  * @param log which messages to log, and where
- * @param compat the etcd version to be compatible with
+ * @param compat the highest etcd version to run as; with {@code --compat-version}, the only one
  * @param gates feature gates
  * @param flags all flags, for settings that are not in any record
  */

@@ -19,6 +19,7 @@ import dev.plinth.raft.WireForm;
 import dev.plinth.server.agent.RaftWaker;
 import dev.plinth.server.apply.Waiters;
 import dev.plinth.server.cluster.ClusterView;
+import dev.plinth.server.cluster.MemberVersion;
 import dev.plinth.server.cluster.Membership;
 import dev.plinth.server.member.RequestIds;
 import dev.plinth.server.observe.Log;
@@ -43,7 +44,7 @@ public final class Consensus implements AutoCloseable {
      * @param isPreVote whether to use pre-votes
      * @param form which release's encoding to use for entries
      * @param requestTimeoutNanos after how long a request fails with a timeout
-     * @param serverVersion the version to announce to other members
+     * @param version the version to announce to other members
      * @param drivesWorkers whether the raft loop runs the workers itself when this member is the
      *     only voter
      * @param waitingBytesMax limit for the proposals that wait to enter the log
@@ -56,7 +57,7 @@ public final class Consensus implements AutoCloseable {
             boolean isPreVote,
             WireForm form,
             long requestTimeoutNanos,
-            String serverVersion,
+            MemberVersion version,
             boolean drivesWorkers,
             long waitingBytesMax,
             long backlogBytesMax,
@@ -258,7 +259,7 @@ public final class Consensus implements AutoCloseable {
         member =
                 new ConsensusMember(
                         new ConsensusMember.Identity(
-                                membership, settings.serverVersion(), parts.storageVersion()),
+                                membership, settings.version(), parts.storageVersion()),
                         new ConsensusMember.Timeouts(
                                 clock,
                                 settings.requestTimeoutNanos(),

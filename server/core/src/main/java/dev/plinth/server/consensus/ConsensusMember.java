@@ -4,6 +4,7 @@ import dev.plinth.mvcc.backend.StorageVersion;
 import dev.plinth.raft.ConfChange;
 import dev.plinth.raft.ProgressStatus;
 import dev.plinth.raft.Status;
+import dev.plinth.server.cluster.MemberVersion;
 import dev.plinth.server.cluster.Membership;
 import dev.plinth.server.error.EtcdError;
 import dev.plinth.server.member.Barrier;
@@ -42,12 +43,12 @@ public final class ConsensusMember implements LocalMember {
      * What the member says about itself.
      *
      * @param membership the cluster's members, including this one
-     * @param serverVersion the version to announce
+     * @param version the version to announce
      * @param storageVersion schema version of the database, null if unknown
      */
     record Identity(
             Membership membership,
-            String serverVersion,
+            MemberVersion version,
             Supplier<@Nullable StorageVersion> storageVersion) {}
 
     /**
@@ -150,7 +151,12 @@ public final class ConsensusMember implements LocalMember {
 
     @Override
     public String serverVersion() {
-        return identity.serverVersion();
+        return identity.version().current().release();
+    }
+
+    @Override
+    public String highestVersion() {
+        return identity.version().highest().release();
     }
 
     @Override

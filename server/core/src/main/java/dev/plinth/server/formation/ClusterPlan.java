@@ -4,6 +4,7 @@ import dev.plinth.raft.Peer;
 import dev.plinth.server.member.ClusterMember;
 import dev.plinth.server.storage.WalMetadata;
 import java.util.List;
+import org.jspecify.annotations.Nullable;
 
 /**
  * What a member without a log will become.
@@ -11,6 +12,16 @@ import java.util.List;
  * @param identity the ids of the member and its cluster
  * @param firstMembers the initial members sorted by id; empty if the member joins a cluster
  * @param existing all members of the cluster that it joins, including itself; otherwise empty
+ * @param clusterVersion the version of the cluster that it joins; null if unknown
  */
 public record ClusterPlan(
-        WalMetadata identity, List<Peer> firstMembers, List<ClusterMember> existing) {}
+        WalMetadata identity,
+        List<Peer> firstMembers,
+        List<ClusterMember> existing,
+        @Nullable String clusterVersion) {
+    /** A plan for a cluster whose version the member learns from the log. */
+    public ClusterPlan(
+            WalMetadata identity, List<Peer> firstMembers, List<ClusterMember> existing) {
+        this(identity, firstMembers, existing, null);
+    }
+}

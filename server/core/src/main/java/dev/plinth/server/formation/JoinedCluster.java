@@ -49,9 +49,9 @@ public final class JoinedCluster {
         NewCluster.requireOwnName(config);
         try {
             ClusterPlan plan = describedPlan(remote);
-            requireCompatible(plan.existing(), plan.identity().memberId(), remote);
+            String version = compatibleVersion(plan.existing(), plan.identity().memberId(), remote);
             requireAllowedLearners(plan.existing());
-            return plan;
+            return new ClusterPlan(plan.identity(), List.of(), plan.existing(), version);
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt();
             throw new StartException("interrupted while asking the other members", e);
@@ -154,15 +154,15 @@ public final class JoinedCluster {
     }
 
     /**
-     * Checks that this member supports the cluster version. Fails if no other member reports one.
+     * Returns the cluster version, which this member must support. Fails if no member reports one.
      * During a downgrade, the joining member must already have the target version, which is one
      * minor version below the cluster's.
      */
-    private void requireCompatible(List<ClusterMember> existing, long own, RemoteCluster remote)
+    private String compatibleVersion(List<ClusterMember> existing, long own, RemoteCluster remote)
             throws StartException, InterruptedException {
         String lowest = OLDEST_CLUSTER;
         String highest = config.compat().clusterVersion();
-        boolean isInRange = false;
+        String agreed = null;
         long timeout = config.raft().requestTimeoutNanos();
         List<MemberVersions> found = new ArrayList<>();
         Boolean isDowngrading = null;
@@ -192,11 +192,13 @@ public final class JoinedCluster {
             if (Versions.compare(minor, lowest) < 0 || Versions.compare(minor, highest) > 0) {
                 throw incompatible();
             }
-            isInRange = true;
+            // A member that is behind may not know the newest version yet.
+            agreed = agreed == null || Versions.compare(minor, agreed) > 0 ? minor : agreed;
         }
-        if (!isInRange) {
+        if (agreed == null) {
             throw incompatible();
         }
+        return agreed;
     }
 
     private static StartException incompatible() {

@@ -3,7 +3,6 @@ package dev.plinth.server.maintenance;
 import dev.plinth.api.etcdserverpb.InternalRaftRequest;
 import dev.plinth.api.membershippb.DowngradeInfoSetRequest;
 import dev.plinth.server.error.EtcdError;
-import dev.plinth.server.member.Barrier;
 import dev.plinth.server.member.LocalMember;
 import dev.plinth.server.member.RefusedException;
 import dev.plinth.server.observe.Log;
@@ -11,7 +10,6 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
-import org.jspecify.annotations.Nullable;
 
 /**
  * Downgrades the cluster by one minor version. It announces the target version, so that the leader
@@ -65,7 +63,8 @@ public final class Downgrades {
      */
     public CompletionStage<String> cancel() {
         CompletableFuture<Void> ended =
-                afterBarrier()
+                proposals
+                        .afterBarrier()
                         .thenCompose(_ ->
                                 member.downgradeTarget() == null
                                         ? refused(EtcdError.NO_DOWNGRADE_IN_PROGRESS)
@@ -104,7 +103,8 @@ public final class Downgrades {
         if (member.clusterVersion() == null) {
             return refused(EtcdError.DOWNGRADE_CLUSTER_VERSION_UNKNOWN);
         }
-        return afterBarrier()
+        return proposals
+                .afterBarrier()
                 .thenCompose(_ -> {
                     String now = member.clusterVersion();
                     if (now == null || !Versions.isOneMinorBelow(target, now)) {
@@ -117,37 +117,9 @@ public final class Downgrades {
     }
 
     private CompletionStage<Void> announce(String target, boolean isEnabled) {
-        CompletableFuture<Void> done = new CompletableFuture<>();
-        proposals.propose(
+        return proposals.executed(
                 InternalRaftRequest.DOWNGRADE_INFO_SET_FIELD_NUMBER,
-                DowngradeInfoSetRequest.newBuilder().setEnabled(isEnabled).setVer(target).build(),
-                refusal -> settle(done, refusal));
-        return done;
-    }
-
-    private CompletionStage<Void> afterBarrier() {
-        CompletableFuture<Void> done = new CompletableFuture<>();
-        member.readBarrier(
-                new Barrier() {
-                    @Override
-                    public void passed() {
-                        done.complete(null);
-                    }
-
-                    @Override
-                    public void failed(RefusedException reason) {
-                        done.completeExceptionally(reason);
-                    }
-                });
-        return done;
-    }
-
-    private static void settle(CompletableFuture<Void> done, @Nullable RefusedException refusal) {
-        if (refusal == null) {
-            done.complete(null);
-        } else {
-            done.completeExceptionally(refusal);
-        }
+                DowngradeInfoSetRequest.newBuilder().setEnabled(isEnabled).setVer(target).build());
     }
 
     private static <T> CompletionStage<T> refused(EtcdError reason) {

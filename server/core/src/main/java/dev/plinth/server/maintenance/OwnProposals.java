@@ -5,9 +5,12 @@ import dev.plinth.api.etcdserverpb.RequestHeader;
 import dev.plinth.server.apply.EntryWriter;
 import dev.plinth.server.auth.Caller;
 import dev.plinth.server.member.ApplyResult;
+import dev.plinth.server.member.Barrier;
 import dev.plinth.server.member.EntryProposal;
 import dev.plinth.server.member.LocalMember;
 import dev.plinth.server.member.RefusedException;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionStage;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
@@ -28,6 +31,40 @@ public final class OwnProposals {
     public void propose(
             int field, MessageLite request, Consumer<@Nullable RefusedException> outcome) {
         propose(field, request, Caller.NOBODY, false, 0, outcome);
+    }
+
+    /** The same as a stage, which fails with a {@link RefusedException}. */
+    CompletionStage<Void> executed(int field, MessageLite request) {
+        CompletableFuture<Void> done = new CompletableFuture<>();
+        propose(
+                field,
+                request,
+                refusal -> {
+                    if (refusal == null) {
+                        done.complete(null);
+                    } else {
+                        done.completeExceptionally(refusal);
+                    }
+                });
+        return done;
+    }
+
+    /** Completes once the member has applied all that is committed now. */
+    CompletionStage<Void> afterBarrier() {
+        CompletableFuture<Void> done = new CompletableFuture<>();
+        member.readBarrier(
+                new Barrier() {
+                    @Override
+                    public void passed() {
+                        done.complete(null);
+                    }
+
+                    @Override
+                    public void failed(RefusedException reason) {
+                        done.completeExceptionally(reason);
+                    }
+                });
+        return done;
     }
 
     /**

@@ -42,6 +42,11 @@ public interface LocalMember {
     /** The version that this member announces, such as {@code 3.7.1}. */
     String serverVersion();
 
+    /** The highest version that this member can run as without a restart. */
+    default String highestVersion() {
+        return serverVersion();
+    }
+
     /** The cluster version, such as {@code 3.7.0}; null until the cluster has agreed on one. */
     @Nullable String clusterVersion();
 

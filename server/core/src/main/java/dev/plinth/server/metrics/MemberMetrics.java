@@ -154,7 +154,7 @@ public final class MemberMetrics {
         return matches;
     }
 
-    public void member(LocalMember member, BooleanSupplier isLeader, String version) {
+    public void member(LocalMember member, BooleanSupplier isLeader) {
         metrics.gauge(
                 "etcd_server_has_leader",
                 "Whether or not a leader exists. 1 is existence, 0 is not.",
@@ -175,11 +175,11 @@ public final class MemberMetrics {
                 "etcd_server_proposals_applied_total",
                 "The total number of consensus proposals applied.",
                 member::appliedIndex);
-        metrics.info(
+        metrics.gauges(
                 "etcd_server_version",
                 "Which version is running. 1 for 'server_version' label with current version.",
                 "server_version",
-                version);
+                () -> Map.of(member.serverVersion(), 1.0));
         metrics.info(
                 "etcd_server_id",
                 "Server or member ID in hexadecimal format. 1 for 'server_id' label with current"

@@ -92,6 +92,10 @@ public final class MemberEndpoints implements PeerRouter.Endpoint {
         if (!member.serverVersion().startsWith("3.5.")) {
             json.append("\",\"storage\":\"").append(storage == null ? "unknown" : storage);
         }
+        // Only Plinth has this field, and etcd ignores it.
+        if (!member.highestVersion().equals(member.serverVersion())) {
+            json.append("\",\"highest\":\"").append(member.highestVersion());
+        }
         return json.append("\"}").toString();
     }
 

@@ -37,8 +37,9 @@ public final class RemoteCluster {
      *
      * @param server its own version
      * @param cluster the cluster version, or {@code not_decided}
+     * @param highest the highest version that it can run as without a restart
      */
-    public record MemberVersions(String server, String cluster) {}
+    public record MemberVersions(String server, String cluster, String highest) {}
 
     private final PeerHttp http;
 
@@ -85,12 +86,20 @@ public final class RemoteCluster {
                 }
                 return new MemberVersions(
                         json.get("etcdserver").getAsString(),
-                        json.get("etcdcluster").getAsString());
+                        json.get("etcdcluster").getAsString(),
+                        json.get(json.has("highest") ? "highest" : "etcdserver").getAsString());
             } catch (JsonParseException | IllegalStateException | UnsupportedOperationException _) {
                 // Invalid response; try the next URL.
             }
         }
         return null;
+    }
+
+    /** The highest version that a member can run as; null if it cannot be reached. */
+    public @Nullable String highestVersion(List<String> urls, long timeoutNanos)
+            throws InterruptedException {
+        MemberVersions versions = versions(urls, timeoutNanos);
+        return versions == null ? null : versions.highest();
     }
 
     /** Whether a downgrade is in progress, according to a member; null if it cannot be reached. */

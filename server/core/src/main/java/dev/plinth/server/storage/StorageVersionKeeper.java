@@ -50,7 +50,9 @@ public final class StorageVersionKeeper {
             return;
         }
         seenClusterVersion = cluster;
-        boolean isWritten = !cluster.startsWith("3.5.") && compat != CompatVersion.V3_5;
+        boolean isWritten =
+                CompatVersion.ofCluster(cluster) != CompatVersion.V3_5
+                        && compat != CompatVersion.V3_5;
         StorageVersion wanted = isWritten ? parse(cluster) : StorageVersion.V3_5;
         if (wanted.equals(current)) {
             return;

@@ -30,6 +30,7 @@ public final class WalFiles {
     private final Clock clock;
     private final DataDir dir;
     private final ServerConfig config;
+    private final WireForm form;
     private final WalOptions defaults;
     private final WalObserver observer;
     private final Log log;
@@ -39,6 +40,7 @@ public final class WalFiles {
             Clock clock,
             DataDir dir,
             ServerConfig config,
+            WireForm form,
             WalOptions defaults,
             WalObserver observer,
             Log log) {
@@ -46,6 +48,7 @@ public final class WalFiles {
         this.clock = clock;
         this.dir = dir;
         this.config = config;
+        this.form = form;
         this.defaults = defaults;
         this.observer = observer;
         this.log = log;
@@ -81,7 +84,7 @@ public final class WalFiles {
                     creation.create(disk, clock, dir.wal(), metadata.encode(), options());
             tellWritePath(wal);
             return new FoundLog(
-                    new WalEntryLog(wal, form(config.compat())),
+                    new WalEntryLog(wal, form),
                     metadata,
                     0,
                     0,
@@ -180,7 +183,7 @@ public final class WalFiles {
                         .map(s -> new HardState(s.term(), s.vote(), s.commit()))
                         .orElse(HardState.EMPTY);
         return new FoundLog(
-                new WalEntryLog(wal, form(config.compat())),
+                new WalEntryLog(wal, form),
                 WalMetadata.decode(wal.metadata()),
                 from.index(),
                 from.term(),

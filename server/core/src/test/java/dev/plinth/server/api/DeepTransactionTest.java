@@ -89,7 +89,7 @@ final class DeepTransactionTest {
                         new Applier.State(
                                 around.store,
                                 new AlarmStore(around.backend),
-                                new AuthApplier(around.context.state().auth(), true),
+                                new AuthApplier(around.context.state().auth(), () -> true),
                                 null,
                                 new V2Data("write-only", QuietLog.create()),
                                 () -> 0),

@@ -36,6 +36,7 @@ import dev.plinth.server.call.ServiceLimits;
 import dev.plinth.server.call.SlowCalls;
 import dev.plinth.server.call.StoreMemory;
 import dev.plinth.server.maintenance.Downgrades;
+import dev.plinth.server.maintenance.Upgrades;
 import dev.plinth.server.member.LeaseCalls;
 import dev.plinth.server.member.RefusedException;
 import dev.plinth.server.observe.Metrics;
@@ -99,7 +100,7 @@ final class ServiceSurroundings implements AutoCloseable {
         AuthStore auth =
                 new AuthStore(
                         backend, new SimpleTokens(Long.MAX_VALUE, () -> 0, random), passwords);
-        users = new AuthApplier(auth, true);
+        users = new AuthApplier(auth, () -> true);
         MemberState state =
                 new MemberState(
                         member,
@@ -113,7 +114,11 @@ final class ServiceSurroundings implements AutoCloseable {
         context =
                 new ServiceContext(
                         state,
-                        new ClusterActions(null, new EndlessLeases(), new Downgrades(member, null)),
+                        new ClusterActions(
+                                null,
+                                new EndlessLeases(),
+                                new Downgrades(member, null),
+                                new Upgrades(member, _ -> null, Runnable::run, null)),
                         new CallThreads(
                                 threads, threads, new Semaphore(1), threads, threads, timer),
                         ServiceLimits.DEFAULT,

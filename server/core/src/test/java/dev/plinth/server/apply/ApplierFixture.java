@@ -56,7 +56,7 @@ final class ApplierFixture implements ClusterState, AutoCloseable {
                         new Applier.State(
                                 store,
                                 new AlarmStore(backend),
-                                new AuthApplier(auth, true),
+                                new AuthApplier(auth, () -> true),
                                 this,
                                 new V2Data("write-only", QuietLog.create()),
                                 () -> 0),

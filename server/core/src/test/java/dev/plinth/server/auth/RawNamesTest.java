@@ -60,7 +60,7 @@ final class RawNamesTest {
 
     private AuthApplier applier() {
         Passwords passwords = new Passwords(4, new SecureRandom(), Runnable::run);
-        return new AuthApplier(new AuthStore(backend, new NoTokens(), passwords), true);
+        return new AuthApplier(new AuthStore(backend, new NoTokens(), passwords), () -> true);
     }
 
     private static MessageLite apply(AuthApplier applier, int field, String hex) throws Exception {

@@ -260,6 +260,7 @@ public final class WholeMember {
                 engine.lessor(),
                 engine.alarms(),
                 engine.membership(),
+                engine.version(),
                 new FoundLog(
                         log,
                         found.metadata(),

@@ -12,7 +12,9 @@ import dev.plinth.raft.Snapshot;
 import dev.plinth.raft.WireForm;
 import dev.plinth.server.cluster.MemberIds;
 import dev.plinth.server.cluster.MemberJson;
+import dev.plinth.server.cluster.MemberVersion;
 import dev.plinth.server.cluster.Membership;
+import dev.plinth.server.config.CompatVersion;
 import dev.plinth.server.error.EtcdError;
 import dev.plinth.server.member.ApplyResult;
 import dev.plinth.server.member.ClusterMember;
@@ -179,7 +181,7 @@ final class OneMember implements AutoCloseable {
                                     true,
                                     WireForm.V3_7,
                                     TIMEOUT_NANOS,
-                                    "3.7.1",
+                                    MemberVersion.fixed(CompatVersion.V3_7),
                                     drivesWorkers,
                                     WAITING_BYTES,
                                     BACKLOG_BYTES,

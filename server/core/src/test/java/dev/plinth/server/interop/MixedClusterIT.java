@@ -30,6 +30,7 @@ class MixedClusterIT {
     private static final Duration STEP_LIMIT = Duration.ofSeconds(30);
     private static final long RETRY_NANOS = 200_000_000L;
     private static final List<String> AS_35 = List.of("--compat-version=3.5");
+    private static final List<String> AS_37 = List.of("--compat-version=3.7");
 
     /** Low, so that the log is soon truncated and new members need a snapshot. */
     private static final List<String> ETCD_FLAGS = List.of("--snapshot-count=50");
@@ -54,7 +55,9 @@ class MixedClusterIT {
         startThreeOfEtcd();
         try (SteadyWriter writer = new SteadyWriter(members)) {
             for (int i = 1; i <= 3; i++) {
-                replaceFirstBy(plinth(), AS_35, writer);
+                // With or without the flag, a member runs as 3.5 here.
+                replaceFirstBy(plinth(), i == 1 ? AS_35 : List.of(), writer);
+                assertThat(members.getLast().status().getVersion()).startsWith("3.5.");
             }
             assertThat(clusterVersion()).isEqualTo("3.5.0");
             for (int i = 1; i <= 3; i++) {
@@ -70,13 +73,13 @@ class MixedClusterIT {
         ClusterNode.assertSameHash(members);
     }
 
-    /** Going back is possible while one etcd member keeps the cluster version at 3.5. */
+    /** If members are told to run as 3.7, only an etcd member keeps the cluster at 3.5. */
     @Test
     void migrationIsReversibleUntilTheLastEtcdMemberLeaves() throws Exception {
         startThreeOfEtcd();
         try (SteadyWriter writer = new SteadyWriter(members)) {
-            replaceFirstBy(plinth(), List.of(), writer);
-            replaceFirstBy(plinth(), List.of(), writer);
+            replaceFirstBy(plinth(), AS_37, writer);
+            replaceFirstBy(plinth(), AS_37, writer);
             assertThat(clusterVersion()).isEqualTo("3.5.0");
             ClusterNode lastOfEtcd = members.removeFirst();
             members.addLast(lastOfEtcd);
@@ -84,8 +87,8 @@ class MixedClusterIT {
             ClusterNode lastOfPlinth = members.removeFirst();
             members.addLast(lastOfPlinth);
             assertThat(clusterVersion()).isEqualTo("3.5.0");
-            replaceFirstBy(plinth(), List.of(), writer);
-            replaceFirstBy(plinth(), List.of(), writer);
+            replaceFirstBy(plinth(), AS_37, writer);
+            replaceFirstBy(plinth(), AS_37, writer);
             members.getFirst().process().awaitLine("updated cluster version");
             assertNothingLost(writer);
         }

@@ -82,6 +82,7 @@ public final class CtlTool {
                 new MemberCommands(context).command().inGroup(CLUSTER),
                 new SnapshotCommand(context).command().inGroup(CLUSTER),
                 maintenance.downgrade().inGroup(CLUSTER),
+                maintenance.upgrade().inGroup(CLUSTER),
                 new LockCommand(context).command().inGroup(CONCURRENCY),
                 new ElectCommand(context).command().inGroup(CONCURRENCY),
                 new AuthCommand(context).command().inGroup(AUTHENTICATION),

@@ -10,6 +10,7 @@ import dev.plinth.api.etcdserverpb.MoveLeaderRequest;
 import dev.plinth.api.etcdserverpb.StatusRequest;
 import dev.plinth.api.etcdserverpb.StatusResponse;
 import dev.plinth.server.config.GoDuration;
+import dev.plinth.server.maintenance.Upgrades;
 import dev.plinth.tools.cli.Command;
 import dev.plinth.tools.cli.CommandFailure;
 import dev.plinth.tools.cli.GoNumbers;
@@ -23,7 +24,10 @@ import java.util.List;
 import java.util.Locale;
 import java.util.concurrent.TimeUnit;
 
-/** The commands {@code alarm}, {@code defrag}, {@code move-leader} and {@code downgrade}. */
+/**
+ * The commands {@code alarm}, {@code defrag}, {@code move-leader}, {@code upgrade} and {@code
+ * downgrade}.
+ */
 final class MaintenanceCommands {
     private final CtlContext context;
 
@@ -179,6 +183,43 @@ final class MaintenanceCommands {
                                 request,
                                 session.deadline()));
         return true;
+    }
+
+    // ---------------------------------------------------------------- upgrade
+
+    Command upgrade() {
+        return new Command(
+                        "upgrade <TARGET_VERSION>",
+                        "Raises the cluster's version, such as to 3.7. An older etcd then refuses"
+                                + " the data")
+                .does(this::runUpgrade);
+    }
+
+    private void runUpgrade(ParsedFlags flags) throws ToolFailure {
+        DowngradeRequest request =
+                DowngradeRequest.newBuilder()
+                        .setActionValue(Upgrades.ACTION)
+                        .setVersion(target(flags))
+                        .build();
+        String minor = request.getVersion().replaceFirst("v?(\\d+\\.\\d+).*", "$1");
+        context.connected(
+                flags,
+                session -> {
+                    try {
+                        session.printer()
+                                .upgrade(
+                                        minor,
+                                        session.call(
+                                                MaintenanceGrpc.getDowngradeMethod(), request));
+                    } catch (CallFailure e) {
+                        if (e.text().contains("etcdserver: unknown method")) {
+                            throw ToolFailure.error(
+                                    "this endpoint is etcd or an older Plinth, which has no upgrade"
+                                            + " command; replace that member first");
+                        }
+                        throw e;
+                    }
+                });
     }
 
     // ---------------------------------------------------------------- downgrade

@@ -169,6 +169,11 @@ public abstract class Printer {
         message(response);
     }
 
+    /** The end of an upgrade to {@code target}. The response has the version from before. */
+    public void upgrade(String target, DowngradeResponse response) throws ToolFailure {
+        message(response);
+    }
+
     /** Whether authentication is on. */
     public void authStatus(AuthStatusResponse response) throws ToolFailure {
         message(response);

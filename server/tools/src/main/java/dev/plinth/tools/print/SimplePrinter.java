@@ -275,6 +275,14 @@ final class SimplePrinter extends Printer {
         console.println("Downgrade " + step + " success, cluster version " + response.getVersion());
     }
 
+    @Override
+    public void upgrade(String target, DowngradeResponse response) {
+        console.println(
+                response.getVersion().equals(target)
+                        ? "Cluster version is already " + target
+                        : "Cluster version raised from " + response.getVersion() + " to " + target);
+    }
+
     // ---------------------------------------------------------------- users and roles
 
     @Override
