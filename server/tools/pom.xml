@@ -37,6 +37,11 @@
       <artifactId>gson</artifactId>
     </dependency>
     <dependency>
+      <groupId>io.kubernetes</groupId>
+      <artifactId>client-java-proto</artifactId>
+      <scope>runtime</scope>
+    </dependency>
+    <dependency>
       <groupId>dev.plinth</groupId>
       <artifactId>plinth-server-core</artifactId>
       <version>${project.version}</version>
@@ -94,6 +99,18 @@
               <includeArtifactIds>plinth-client,plinth-report,HdrHistogram</includeArtifactIds>
               <outputDirectory>${dist}/lib/tools</outputDirectory>
               <overWriteSnapshots>true</overWriteSnapshots>
+            </configuration>
+          </execution>
+          <!-- Kubernetes' types are on no class path. KubernetesTypes loads them when it needs them. -->
+          <execution>
+            <id>dist-kubernetes</id>
+            <phase>package</phase>
+            <goals>
+              <goal>copy-dependencies</goal>
+            </goals>
+            <configuration>
+              <includeArtifactIds>client-java-proto</includeArtifactIds>
+              <outputDirectory>${dist}/lib/kubernetes</outputDirectory>
             </configuration>
           </execution>
         </executions>

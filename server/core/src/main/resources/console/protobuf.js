@@ -1,4 +1,4 @@
-// Protobuf messages of unknown type, as `plinth ctl get --decode k8s` shows them: fields by their numbers.
+// Protobuf messages of unknown type, as `plinth ctl get --decode k8s` shows unknown kinds: fields by their numbers.
 
 const DEPTH_MAX = 64;
 

@@ -6,8 +6,12 @@ import com.google.gson.JsonArray;
 import com.google.gson.JsonElement;
 import com.google.gson.JsonObject;
 import com.google.protobuf.ByteString;
+import com.google.protobuf.Descriptors.Descriptor;
+import com.google.protobuf.DynamicMessage;
+import com.google.protobuf.InvalidProtocolBufferException;
+import com.google.protobuf.Message;
 import java.nio.charset.StandardCharsets;
-import java.time.Instant;
+import java.time.format.DateTimeFormatter;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 
@@ -21,9 +25,10 @@ import org.jspecify.annotations.Nullable;
  * {…                       JSON, returned unchanged
  * </pre>
  *
- * <p>The numbers after the names are protobuf's field numbers; {@code raw} contains the object. We
- * know the object's type, and its metadata, which is field 1 in all kinds. We show the other fields
- * by their numbers.
+ * <p>The numbers after the names are protobuf's field numbers; {@code raw} contains the object.
+ * Built-in kinds get their field names from {@link KubernetesTypes}. Of other kinds and of damaged
+ * objects, we know the type and the metadata, which is field 1, and show the other fields by their
+ * numbers.
  */
 public final class KubernetesValue {
     private static final ByteString PROTOBUF = ByteString.copyFrom(new byte[] {'k', '8', 's', 0});
@@ -38,9 +43,6 @@ public final class KubernetesValue {
 
     /** Field of the object. */
     private static final int METADATA = 1;
-
-    /** Larger times come from damaged values, and {@link Instant} does not accept all of them. */
-    private static final long SECONDS_MAX = 1L << 40;
 
     private static final Gson GSON =
             new GsonBuilder().setPrettyPrinting().disableHtmlEscaping().serializeNulls().create();
@@ -122,10 +124,16 @@ public final class KubernetesValue {
 
     private static JsonObject object(ByteString envelope) throws UndecodableException {
         ProtoTree type = ProtoTree.require(ProtoTree.bytesOf(envelope, TYPE), "type of the object");
-        ProtoTree object = ProtoTree.require(ProtoTree.bytesOf(envelope, RAW), "object");
+        ByteString raw = ProtoTree.bytesOf(envelope, RAW);
         JsonObject json = new JsonObject();
         addText(json, "apiVersion", type.text(1));
         addText(json, "kind", type.text(2));
+        Message builtIn = builtIn(type.text(1), type.text(2), raw);
+        if (builtIn != null) {
+            KubernetesJson.addFields(builtIn, json);
+            return json;
+        }
+        ProtoTree object = ProtoTree.require(raw, "object");
         ProtoTree metadata = object.message(METADATA);
         // Every stored object has a name. Without one, the field is not what we think it is.
         if (metadata != null && !metadata.text(1).isEmpty()) {
@@ -133,6 +141,16 @@ public final class KubernetesValue {
         }
         json.add("fields", object.json());
         return json;
+    }
+
+    /** Null if the kind is unknown, or if the object does not fit its schema. */
+    private static @Nullable Message builtIn(String apiVersion, String kind, ByteString raw) {
+        Descriptor schema = KubernetesTypes.find(apiVersion, kind);
+        try {
+            return schema == null ? null : DynamicMessage.parseFrom(schema, raw);
+        } catch (InvalidProtocolBufferException _) {
+            return null;
+        }
     }
 
     /** Uses the field numbers of Kubernetes' {@code ObjectMeta}. */
@@ -156,12 +174,9 @@ public final class KubernetesValue {
     }
 
     private static String time(@Nullable ProtoTree time) {
-        if (time == null) {
-            return "";
-        }
-        long seconds = time.number(1);
-        boolean isSane = seconds > -SECONDS_MAX && seconds < SECONDS_MAX;
-        return isSane ? Instant.ofEpochSecond(seconds).toString() : Long.toString(seconds);
+        return time == null
+                ? ""
+                : KubernetesJson.time(time.number(1), 0, DateTimeFormatter.ISO_INSTANT);
     }
 
     private static void addMap(JsonObject json, String name, List<Object> entries) {

@@ -1,4 +1,4 @@
-/** Decodes values that Kubernetes stores into readable text, without its schemas. */
+/** Decodes values that Kubernetes stores into readable text. */
 @NullMarked
 package dev.plinth.tools.decode;
 

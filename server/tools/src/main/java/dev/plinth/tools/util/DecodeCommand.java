@@ -26,9 +26,9 @@ final class DecodeCommand {
         return new Command("decode", "Prints a value that Kubernetes has stored in readable form")
                 .describe(
                         """
-                        Reads a value that is stored below /registry and prints it as JSON. For objects in protobuf it
-                        prints the type, the metadata, and the other fields by number. For encrypted values it prints
-                        only the provider and the key's name.
+                        Reads a value that is stored below /registry and prints it as JSON. Built-in kinds have their field
+                        names; other objects in protobuf have their metadata, and fields by number. For encrypted values
+                        it prints only the provider and the key's name.
 
                         $ etcdctl get --print-value-only /registry/namespaces/default | etcdutl decode\
                         """)

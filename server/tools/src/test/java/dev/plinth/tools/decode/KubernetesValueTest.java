@@ -7,11 +7,15 @@ import com.google.gson.JsonObject;
 import com.google.gson.JsonParser;
 import com.google.protobuf.ByteString;
 import com.google.protobuf.CodedOutputStream;
+import com.google.protobuf.DynamicMessage;
+import com.google.protobuf.Message;
+import com.google.protobuf.TextFormat;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.util.Arrays;
 import java.util.HexFormat;
+import java.util.Objects;
 import java.util.Random;
 import org.junit.jupiter.api.Test;
 
@@ -59,10 +63,15 @@ class KubernetesValueTest {
                     out.writeString(3, "x");
                     out.writeString(3, "y");
                 });
+        return stored("v1", "Pod", object);
+    }
+
+    private static byte[] stored(String apiVersion, String kind, ByteString object)
+            throws IOException {
         ByteString type =
                 message(out -> {
-                    out.writeString(1, "v1");
-                    out.writeString(2, "Pod");
+                    out.writeString(1, apiVersion);
+                    out.writeString(2, kind);
                 });
         ByteString envelope =
                 message(out -> {
@@ -84,8 +93,63 @@ class KubernetesValueTest {
                 .isEqualTo("-9223372036854775808");
     }
 
+    /** Encodes an object that is given in protobuf's text format. */
+    private static ByteString encoded(String apiVersion, String kind, String text)
+            throws IOException {
+        Message.Builder object =
+                DynamicMessage.newBuilder(
+                        Objects.requireNonNull(KubernetesTypes.find(apiVersion, kind)));
+        TextFormat.merge(text, object);
+        return object.build().toByteString();
+    }
+
+    private static byte[] deployment() throws IOException {
+        String text =
+                """
+                metadata { name: "web" selfLink: "" creationTimestamp { seconds: 60 }
+                  labels { key: "empty" value: "" } managedFields { fieldsV1 { Raw: '{"f:spec":{}}' } } }
+                spec { replicas: 0 template { metadata { creationTimestamp {} } spec {
+                  volumes { name: "v" volumeSource { configMap { localObjectReference { name: "c" } } } }
+                  containers { resources { limits { key: "cpu" value { string: "500m" } } }
+                    livenessProbe { handler { httpGet { port { type: 1 strVal: "http" } } } }
+                    readinessProbe { handler { tcpSocket { port { type: 0 intVal: 80 } } } } } } } }
+                """;
+        return stored("apps/v1", "Deployment", encoded("apps/v1", "Deployment", text));
+    }
+
     @Test
-    void showsTypeMetadataAndFieldsByNumber() throws Exception {
+    void showsBuiltInKindsAsTheApiServerDoes() throws Exception {
+        assertThat(KubernetesValue.json(deployment()))
+                .isEqualToIgnoringWhitespace(
+                        """
+                        {"apiVersion": "apps/v1", "kind": "Deployment",
+                         "metadata": {"name": "web", "creationTimestamp": "1970-01-01T00:01:00Z",
+                           "labels": {"empty": ""}, "managedFields": [{"fieldsV1": {"f:spec": {}}}]},
+                         "spec": {"replicas": 0, "template": {"metadata": {}, "spec": {
+                           "volumes": [{"name": "v", "configMap": {"name": "c"}}],
+                           "containers": [{"resources": {"limits": {"cpu": "500m"}},
+                             "livenessProbe": {"httpGet": {"port": "http"}},
+                             "readinessProbe": {"tcpSocket": {"port": 80}}}]}}}}
+                        """);
+    }
+
+    @Test
+    void showsFieldsThatAreNewerThanTheSchemaByNumber() throws Exception {
+        String group = "coordination.k8s.io/v1";
+        ByteString lease =
+                encoded(group, "Lease", "spec { renewTime { seconds: 1 nanos: 5000 } }")
+                        .concat(message(out -> out.writeString(99, "new")));
+
+        JsonObject json = parsed(stored(group, "Lease", lease));
+
+        assertThat(json.get("spec")).hasToString("{\"renewTime\":\"1970-01-01T00:00:01.000005Z\"}");
+        assertThat(json.get("99").getAsString()).isEqualTo("new");
+        assertThat(parsed(stored("apps.openshift.io/v1", "Deployment", lease)).keySet())
+                .containsExactly("apiVersion", "kind", "fields");
+    }
+
+    @Test
+    void showsAnObjectThatDoesNotFitItsSchemaByNumbers() throws Exception {
         JsonObject pod = parsed(pod());
 
         assertThat(pod.get("apiVersion").getAsString()).isEqualTo("v1");
@@ -160,13 +224,15 @@ class KubernetesValueTest {
     void damagedValuesGiveATypedErrorOrJson() throws Exception {
         Random random = new Random(SEED);
         byte[] cbor = HexFormat.of().parseHex("d9d9f7a26161016162845f41004101fff93e00f6");
+        byte[][] values = {pod(), deployment(), cbor};
         for (int i = 0; i < DAMAGED; i++) {
-            byte[] value = (i % 2 == 0 ? pod() : cbor).clone();
+            byte[] value = values[i % values.length].clone();
             int changes = 1 + random.nextInt(3);
             for (int change = 0; change < changes; change++) {
                 value[random.nextInt(value.length)] = (byte) random.nextInt();
             }
-            byte[] cut = Arrays.copyOf(value, 1 + random.nextInt(value.length));
+            byte[] cut =
+                    i % 20 == 0 ? value : Arrays.copyOf(value, 1 + random.nextInt(value.length));
             try {
                 assertThat(KubernetesValue.json(cut)).isNotEmpty();
             } catch (UndecodableException e) {

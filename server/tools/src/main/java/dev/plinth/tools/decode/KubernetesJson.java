@@ -1,0 +1,159 @@
+package dev.plinth.tools.decode;
+
+import com.google.gson.JsonArray;
+import com.google.gson.JsonElement;
+import com.google.gson.JsonNull;
+import com.google.gson.JsonObject;
+import com.google.gson.JsonParseException;
+import com.google.gson.JsonParser;
+import com.google.gson.JsonPrimitive;
+import com.google.protobuf.ByteString;
+import com.google.protobuf.Descriptors.FieldDescriptor;
+import com.google.protobuf.Message;
+import dev.plinth.server.config.GoDuration;
+import java.time.Instant;
+import java.time.ZoneOffset;
+import java.time.format.DateTimeFormatter;
+import java.util.Base64;
+import java.util.List;
+import java.util.Locale;
+import java.util.Map;
+import java.util.Set;
+
+/**
+ * Writes a Kubernetes object as the API server writes it in JSON. That differs from protobuf's own
+ * JSON: some types are a single value, and some fields are merged into their parents.
+ *
+ * <p>Kubernetes stores most fields even if nobody has set them, and the schema does not say which.
+ * We omit empty strings and times. A 0 or false may have a meaning, so they stay. Fields that are
+ * newer than the schema appear under their numbers.
+ */
+final class KubernetesJson {
+    /** Fields whose own fields belong to the parent. */
+    private static final Set<String> MERGED =
+            Set.of(
+                    "deviceConfiguration",
+                    "ephemeralContainerCommon",
+                    "handler",
+                    "ingressRuleValue",
+                    "localObjectReference",
+                    "persistentVolumeSource",
+                    "rule",
+                    "ruleWithOperations",
+                    "volumeSource");
+
+    /** The names that differ between protobuf and JSON. */
+    private static final Map<String, String> RENAMED =
+            Map.of("Webhooks", "webhooks", "Expression", "expression", "Name", "name");
+
+    /** A claim with an empty class gets no default class, unlike one without the field. */
+    private static final String KEPT_IF_EMPTY = "storageClassName";
+
+    /** Larger times come from damaged values, and {@link Instant} does not accept all of them. */
+    private static final long SECONDS_MAX = 1L << 40;
+
+    private static final DateTimeFormatter MICROSECONDS =
+            DateTimeFormatter.ofPattern("uuuu-MM-dd'T'HH:mm:ss.SSSSSSX", Locale.ROOT)
+                    .withZone(ZoneOffset.UTC);
+
+    private KubernetesJson() {}
+
+    /** Adds the message's fields to the object. */
+    static void addFields(Message message, JsonObject json) {
+        message.getAllFields()
+                .forEach((field, stored) -> {
+                    String name = RENAMED.getOrDefault(field.getName(), field.getName());
+                    if (stored instanceof Message part && MERGED.contains(name)) {
+                        addFields(part, json);
+                        return;
+                    }
+                    JsonElement value = field.isMapField() ? map((List<?>) stored) : value(stored);
+                    if (!isUnset(name, stored) && !value.isJsonNull()) {
+                        json.add(name, value);
+                    }
+                });
+        ProtoTree unknown = ProtoTree.parse(message.getUnknownFields().toByteString());
+        if (unknown != null) {
+            unknown.json().asMap().forEach(json::add);
+        }
+    }
+
+    private static boolean isUnset(String name, Object stored) {
+        return (stored.equals("") && !name.equals(KEPT_IF_EMPTY))
+                || (stored.equals(0L) && name.equals("generation"));
+    }
+
+    private static JsonObject map(List<?> entries) {
+        JsonObject json = new JsonObject();
+        for (Object each : entries) {
+            Message entry = (Message) each;
+            json.add(String.valueOf(field(entry, 1)), value(field(entry, 2)));
+        }
+        return json;
+    }
+
+    private static JsonElement value(Object stored) {
+        return switch (stored) {
+            case Message message -> message(message);
+            case List<?> list -> {
+                JsonArray json = new JsonArray();
+                list.forEach(each -> json.add(value(each)));
+                yield json;
+            }
+            case ByteString bytes ->
+                    new JsonPrimitive(Base64.getEncoder().encodeToString(bytes.toByteArray()));
+            case Boolean flag -> new JsonPrimitive(flag);
+            case Integer number -> new JsonPrimitive(number);
+            case Long number -> new JsonPrimitive(number);
+            // JSON has no NaN and no infinity.
+            case Double number when Double.isFinite(number) -> new JsonPrimitive(number);
+            default -> new JsonPrimitive(stored.toString());
+        };
+    }
+
+    private static JsonElement message(Message message) {
+        return switch (message.getDescriptorForType().getName()) {
+            case "Quantity", "ExtraValue", "Verbs" -> value(field(message, 1));
+            case "IntOrString" -> value(field(message, field(message, 1).equals(0L) ? 2 : 3));
+            case "Duration" -> new JsonPrimitive(GoDuration.format((Long) field(message, 1)));
+            case "Time" -> time(message, DateTimeFormatter.ISO_INSTANT, 0);
+            case "MicroTime" -> time(message, MICROSECONDS, (Integer) field(message, 2));
+            case "FieldsV1", "RawExtension", "JSON" -> embedded((ByteString) field(message, 1));
+            default -> {
+                JsonObject json = new JsonObject();
+                addFields(message, json);
+                yield json;
+            }
+        };
+    }
+
+    private static JsonElement time(Message time, DateTimeFormatter format, int nanos) {
+        if (time.getAllFields().isEmpty()) {
+            return JsonNull.INSTANCE;
+        }
+        return new JsonPrimitive(time((Long) field(time, 1), nanos, format));
+    }
+
+    /** A time that is not on any calendar stays a number. */
+    static String time(long seconds, int nanos, DateTimeFormatter format) {
+        return seconds > -SECONDS_MAX && seconds < SECONDS_MAX
+                ? format.format(Instant.ofEpochSecond(seconds, nanos))
+                : Long.toString(seconds);
+    }
+
+    /** Bytes that are usually JSON themselves. */
+    private static JsonElement embedded(ByteString bytes) {
+        try {
+            return bytes.isValidUtf8()
+                    ? JsonParser.parseString(bytes.toStringUtf8())
+                    : value(bytes);
+        } catch (JsonParseException _) {
+            return value(bytes);
+        }
+    }
+
+    private static Object field(Message message, int number) {
+        FieldDescriptor field = message.getDescriptorForType().findFieldByNumber(number);
+        return message.getField(field);
+    }
+}

@@ -1,0 +1,76 @@
+package dev.plinth.tools.decode;
+
+import com.google.protobuf.Descriptors.Descriptor;
+import com.google.protobuf.Descriptors.FileDescriptor;
+import java.io.IOException;
+import java.net.URISyntaxException;
+import java.net.URL;
+import java.net.URLClassLoader;
+import java.nio.file.DirectoryStream;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.regex.Matcher;
+import java.util.regex.Pattern;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * The protobuf schemas of Kubernetes' built-in kinds, from Kubernetes' Java client. That library
+ * has 13 MB and would slow the start of every command. So it is in {@code lib/kubernetes}, outside
+ * the class path, and the first call loads it.
+ */
+final class KubernetesTypes {
+    private static final Pattern API_VERSION =
+            Pattern.compile("(?:([a-z]+)(?:[a-z.]*\\.k8s\\.io)?/)?v([0-9][a-z0-9]*)");
+    private static final ClassLoader LIBRARY = library();
+
+    private KubernetesTypes() {}
+
+    /** The schema of a kind, such as Deployment in apps/v1; null if the library has none. */
+    static @Nullable Descriptor find(String apiVersion, String kind) {
+        Matcher parts = API_VERSION.matcher(apiVersion);
+        if (!parts.matches()) {
+            return null;
+        }
+        // Each group and version has a class, such as V1 or V1beta1Apps.
+        String name = "io.kubernetes.client.proto.V" + parts.group(2) + title(parts.group(1));
+        try {
+            Object file =
+                    Class.forName(name, true, LIBRARY).getMethod("getDescriptor").invoke(null);
+            return file instanceof FileDescriptor known ? known.findMessageTypeByName(kind) : null;
+        } catch (ClassNotFoundException _) {
+            return null;
+        } catch (ReflectiveOperationException e) {
+            throw new LinkageError(name + " is not a class that protoc generated", e);
+        }
+    }
+
+    private static String title(@Nullable String group) {
+        if (group == null) {
+            return "";
+        }
+        return group.equals("internal")
+                ? "Apiserverinternal"
+                : Character.toUpperCase(group.charAt(0)) + group.substring(1);
+    }
+
+    private static ClassLoader library() {
+        List<URL> jars = new ArrayList<>();
+        try {
+            URL own = KubernetesTypes.class.getProtectionDomain().getCodeSource().getLocation();
+            Path folder = Path.of(own.toURI()).resolveSibling("../kubernetes").normalize();
+            // Tests have no such folder, and find the library on their class path.
+            if (Files.isDirectory(folder)) {
+                try (DirectoryStream<Path> files = Files.newDirectoryStream(folder, "*.jar")) {
+                    for (Path jar : files) {
+                        jars.add(jar.toUri().toURL());
+                    }
+                }
+            }
+        } catch (IOException | URISyntaxException e) {
+            throw new IllegalStateException("cannot read lib/kubernetes: " + e.getMessage(), e);
+        }
+        return new URLClassLoader(jars.toArray(URL[]::new), KubernetesTypes.class.getClassLoader());
+    }
+}
