@@ -1,5 +1,6 @@
 package dev.plinth.lab.compare;
 
+import dev.plinth.lab.conditions.Conditions;
 import dev.plinth.lab.load.Workload;
 import dev.plinth.tools.cli.Command;
 import dev.plinth.tools.cli.CommandFailure;
@@ -24,6 +25,7 @@ import org.jspecify.annotations.Nullable;
  * them in turn, round by round.
  */
 final class CompareCommand extends PeerMeasurement {
+    private final Conditions conditions;
     private final Contest contest;
     private final List<Workload> workloads;
     private final List<Integer> clients;
@@ -31,37 +33,33 @@ final class CompareCommand extends PeerMeasurement {
     private final int rounds;
     private final int seconds;
     private final int warmUp;
-    private final int valueSize;
+    private final List<Integer> valueSizes;
     private final int keySpace;
     private final int members;
     private final boolean isFresh;
     private final boolean isCold;
     private final int coldCalls;
     private final @Nullable Path html;
-    private final @Nullable Path record;
-    private final @Nullable Path against;
+    private final RatioFiles ratioFiles;
 
     private CompareCommand(Console console, ParsedFlags flags) throws CommandFailure {
         super(console);
-        contest = new Contest(flags);
+        conditions = Conditions.of(flags);
+        contest = new Contest(flags, conditions);
         workloads = flags.choices("workload", Workload.values(), Workload::name);
         clients = flags.counts("clients", 1, Integer.MAX_VALUE);
         connections = flags.count("conns", 1);
         rounds = flags.count("rounds", 1);
         seconds = flags.count("seconds", 1);
         warmUp = flags.count("warm-up", 0);
-        valueSize = flags.count("val-size", 0);
+        valueSizes = flags.counts("val-size", 0, Integer.MAX_VALUE);
         keySpace = flags.count("key-space-size", 1);
         members = flags.count("members", 1);
         isFresh = flags.isOn("fresh");
         isCold = flags.isOn("cold");
         coldCalls = flags.count("cold-calls", 1);
         html = flags.path("html");
-        record = flags.path("record");
-        against = flags.path("against");
-        if (against != null && !Files.isReadable(against)) {
-            throw new CommandFailure("--against: cannot read " + against);
-        }
+        ratioFiles = new RatioFiles(flags);
     }
 
     static Command command(Console console) {
@@ -76,7 +74,8 @@ final class CompareCommand extends PeerMeasurement {
 
                                 Example, one client and 64 clients against the real etcd:
                                   plinth bench compare --peer etcd=/usr/bin/etcd --peer 'plinth=./plinth server' --clients 1,64
-                                For clusters of three and an HTML report, add: --members 3 --html report.html\
+                                For clusters of three and an HTML report, add: --members 3 --html report.html
+                                For small containers with TLS, add: --tls --val-size 4096 --cpu-limit 0.5\
                                 """)
                         .flags(
                                 Contest.PEER.required(),
@@ -93,7 +92,7 @@ final class CompareCommand extends PeerMeasurement {
                                         "warm-up",
                                         100_000,
                                         "Calls before the first round of each kind, by at least 64 clients"),
-                                Flag.count("val-size", 256, "Bytes of a value"),
+                                Flag.counts("val-size", "256", "Sizes of a value, in bytes"),
                                 Flag.count("key-space-size", 10_000, "Number of keys"),
                                 Flag.count(
                                         "members",
@@ -104,21 +103,15 @@ final class CompareCommand extends PeerMeasurement {
                                         "For each round, start only the measured server, without data"),
                                 Flag.bool(
                                         "cold",
-                                        "Measure servers that have just started: the first request of each kind, and"
+                                        "Measure servers that have just started: the first request of each kind (not with --tls), and"
                                                 + " then the first calls of each workload. Each round has a new server"
                                                 + " and no warm-up"),
                                 Flag.count(
                                         "cold-calls", 20_000, "First calls that --cold measures"),
                                 Flag.text("html", "", "Also write the tables to this HTML file"),
-                                Flag.text(
-                                        "record",
-                                        "",
-                                        "Also write the ratio of the last peer to the first one to this file"),
-                                Flag.text(
-                                        "against",
-                                        "",
-                                        "File with the ratios of an earlier comparison, written by --record. Lists"
-                                                + " what is worse now by more than a quarter, and then exits with 1"));
+                                RatioFiles.RECORD,
+                                RatioFiles.AGAINST)
+                        .flags(Conditions.flags(false));
         return runs(command, console, CompareCommand::new);
     }
 
@@ -132,7 +125,7 @@ final class CompareCommand extends PeerMeasurement {
     void run() throws IOException, InterruptedException, ToolFailure {
         List<ComparisonTable<FirstRequests>> firstRequests = new ArrayList<>();
         List<ComparisonTable<ThroughputRound>> tables = new ArrayList<>();
-        if (isCold) {
+        if (isCold && !conditions.isSecure()) {
             firstRequests.add(measureFirstRequests());
         }
         if (isCold || isFresh) {
@@ -148,16 +141,7 @@ final class CompareCommand extends PeerMeasurement {
         Ratios ratios = new Ratios();
         firstRequests.forEach(ratios::add);
         tables.forEach(ratios::add);
-        if (record != null) {
-            ratios.write(record);
-        }
-        if (against != null) {
-            List<String> worse = ratios.worseThan(against);
-            print(worse.isEmpty() ? "nothing is worse than before" : String.join("\n", worse));
-            if (!worse.isEmpty()) {
-                throw ToolFailure.silent(ToolFailure.ERROR);
-            }
-        }
+        ratioFiles.process(ratios, this::print);
     }
 
     /** Measures all rounds of one load. Returns them by the names of the peers. */
@@ -170,29 +154,29 @@ final class CompareCommand extends PeerMeasurement {
     private void measureAll(List<ComparisonTable<ThroughputRound>> tables, Measurement measurement)
             throws IOException, InterruptedException {
         for (Workload workload : workloads) {
-            for (int count : clients) {
+            for (int valueSize : valueSizes) {
                 Workload.Requests requests = Workload.Requests.of(keySpace, valueSize);
-                ThroughputRunner runner =
-                        new ThroughputRunner(
-                                workload, requests, count, connections, seconds, warmUp);
-                tables.add(
-                        print(
-                                title(workload, count),
-                                ThroughputRound.FIGURES,
-                                measurement.of(runner)));
+                for (int count : clients) {
+                    var runner =
+                            new ThroughputRunner(
+                                    workload, requests, count, connections, seconds, warmUp);
+                    tables.add(
+                            print(title(runner), ThroughputRound.FIGURES, measurement.of(runner)));
+                }
             }
         }
     }
 
-    private String title(Workload workload, int count) {
+    private String title(ThroughputRunner runner) {
         return String.format(
                 Locale.ROOT,
-                "%s, %d clients on %d connections, values of %d bytes, %s, %d rounds",
-                workload,
-                count,
-                Math.min(count, connections),
-                valueSize,
+                "%s, %d clients on %d connections, values of %d bytes, %s%s, %d rounds",
+                runner.workload(),
+                runner.clients(),
+                Math.min(runner.clients(), connections),
+                runner.requests().value().size(),
                 members == 1 ? "1 member" : members + " members, to the leader",
+                conditions.title(),
                 rounds);
     }
 
@@ -250,7 +234,8 @@ final class CompareCommand extends PeerMeasurement {
                 }
             }
         }
-        String title = "first requests of a new server, " + rounds + " rounds";
+        String title =
+                "first requests of a new server" + conditions.title() + ", " + rounds + " rounds";
         return print(title, FirstRequests.FIGURES, results);
     }
 

@@ -1,5 +1,6 @@
 package dev.plinth.lab.compare;
 
+import dev.plinth.lab.conditions.Conditions;
 import dev.plinth.tools.cli.CommandFailure;
 import dev.plinth.tools.cli.Flag;
 import dev.plinth.tools.cli.ParsedFlags;
@@ -27,8 +28,14 @@ final class Contest {
 
     private final Map<String, String> peers = new LinkedHashMap<>();
     private final @Nullable Path folder;
+    private final Conditions conditions;
 
     Contest(ParsedFlags flags) throws CommandFailure {
+        this(flags, Conditions.IDEAL);
+    }
+
+    Contest(ParsedFlags flags, Conditions conditions) throws CommandFailure {
+        this.conditions = conditions;
         for (String peer : flags.uses(PEER.name())) {
             int equals = peer.indexOf('=');
             if (equals <= 0) {
@@ -78,7 +85,7 @@ final class Contest {
         try {
             for (String name : names) {
                 String command = peers.getOrDefault(name, "");
-                running.peers().add(PeerCluster.start(name, command, data, members));
+                running.peers().add(PeerCluster.start(name, command, data, members, conditions));
             }
             return running;
         } catch (IOException | InterruptedException | RuntimeException e) {

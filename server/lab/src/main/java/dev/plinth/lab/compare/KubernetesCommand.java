@@ -2,6 +2,8 @@ package dev.plinth.lab.compare;
 
 import dev.plinth.client.Bytes;
 import dev.plinth.client.PlinthClient;
+import dev.plinth.lab.conditions.Conditions;
+import dev.plinth.lab.conditions.LoopbackCertificate;
 import dev.plinth.lab.kubernetes.ClusterLoad;
 import dev.plinth.lab.kubernetes.RequestTimes;
 import dev.plinth.tools.cli.Command;
@@ -35,7 +37,9 @@ final class KubernetesCommand extends PeerMeasurement {
     private final Contest contest;
 
     private final @Nullable RunningCluster running;
+    private final Conditions conditions;
     private final int nodes;
+    private final int watchers;
     private final int members;
     private final int rounds;
     private final int seconds;
@@ -43,9 +47,11 @@ final class KubernetesCommand extends PeerMeasurement {
     private KubernetesCommand(Console console, ParsedFlags flags) throws CommandFailure {
         super(console);
         requireOneTarget(flags);
-        contest = new Contest(flags);
+        conditions = Conditions.of(flags);
+        contest = new Contest(flags, conditions);
         running = isGiven(RunningCluster.ENDPOINTS, flags) ? new RunningCluster(flags) : null;
         nodes = flags.count("nodes", 1);
+        watchers = flags.count("watchers", 0);
         members = flags.count("members", 1);
         rounds = flags.count("rounds", 1);
         seconds = flags.count("seconds", 1);
@@ -64,6 +70,11 @@ final class KubernetesCommand extends PeerMeasurement {
         if (!startsPeers && isGiven(Contest.DIR, flags)) {
             throw new CommandFailure("--dir needs --peer");
         }
+        for (Flag flag : Conditions.flags(true)) {
+            if (!startsPeers && isGiven(flag, flags)) {
+                throw new CommandFailure("--" + flag.name() + " needs --peer");
+            }
+        }
         for (Flag flag : RunningCluster.TLS) {
             if (startsPeers && isGiven(flag, flags)) {
                 throw new CommandFailure("--" + flag.name() + " needs --endpoints");
@@ -80,8 +91,9 @@ final class KubernetesCommand extends PeerMeasurement {
 
                                 Each node has 10 pods, renews its lease every 10 s and reports its status every 5 min.
                                 Every second, for each 50 nodes, one pod is created, bound and started, an old one is
-                                deleted, and four events are written. Three API servers watch everything, and every 20 s
-                                one of them lists all pods.
+                                deleted, and four events are written. Three API servers watch everything and list all
+                                keys every minute. Every 20 s one of them lists all pods, with RangeStream if the
+                                server has it.
 
                                 Requests start when they are due, and their time counts from then. Prints medians,
                                 (lowest-highest), ratios to the first peer, and whether 99 % of the writes took less
@@ -95,8 +107,13 @@ final class KubernetesCommand extends PeerMeasurement {
                                 """)
                         .flags(Contest.PEER, Contest.DIR, RunningCluster.ENDPOINTS)
                         .flags(RunningCluster.TLS.toArray(Flag[]::new))
+                        .flags(Conditions.flags(true))
                         .flags(
                                 Flag.count("nodes", 1000, "Nodes of the Kubernetes cluster"),
+                                Flag.count(
+                                        "watchers",
+                                        2,
+                                        "Further clients that each watch every change, as in the largest clusters"),
                                 Flag.count("members", 1, "Members that are started of each peer"),
                                 Flag.count("rounds", 3, "Measured rounds, after one to warm up"),
                                 Flag.count("seconds", 20, "Length of a round"));
@@ -128,11 +145,7 @@ final class KubernetesCommand extends PeerMeasurement {
         try (Contest.Running started = contest.start(members)) {
             try {
                 for (PeerCluster peer : started.peers()) {
-                    String[] endpoints =
-                            peer.members().stream()
-                                    .map(PeerProcess::endpoint)
-                                    .toArray(String[]::new);
-                    ClusterLoad load = load(() -> PlinthClient.of(endpoints));
+                    ClusterLoad load = load(() -> connect(peer));
                     all.add(new Measured(peer.name(), peer, load, new ArrayList<>()));
                 }
                 measure(all);
@@ -141,6 +154,13 @@ final class KubernetesCommand extends PeerMeasurement {
             }
         }
         report(all);
+    }
+
+    private static PlinthClient connect(PeerCluster peer) {
+        PlinthClient.Builder client =
+                PlinthClient.builder(peer.clientUrls().toArray(String[]::new));
+        LoopbackCertificate certificate = peer.certificate();
+        return (certificate == null ? client : client.tls(certificate.forClients())).build();
     }
 
     private void measureRunning(RunningCluster cluster)
@@ -161,7 +181,8 @@ final class KubernetesCommand extends PeerMeasurement {
     }
 
     private ClusterLoad load(Supplier<PlinthClient> connect) {
-        return new ClusterLoad(new SystemClock(), RandomGenerator.getDefault(), nodes, connect);
+        return new ClusterLoad(
+                new SystemClock(), RandomGenerator.getDefault(), nodes, watchers, connect);
     }
 
     private void measure(List<Measured> all) throws IOException, InterruptedException {
@@ -200,8 +221,9 @@ final class KubernetesCommand extends PeerMeasurement {
         all.forEach(each -> results.put(each.name(), each.rounds()));
         String title =
                 String.format(Locale.ROOT, "%,d nodes, %d rounds of %d s", nodes, rounds, seconds);
+        title += members == 1 ? "" : ", " + members + " members";
         print(
-                members == 1 ? title : title + ", " + members + " members",
+                running == null ? title + conditions.title() : title,
                 KubernetesRound.FIGURES,
                 results);
         results.forEach((name, measured) -> print(name + ": " + verdict(measured)));

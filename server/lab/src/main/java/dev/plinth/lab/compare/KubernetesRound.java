@@ -36,6 +36,7 @@ record KubernetesRound(RequestTimes times, int seconds, double cpuSeconds, doubl
         figures.add(p99("current revision p99, ms", Kind.REVISION));
         figures.add(p99("watch event p99, ms", Kind.EVENT));
         figures.add(p99("list of all pods p99, ms", Kind.LIST));
+        figures.add(p99("list of keys p99, ms", Kind.KEYS));
         figures.add(
                 new Figure<>(
                         "CPU s per 10,000 writes",

@@ -1,25 +1,43 @@
 package dev.plinth.lab.compare;
 
 import dev.plinth.api.etcdserverpb.StatusResponse;
+import dev.plinth.lab.conditions.Conditions;
+import dev.plinth.lab.conditions.DelayedLinks;
+import dev.plinth.lab.conditions.LoopbackCertificate;
+import dev.plinth.lab.conditions.ResourceLimits;
 import dev.plinth.server.ports.FreePorts;
 import dev.plinth.tools.cluster.Folders;
+import io.netty.handler.ssl.SslContext;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
+import org.jspecify.annotations.Nullable;
 
 /**
  * A cluster under test, with all members on this machine. Resource usage is the sum of all members.
- *
- * @param name of the peer
- * @param members one or more
- * @param ports of the members
- * @param logs folder of their logs
  */
-record PeerCluster(String name, List<PeerProcess> members, FreePorts ports, Path logs)
-        implements AutoCloseable {
+final class PeerCluster implements AutoCloseable {
+    /** For clients, for peers, and for the delayed link in front of that one. */
+    private static final int PORTS_PER_MEMBER = 3;
+
     private static final int STATUS_LIMIT_SECONDS = 30;
+
+    private final String name;
+    private final List<PeerProcess> members = new ArrayList<>();
+    private final List<ResourceLimits> limits = new ArrayList<>();
+    private final FreePorts ports;
+    private final Path logs;
+    private @Nullable DelayedLinks links;
+    private @Nullable LoopbackCertificate certificate;
+    private @Nullable SslContext clientTls;
+
+    private PeerCluster(String name, FreePorts ports, Path logs) {
+        this.name = name;
+        this.ports = ports;
+        this.logs = logs;
+    }
 
     /** A figure of a member, to be added up. */
     @FunctionalInterface
@@ -34,28 +52,77 @@ record PeerCluster(String name, List<PeerProcess> members, FreePorts ports, Path
      * @param folder for the data directories of the members
      * @throws IOException with the end of the log of a member that does not start
      */
-    static PeerCluster start(String name, String command, Path folder, int members)
+    static PeerCluster start(
+            String name, String command, Path folder, int members, Conditions conditions)
             throws IOException, InterruptedException {
-        FreePorts ports = FreePorts.reserve(2 * members);
+        FreePorts ports = FreePorts.reserve(PORTS_PER_MEMBER * members);
         // In memory, so that a server's log does not count as bytes that it wrote to the disk.
         Path memory = Path.of("/dev/shm");
         Path logs =
                 Files.createTempDirectory(
                         Files.isWritable(memory) ? memory : folder, "plinth-bench-");
-        PeerCluster cluster = new PeerCluster(name, new ArrayList<>(), ports, logs);
+        PeerCluster cluster = new PeerCluster(name, ports, logs);
         try {
-            for (int i = 0; i < members; i++) {
-                cluster.members.add(new PeerProcess(name, i + 1, folder, logs, ports.get(2 * i)));
-            }
-            for (PeerProcess member : cluster.members) {
-                member.start(List.of(command.strip().split("\\s+")), cluster.members, List.of());
-            }
+            cluster.prepare(folder, members, conditions);
+            cluster.launch(List.of(command.strip().split("\\s+")));
             PeerProcess.awaitReady(cluster.members);
             return cluster;
         } catch (IOException | InterruptedException | RuntimeException e) {
             cluster.close();
             throw e;
         }
+    }
+
+    private void prepare(Path folder, int count, Conditions conditions) throws IOException {
+        if (conditions.isSecure()) {
+            certificate = LoopbackCertificate.make(logs);
+            clientTls = certificate.clientContext();
+        }
+        if (!conditions.roundTrip().isZero()) {
+            links = new DelayedLinks(conditions.roundTrip());
+        }
+        for (int i = 0; i < count; i++) {
+            int clientPort = ports.get(PORTS_PER_MEMBER * i);
+            int advertised = clientPort + (links == null ? 1 : 2);
+            if (links != null) {
+                links.forward(advertised, clientPort + 1);
+            }
+            members.add(
+                    new PeerProcess(name, i + 1, folder, logs, clientPort, advertised, clientTls));
+            limits.add(
+                    ResourceLimits.create(
+                            ResourceLimits.MOUNT, conditions, PeerProcess.deviceOf(folder)));
+        }
+    }
+
+    private void launch(List<String> command) throws IOException {
+        List<String> flags = certificate == null ? List.of() : certificate.memberFlags();
+        for (int i = 0; i < members.size(); i++) {
+            members.get(i).start(limits.get(i).apply(command), members, flags);
+        }
+    }
+
+    /** The name of the peer. */
+    String name() {
+        return name;
+    }
+
+    List<PeerProcess> members() {
+        return members;
+    }
+
+    List<String> clientUrls() {
+        return members.stream().map(PeerProcess::clientUrl).toList();
+    }
+
+    /** The certificate that clients show and trust; null without TLS. */
+    @Nullable LoopbackCertificate certificate() {
+        return certificate;
+    }
+
+    /** How to connect to a member; null without TLS. */
+    @Nullable SslContext clientTls() {
+        return clientTls;
     }
 
     /**
@@ -122,10 +189,28 @@ record PeerCluster(String name, List<PeerProcess> members, FreePorts ports, Path
      * Stops all members at the same time, because a member that remains alone would wait for the
      * others.
      */
-    @Override
-    public void close() throws IOException {
+    void stop() {
         members.forEach(PeerProcess::askToStop);
         members.forEach(PeerProcess::stop);
+    }
+
+    /** Starts the stopped members with their data, and returns when all of them serve. */
+    void startAgain() throws IOException, InterruptedException {
+        for (PeerProcess member : members) {
+            member.startAgain();
+        }
+        PeerProcess.awaitReady(members);
+    }
+
+    @Override
+    public void close() throws IOException {
+        stop();
+        if (links != null) {
+            links.close();
+        }
+        for (ResourceLimits each : limits) {
+            each.close();
+        }
         ports.close();
         Folders.delete(logs);
     }

@@ -12,6 +12,7 @@ public final class PeerCommands {
     public static Command[] of(Console console) {
         return Stream.of(
                         CompareCommand.command(console),
+                        GoClientCommand.command(console),
                         FootprintCommand.command(console),
                         IdleCommand.command(console),
                         ScaleCommand.command(console),

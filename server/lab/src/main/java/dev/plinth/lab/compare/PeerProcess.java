@@ -1,12 +1,15 @@
 package dev.plinth.lab.compare;
 
 import dev.plinth.tools.cluster.MemberProcess;
+import io.grpc.netty.NettyChannelBuilder;
+import io.netty.handler.ssl.SslContext;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
 import java.util.Locale;
+import org.jspecify.annotations.Nullable;
 
 /**
  * A server under test: a new member on loopback, with its resource usage according to the kernel.
@@ -27,14 +30,25 @@ final class PeerProcess extends MemberProcess {
 
     private final String name;
     private final Path deviceStatistics;
+    private final int advertisedPeerPort;
+    private final @Nullable SslContext clientTls;
 
     /**
      * Creates a member that does not run yet.
      *
      * @param name of the server under test
      * @param number 1 for its first member
+     * @param advertisedPeerPort the port that the other members dial
+     * @param clientTls how to connect to it; null for plain text
      */
-    PeerProcess(String name, int number, Path folder, Path logs, int clientPort)
+    PeerProcess(
+            String name,
+            int number,
+            Path folder,
+            Path logs,
+            int clientPort,
+            int advertisedPeerPort,
+            @Nullable SslContext clientTls)
             throws IOException {
         super(
                 name + number,
@@ -42,7 +56,28 @@ final class PeerProcess extends MemberProcess {
                 logs.resolve(name + number + ".log"),
                 clientPort);
         this.name = name;
-        this.deviceStatistics = statisticsOf(folder);
+        this.deviceStatistics = deviceOf(folder).resolve("stat");
+        this.advertisedPeerPort = advertisedPeerPort;
+        this.clientTls = clientTls;
+    }
+
+    @Override
+    protected String url(int port) {
+        return clientTls == null ? super.url(port) : "https://127.0.0.1:" + port;
+    }
+
+    String clientUrl() {
+        return url(clientPort());
+    }
+
+    @Override
+    public String peerUrl() {
+        return url(advertisedPeerPort);
+    }
+
+    @Override
+    protected NettyChannelBuilder secure(NettyChannelBuilder channel) {
+        return clientTls == null ? super.secure(channel) : channel.sslContext(clientTls);
     }
 
     /**
@@ -78,13 +113,13 @@ final class PeerProcess extends MemberProcess {
         stop(STOP_LIMIT);
     }
 
-    /** Where the kernel counts what is written to the folder's disk. */
-    private static Path statisticsOf(Path folder) throws IOException {
+    /** Where the kernel describes the folder's block device. */
+    static Path deviceOf(Path folder) throws IOException {
         long device = ((Number) Files.getAttribute(folder, "unix:dev")).longValue();
         // Linux distributes both numbers over the bits like this.
         long major = (device >>> 8) & 0xfff;
         long minor = (device & 0xff) | ((device >>> 12) & 0xfff00);
-        return Path.of(String.format(Locale.ROOT, "/sys/dev/block/%d:%d/stat", major, minor));
+        return Path.of(String.format(Locale.ROOT, "/sys/dev/block/%d:%d", major, minor));
     }
 
     String name() {

@@ -28,7 +28,7 @@ record ThroughputRunner(
     private static final int WARM_UP_CLIENTS = 64;
 
     private ClosedLoop loop(PeerCluster peer) throws IOException {
-        return new ClosedLoop(peer.leader(), Math.min(clients, connections));
+        return new ClosedLoop(peer.leader(), Math.min(clients, connections), peer.clientTls());
     }
 
     /** Puts every key once, if the workload reads. */

@@ -27,6 +27,7 @@ import java.util.concurrent.atomic.AtomicLongArray;
 import java.util.concurrent.atomic.AtomicReference;
 import java.util.function.Supplier;
 import java.util.random.RandomGenerator;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -38,8 +39,9 @@ import org.jspecify.annotations.Nullable;
  *   50 nodes        an old one is marked as deleted, ends and is removed;
  *                   four events are written;
  *                   a controller asks for a consistent list, which needs the current revision
- * the cluster       three API servers watch everything;
- *                   every 20 s, one of them lists all pods
+ * the cluster       three API servers watch everything, and list all keys every minute;
+ *                   every 20 s, one of them lists all pods;
+ *                   further clients each watch all changes with a single watch
  * </pre>
  *
  * <p>One thread uses this object; the requests run in virtual threads.
@@ -51,18 +53,20 @@ public final class ClusterLoad implements AutoCloseable {
     private static final int LEASE_SECONDS = 10;
     private static final int STATUS_SECONDS = 300;
     private static final double LISTS_PER_SECOND = 0.05;
-    private static final int PAGE = 10_000;
+    private static final double KEY_LIST_SECONDS = 60;
     private static final int EVENTS = 4;
     private static final int LOADERS = 64;
     private static final int FILL_ATTEMPTS = 5;
 
     private static final long NO_LEASE = 0;
 
-    private static final int LEASE_BYTES = 400;
-    private static final int NODE_BYTES = 8_000;
-    private static final int POD_BYTES = 3_000;
+    // Typical sizes of objects with their managed fields.
+    private static final int LEASE_BYTES = 500;
+    private static final int NODE_BYTES = 12_000;
+    private static final int POD_BYTES = 6_000;
     private static final int EVENT_BYTES = 800;
 
+    private static final Bytes EVERYTHING = Bytes.of("/registry/");
     private static final Bytes LEASES = Bytes.of("/registry/leases/kube-node-lease/");
     private static final Bytes NODES = Bytes.of("/registry/minions/");
     private static final Bytes PODS = Bytes.of("/registry/pods/");
@@ -73,6 +77,7 @@ public final class ClusterLoad implements AutoCloseable {
     private final int nodes;
     private final byte[] filling = new byte[NODE_BYTES];
     private final List<ApiServer> servers = new ArrayList<>();
+    private final List<PlinthClient> fullWatchers = new ArrayList<>();
     private final ExecutorService watchers = Executors.newVirtualThreadPerTaskExecutor();
     private final AtomicLong turn = new AtomicLong();
     private final AtomicLong serial = new AtomicLong();
@@ -106,10 +111,15 @@ public final class ClusterLoad implements AutoCloseable {
     /**
      * Connects the API servers.
      *
+     * @param fullWatchers how many clients watch all changes, besides the API servers
      * @param connect creates a client of the cluster under test; this object closes it
      */
     public ClusterLoad(
-            Clock clock, RandomGenerator random, int nodes, Supplier<PlinthClient> connect) {
+            Clock clock,
+            RandomGenerator random,
+            int nodes,
+            int fullWatchers,
+            Supplier<PlinthClient> connect) {
         this.clock = clock;
         this.nodes = nodes;
         this.times = new RequestTimes(clock);
@@ -118,6 +128,7 @@ public final class ClusterLoad implements AutoCloseable {
         this.pods = new AtomicLongArray(nodes * PODS_PER_NODE);
         this.podRevisions = new AtomicLongArray(nodes * PODS_PER_NODE);
         random.nextBytes(filling);
+        Stream.generate(connect).limit(fullWatchers).forEach(this.fullWatchers::add);
         for (int i = 0; i < API_SERVERS; i++) {
             PlinthClient client = connect.get();
             servers.add(
@@ -178,6 +189,9 @@ public final class ClusterLoad implements AutoCloseable {
             for (Bytes kind : KINDS) {
                 watchers.execute(() -> follow(server.storage(), kind));
             }
+        }
+        for (PlinthClient client : fullWatchers) {
+            watchers.execute(() -> follow(new ObjectStorage(client), EVERYTHING));
         }
     }
 
@@ -273,7 +287,8 @@ public final class ClusterLoad implements AutoCloseable {
                                                 Kind.REVISION,
                                                 due,
                                                 () -> next().storage().list(PODS, 1))),
-                        new Task(LISTS_PER_SECOND, (_, due) -> listAll(due)));
+                        new Task(LISTS_PER_SECOND, (_, due) -> listAll(due)),
+                        new Task(API_SERVERS * KINDS.size() / KEY_LIST_SECONDS, this::listKeys));
         try (ExecutorService work = Executors.newVirtualThreadPerTaskExecutor();
                 ScheduledExecutorService timer = Executors.newSingleThreadScheduledExecutor()) {
             List<LoadRun> runs = new ArrayList<>();
@@ -373,14 +388,16 @@ public final class ClusterLoad implements AutoCloseable {
                 Kind.LIST,
                 due,
                 () -> {
-                    // The pages are dropped: several lists of all pods would fill the memory.
-                    ObjectStorage.Page page = server.storage().list(PODS, PAGE);
-                    while (page.next().isPresent()) {
-                        page =
-                                server.storage()
-                                        .list(PODS, page.next().get(), page.revision(), PAGE);
+                    // The pods are dropped: several lists of all of them would fill the memory.
+                    try (Stream<KeyValue> all = server.storage().streamAll(PODS)) {
+                        all.forEach(_ -> {});
                     }
                 });
+    }
+
+    private void listKeys(long number, long due) {
+        Bytes kind = KINDS.get((int) (number % KINDS.size()));
+        times.time(Kind.KEYS, due, () -> next().storage().keys(kind));
     }
 
     /** Compacts the history up to the previous call, as API servers do every five minutes. */
@@ -399,6 +416,7 @@ public final class ClusterLoad implements AutoCloseable {
     @Override
     public void close() {
         servers.forEach(server -> server.client().close());
+        fullWatchers.forEach(PlinthClient::close);
         watchers.close();
     }
 }

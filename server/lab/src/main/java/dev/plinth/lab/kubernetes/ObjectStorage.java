@@ -18,6 +18,7 @@ import dev.plinth.client.WatchSpec;
 import java.util.List;
 import java.util.Objects;
 import java.util.Optional;
+import java.util.stream.Stream;
 
 /**
  * Stores objects with the requests of an API server. A write succeeds only if the object is still
@@ -107,6 +108,16 @@ public final class ObjectStorage {
                 result.more()
                         ? Optional.of(result.items().getLast().key().concat("\0"))
                         : Optional.empty());
+    }
+
+    /** Reads all objects at one revision: as a stream if the server can, and else in pages. */
+    public Stream<KeyValue> streamAll(Bytes prefix) {
+        return client.kv().stream(Range.prefix(prefix));
+    }
+
+    /** Reads all keys in one response, without their objects. */
+    public List<KeyValue> keys(Bytes prefix) {
+        return client.kv().range(Range.prefix(prefix).keysOnly()).items();
     }
 
     /**

@@ -24,8 +24,10 @@ public final class RequestTimes {
         DELETION,
         /** Asks for the current revision, before a consistent list from a watch cache. */
         REVISION,
-        /** Lists all pods, page by page. */
+        /** Lists all pods. */
         LIST,
+        /** Lists the keys of one kind of object, to estimate its size. */
+        KEYS,
         /** Delivers a change to a watcher, counted from when the write was sent. */
         EVENT
     }
@@ -64,7 +66,7 @@ public final class RequestTimes {
         switch (kind) {
             case NODE_LEASE, NODE_STATUS, CREATION, UPDATE, DELETION ->
                     writes.record(beginNanos, endNanos);
-            case REVISION, LIST, EVENT -> {}
+            case REVISION, LIST, KEYS, EVENT -> {}
         }
     }
 

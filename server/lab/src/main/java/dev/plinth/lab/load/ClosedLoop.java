@@ -9,6 +9,7 @@ import dev.plinth.tools.load.LoadResult;
 import dev.plinth.tools.load.LoadRun;
 import dev.plinth.walio.io.SystemClock;
 import io.grpc.MethodDescriptor;
+import io.netty.handler.ssl.SslContext;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -18,6 +19,7 @@ import java.util.concurrent.TimeUnit;
 import java.util.function.IntFunction;
 import java.util.function.LongFunction;
 import java.util.stream.IntStream;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Logical clients that share some connections. Each one sends its next request when the previous
@@ -45,6 +47,11 @@ public final class ClosedLoop implements AutoCloseable {
 
     public ClosedLoop(String endpoint, int connections) {
         this(new LoopThread(), endpoint, connections);
+    }
+
+    /** Connects with TLS, unless the context is null. */
+    public ClosedLoop(String endpoint, int connections, @Nullable SslContext tls) {
+        this(new LoopThread(tls), endpoint, connections);
     }
 
     /** Runs on the given thread, and ends it when it is closed. */

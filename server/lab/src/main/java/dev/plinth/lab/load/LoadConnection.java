@@ -10,6 +10,7 @@ import io.netty.channel.epoll.EpollSocketChannel;
 import io.netty.handler.codec.http2.Http2CodecUtil;
 import io.netty.handler.codec.http2.Http2Exception;
 import io.netty.handler.codec.http2.Http2Headers;
+import io.netty.handler.ssl.SslContext;
 import io.netty.util.collection.IntObjectHashMap;
 import io.netty.util.collection.IntObjectMap;
 import java.io.IOException;
@@ -20,9 +21,9 @@ import java.util.Queue;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A gRPC connection without TLS that costs its own process little. A general gRPC client needs as
- * much CPU time for a call as a fast server, so on the same machine it would hide the server's
- * speed. The server sees a usual client.
+ * A gRPC connection that costs its own process little. A general gRPC client needs as much CPU time
+ * for a call as a fast server, so on the same machine it would hide the server's speed. The server
+ * sees a usual client.
  *
  * <p>Everything that listeners send while a batch of responses is read goes out in one write. The
  * connection is never opened again: once it is lost, all calls fail. Except for {@link #open}, only
@@ -56,19 +57,29 @@ final class LoadConnection {
     /** Why no more streams can start. */
     private @Nullable Status refusal;
 
-    private LoadConnection(String endpoint) {
-        headers = new LoadHeaderCodec(endpoint);
+    private LoadConnection(String scheme, String endpoint) {
+        headers = new LoadHeaderCodec(scheme, endpoint);
     }
 
-    /** Starts to connect to a host and port. Calls need not wait for the result. */
-    static LoadConnection open(EventLoop loop, String endpoint) {
+    /**
+     * Starts to connect to a host and port. Calls need not wait for the result.
+     *
+     * @param tls null for plain text
+     */
+    static LoadConnection open(EventLoop loop, String endpoint, @Nullable SslContext tls) {
         int colon = endpoint.lastIndexOf(':');
         InetSocketAddress address =
                 new InetSocketAddress(
                         endpoint.substring(0, colon),
                         Integer.parseInt(endpoint.substring(colon + 1)));
-        LoadConnection connection = new LoadConnection(endpoint);
+        LoadConnection connection = new LoadConnection(tls == null ? "http" : "https", endpoint);
         Channel channel = connection.channel;
+        if (tls != null) {
+            channel.pipeline()
+                    .addLast(
+                            tls.newHandler(
+                                    channel.alloc(), address.getHostString(), address.getPort()));
+        }
         channel.pipeline().addLast(new LoadFrameReader(connection));
         var _ = loop.register(channel).syncUninterruptibly();
         var _ =

@@ -24,6 +24,7 @@ final class LoadHeaderCodec {
 
     private final DefaultHttp2HeadersEncoder encoder = new DefaultHttp2HeadersEncoder();
     private final DefaultHttp2HeadersDecoder decoder = new DefaultHttp2HeadersDecoder(false);
+    private final String scheme;
     private final String authority;
 
     /** The method of {@link #lastBlock}, if that block may be sent again. */
@@ -31,7 +32,8 @@ final class LoadHeaderCodec {
 
     private byte[] lastBlock = {};
 
-    LoadHeaderCodec(String authority) {
+    LoadHeaderCodec(String scheme, String authority) {
+        this.scheme = scheme;
         this.authority = authority;
     }
 
@@ -41,7 +43,7 @@ final class LoadHeaderCodec {
             Http2Headers headers =
                     new DefaultHttp2Headers()
                             .method("POST")
-                            .scheme("http")
+                            .scheme(scheme)
                             .path("/" + method.getFullMethodName())
                             .authority(authority)
                             .add("content-type", "application/grpc")

@@ -3,7 +3,9 @@ package dev.plinth.lab.load;
 import io.netty.channel.EventLoopGroup;
 import io.netty.channel.MultiThreadIoEventLoopGroup;
 import io.netty.channel.epoll.EpollIoHandler;
+import io.netty.handler.ssl.SslContext;
 import java.util.concurrent.TimeUnit;
+import org.jspecify.annotations.Nullable;
 
 /**
  * One event-loop thread and its connections. A measurement that sends, receives and counts on this
@@ -13,9 +15,20 @@ final class LoopThread implements AutoCloseable {
     private final EventLoopGroup group =
             new MultiThreadIoEventLoopGroup(1, EpollIoHandler.newFactory());
 
+    private final @Nullable SslContext tls;
+
+    /** A thread whose connections use plain text. */
+    LoopThread() {
+        this(null);
+    }
+
+    LoopThread(@Nullable SslContext tls) {
+        this.tls = tls;
+    }
+
     /** Opens a connection for load. Only the thread may use it. */
     LoadConnection open(String endpoint) {
-        return LoadConnection.open(group.next(), endpoint);
+        return LoadConnection.open(group.next(), endpoint, tls);
     }
 
     /** Runs tasks on the thread. */
@@ -25,7 +38,6 @@ final class LoopThread implements AutoCloseable {
 
     @Override
     public void close() {
-
         group.shutdownGracefully(0, 1, TimeUnit.SECONDS).syncUninterruptibly();
     }
 }

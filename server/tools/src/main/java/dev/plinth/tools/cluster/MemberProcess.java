@@ -298,13 +298,13 @@ public class MemberProcess {
     }
 
     /**
-     * Asks the member for its status, without TLS.
+     * Asks the member for its status.
      *
      * @param waitSeconds how long to wait until it serves clients
      * @throws StatusRuntimeException if it does not respond
      */
     public final StatusResponse status(int waitSeconds) {
-        ManagedChannel channel = NettyChannelBuilder.forTarget(endpoint()).usePlaintext().build();
+        ManagedChannel channel = secure(NettyChannelBuilder.forTarget(endpoint())).build();
         try {
             return MaintenanceGrpc.newBlockingStub(channel)
                     .withWaitForReady()
@@ -313,6 +313,11 @@ public class MemberProcess {
         } finally {
             channel.shutdownNow();
         }
+    }
+
+    /** Chooses between TLS and plain text for {@link #status}. */
+    protected NettyChannelBuilder secure(NettyChannelBuilder channel) {
+        return channel.usePlaintext();
     }
 
     /** The port that serves metrics without TLS. */

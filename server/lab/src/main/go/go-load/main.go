@@ -1,0 +1,192 @@
+// go-load calls a cluster with etcd's Go client, the way a Kubernetes API server does. "plinth bench go-client" runs it.
+//
+// It prints "started" when its connections are open. At the end it prints one more line: the number of calls, the
+// seconds that they took, and their p50 and p99 in milliseconds. The first failed call ends it with exit code 1.
+package main
+
+import (
+	"context"
+	"crypto/rand"
+	"crypto/tls"
+	"crypto/x509"
+	"flag"
+	"fmt"
+	"log"
+	"slices"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	etcd "go.etcd.io/etcd/client/v3"
+	"google.golang.org/grpc"
+)
+
+const (
+	prefix        = "/registry/pods/"
+	keys          = 10_000
+	keysPerClient = 10
+	pageKeys      = 500
+
+	// A server that hangs must not hang the benchmark.
+	patience = 5 * time.Minute
+)
+
+var (
+	endpoints = flag.String("endpoints", "", "URLs of the members, with commas between")
+	certFile  = flag.String("cert", "", "certificate to show and to trust; empty for plain text")
+	keyFile   = flag.String("key", "", "key of that certificate")
+	work      = flag.String("work", "update", "fill, update or list")
+	clients   = flag.Int("clients", 1, "calls that may be under way at a time")
+	watchers  = flag.Int("watchers", 0, "watchers of all keys, each with connections of its own")
+	rate      = flag.Int("rate", 0, "calls per second; 0 for as many as possible")
+	seconds   = flag.Int("seconds", 2, "how long to update or list")
+	size      = flag.Int("size", 4096, "bytes of a value")
+)
+
+// A call makes the request with this number. Each client has a call of its own.
+type call func(ctx context.Context, number int) error
+
+func keyOf(number int) string {
+	return fmt.Sprintf("%snamespace-%02d/pod-%05d", prefix, number/100, number)
+}
+
+func newCall(kv etcd.KV, client int, value string) call {
+	switch *work {
+	case "fill":
+		return func(ctx context.Context, number int) error {
+			_, err := kv.Put(ctx, keyOf(number), value)
+			return err
+		}
+	case "list":
+		return func(ctx context.Context, number int) error {
+			first := keyOf(number % (keys / pageKeys) * pageKeys)
+			_, err := kv.Get(ctx, first, etcd.WithRange(etcd.GetPrefixRangeEnd(prefix)), etcd.WithLimit(pageKeys))
+			return err
+		}
+	case "update":
+		return updater(kv, client*keysPerClient, value)
+	}
+	log.Fatalf("-work takes fill, update or list, not %q", *work)
+	return nil
+}
+
+// Updates keys that no other client touches, so the guard fails only on the first attempt for each key.
+func updater(kv etcd.KV, firstKey int, value string) call {
+	var seen [keysPerClient]int64
+	turn := 0
+	return func(ctx context.Context, _ int) error {
+		turn = (turn + 1) % keysPerClient
+		key := keyOf((firstKey + turn) % keys)
+		isUnchanged := etcd.Compare(etcd.ModRevision(key), "=", seen[turn])
+		response, err := kv.Txn(ctx).If(isUnchanged).Then(etcd.OpPut(key, value)).Else(etcd.OpGet(key)).Commit()
+		if err != nil {
+			return err
+		}
+		if response.Succeeded {
+			seen[turn] = response.Header.Revision
+		} else if found := response.Responses[0].GetResponseRange().Kvs; len(found) > 0 {
+			seen[turn] = found[0].ModRevision
+		}
+		return nil
+	}
+}
+
+func selfSigned() *tls.Config {
+	own, err := tls.LoadX509KeyPair(*certFile, *keyFile)
+	if err != nil {
+		log.Fatalf("cannot read %s and %s: %v", *certFile, *keyFile, err)
+	}
+	certificate, err := x509.ParseCertificate(own.Certificate[0])
+	if err != nil {
+		log.Fatalf("cannot use %s: %v", *certFile, err)
+	}
+	authorities := x509.NewCertPool()
+	authorities.AddCert(certificate)
+	return &tls.Config{Certificates: []tls.Certificate{own}, RootCAs: authorities}
+}
+
+func connect() *etcd.Client {
+	config := etcd.Config{
+		Endpoints:   strings.Split(*endpoints, ","),
+		DialTimeout: time.Minute,
+		DialOptions: []grpc.DialOption{grpc.WithBlock()},
+	}
+	if *certFile != "" {
+		config.TLS = selfSigned()
+	}
+	client, err := etcd.New(config)
+	if err != nil {
+		log.Fatalf("cannot connect to %s: %v", *endpoints, err)
+	}
+	return client
+}
+
+// Returns once the server has created the watch, and reads its events from then on.
+func watch(ctx context.Context) {
+	responses := connect().Watch(ctx, prefix, etcd.WithPrefix(), etcd.WithPrevKV(), etcd.WithCreatedNotify())
+	<-responses
+	go func() {
+		for response := range responses {
+			if err := response.Err(); err != nil {
+				log.Fatalf("a watch failed: %v", err)
+			}
+		}
+	}()
+}
+
+// Makes calls until the work is done, and returns how long each one took.
+func run(ctx context.Context, each call, start time.Time, numbers *atomic.Int64) (times []time.Duration) {
+	end := start.Add(time.Duration(*seconds) * time.Second)
+	for {
+		number := int(numbers.Add(1) - 1)
+		due := time.Now()
+		if *rate > 0 {
+			due = start.Add(time.Duration(number) * time.Second / time.Duration(*rate))
+		}
+		if *work == "fill" && number >= keys || *work != "fill" && due.After(end) {
+			return times
+		}
+		// Go's timers are late by up to a millisecond, which is not the server's time.
+		time.Sleep(time.Until(due))
+		sent := time.Now()
+		if err := each(ctx, number); err != nil {
+			log.Fatalf("a call failed: %v", err)
+		}
+		times = append(times, time.Since(sent))
+	}
+}
+
+func main() {
+	log.SetFlags(0)
+	log.SetPrefix("go-load: ")
+	flag.Parse()
+	time.AfterFunc(time.Duration(*seconds)*time.Second+patience, func() { log.Fatal("the servers do not respond") })
+	ctx := context.Background()
+	client := connect()
+	for i := 0; i < *watchers; i++ {
+		watch(ctx)
+	}
+	value := make([]byte, *size)
+	rand.Read(value)
+
+	fmt.Println("started")
+	start := time.Now()
+	var numbers atomic.Int64
+	var running sync.WaitGroup
+	times := make([][]time.Duration, *clients)
+	for i := range times {
+		running.Add(1)
+		go func(i int) {
+			defer running.Done()
+			times[i] = run(ctx, newCall(client, i, string(value)), start, &numbers)
+		}(i)
+	}
+	running.Wait()
+	elapsed := time.Since(start)
+
+	all := slices.Concat(times...)
+	slices.Sort(all)
+	millisAt := func(percent int) float64 { return all[len(all)*percent/100].Seconds() * 1000 }
+	fmt.Printf("%d %.6f %.4f %.4f\n", len(all), elapsed.Seconds(), millisAt(50), millisAt(99))
+}

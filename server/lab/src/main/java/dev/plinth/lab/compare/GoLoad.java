@@ -1,0 +1,107 @@
+package dev.plinth.lab.compare;
+
+import dev.plinth.lab.compare.ComparisonTable.Figure;
+import dev.plinth.lab.conditions.LoopbackCertificate;
+import java.io.BufferedReader;
+import java.io.IOException;
+import java.lang.ProcessBuilder.Redirect;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.List;
+
+/**
+ * Runs go-load (src/main/go), which calls a cluster with etcd's Go client.
+ *
+ * @param valueBytes size of a value, unless a load has its own
+ */
+record GoLoad(Path program, int valueBytes) {
+    private static final String STARTED = "started";
+
+    /** The loads. Updates are transactions with a guard, as an API server sends them. */
+    enum Case {
+        UPDATES("updates, 64 clients, 3 watchers", "-work update -clients 64 -watchers 3"),
+        ONE_CLIENT("updates, 1 client", "-work update -clients 1"),
+        LIGHT("300 updates/s, 3 watchers", "-work update -clients 16 -rate 300 -watchers 3"),
+        QUIET("30 updates/s, 3 watchers", "-work update -clients 4 -rate 30 -watchers 3"),
+        PAGES("pages of 500 keys, 4 clients", "-work list -clients 4"),
+        LARGE("updates of 100 KB, 8 clients", "-work update -clients 8 -size 102400");
+
+        final String title;
+        private final String flags;
+
+        Case(String title, String flags) {
+            this.title = title;
+            this.flags = flags;
+        }
+    }
+
+    /** The figures of one server in one round. CPU time and memory are those of all members. */
+    record Round(
+            double perSecond,
+            double p50Millis,
+            double p99Millis,
+            double cpuMicros,
+            double anonymousMegabytes) {
+        static final List<Figure<Round>> FIGURES =
+                List.of(
+                        new Figure<>("calls per second", Round::perSecond, true),
+                        new Figure<>("latency p50, ms", Round::p50Millis),
+                        new Figure<>("latency p99, ms", Round::p99Millis),
+                        new Figure<>("CPU per call, microseconds", Round::cpuMicros),
+                        new Figure<>("anonymous, MB", Round::anonymousMegabytes));
+    }
+
+    /** Writes each key once. */
+    void fill(PeerCluster peer) throws IOException, InterruptedException {
+        var _ = run(peer, "-work fill -clients 64");
+    }
+
+    Round measure(PeerCluster peer, Case load, int seconds)
+            throws IOException, InterruptedException {
+        return run(peer, load.flags + " -seconds " + seconds);
+    }
+
+    private Round run(PeerCluster peer, String flags) throws IOException, InterruptedException {
+        Process process =
+                new ProcessBuilder(command(peer, flags)).redirectError(Redirect.INHERIT).start();
+        try (BufferedReader output = process.inputReader(StandardCharsets.UTF_8)) {
+            // The handshakes come before the first line, so their CPU time does not count.
+            boolean isStarted = STARTED.equals(output.readLine());
+            double cpuBefore = peer.cpuSeconds();
+            String result = output.readLine();
+            double cpuSeconds = peer.cpuSeconds() - cpuBefore;
+            if (process.waitFor() != 0) {
+                throw new IOException(
+                        "%s %s failed against %s".formatted(program, flags, peer.name()));
+            }
+            if (!isStarted || result == null || !result.matches("\\d+( \\d+\\.\\d+){3}")) {
+                throw new IOException(program + " does not print what go-load prints");
+            }
+            String[] numbers = result.split(" ");
+            double calls = Double.parseDouble(numbers[0]);
+            return new Round(
+                    calls / Double.parseDouble(numbers[1]),
+                    Double.parseDouble(numbers[2]),
+                    Double.parseDouble(numbers[3]),
+                    cpuSeconds * 1e6 / calls,
+                    peer.anonymousBytes() / 1e6);
+        } finally {
+            process.destroyForcibly();
+        }
+    }
+
+    private List<String> command(PeerCluster peer, String flags) {
+        List<String> words = new ArrayList<>();
+        words.add(program.toAbsolutePath().toString());
+        words.add("-endpoints=" + String.join(",", peer.clientUrls()));
+        words.add("-size=" + valueBytes);
+        LoopbackCertificate tls = peer.certificate();
+        if (tls != null) {
+            words.add("-cert=" + tls.certificate());
+            words.add("-key=" + tls.key());
+        }
+        words.addAll(List.of(flags.split(" ")));
+        return words;
+    }
+}

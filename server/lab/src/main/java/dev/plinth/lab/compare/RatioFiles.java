@@ -1,0 +1,57 @@
+package dev.plinth.lab.compare;
+
+import dev.plinth.tools.cli.CommandFailure;
+import dev.plinth.tools.cli.Flag;
+import dev.plinth.tools.cli.ParsedFlags;
+import dev.plinth.tools.cli.ToolFailure;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.List;
+import java.util.function.Consumer;
+import org.jspecify.annotations.Nullable;
+
+/** The flags that record the {@link Ratios} of a comparison, or check them against earlier ones. */
+final class RatioFiles {
+    static final Flag RECORD =
+            Flag.text(
+                    "record",
+                    "",
+                    "Also write the ratio of the last peer to the first one to this file");
+    static final Flag AGAINST =
+            Flag.text(
+                    "against",
+                    "",
+                    "File with the ratios of an earlier comparison, written by --record. Lists"
+                            + " what is worse now by more than a quarter, and then exits with 1");
+
+    private final @Nullable Path record;
+    private final @Nullable Path against;
+
+    RatioFiles(ParsedFlags flags) throws CommandFailure {
+        record = flags.path(RECORD.name());
+        against = flags.path(AGAINST.name());
+        if (against != null && !Files.isReadable(against)) {
+            throw new CommandFailure("--against: cannot read " + against);
+        }
+    }
+
+    /**
+     * Does what the flags ask for.
+     *
+     * @throws ToolFailure if a ratio has become worse
+     */
+    void process(Ratios ratios, Consumer<String> output) throws IOException, ToolFailure {
+        if (record != null) {
+            ratios.write(record);
+        }
+        if (against != null) {
+            List<String> worse = ratios.worseThan(against);
+            output.accept(
+                    worse.isEmpty() ? "nothing is worse than before" : String.join("\n", worse));
+            if (!worse.isEmpty()) {
+                throw ToolFailure.silent(ToolFailure.ERROR);
+            }
+        }
+    }
+}

@@ -1,0 +1,66 @@
+package dev.plinth.lab.conditions;
+
+import dev.plinth.client.TlsConfig;
+import dev.plinth.client.engine.TlsFiles;
+import dev.plinth.server.tls.SelfSigned;
+import io.netty.handler.ssl.SslContext;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.nio.file.attribute.PosixFilePermissions;
+import java.security.GeneralSecurityException;
+import java.security.SecureRandom;
+import java.time.Instant;
+import java.util.ArrayList;
+import java.util.List;
+
+/**
+ * A self-signed certificate for 127.0.0.1. All members and clients of a local cluster show it, and
+ * it is their only authority.
+ */
+public record LoopbackCertificate(Path certificate, Path key) {
+    /** Makes a key and its certificate in the folder. */
+    public static LoopbackCertificate make(Path folder) throws IOException {
+        try {
+            SelfSigned made =
+                    SelfSigned.withSmallKey(
+                            List.of("127.0.0.1"), Instant.now(), new SecureRandom());
+            Path key =
+                    Files.createFile(
+                            folder.resolve("key.pem"),
+                            PosixFilePermissions.asFileAttribute(
+                                    PosixFilePermissions.fromString("rw-------")));
+            return new LoopbackCertificate(
+                    Files.writeString(folder.resolve("cert.pem"), made.certificate()),
+                    Files.writeString(key, made.key()));
+        } catch (GeneralSecurityException e) {
+            throw new IOException("cannot make a certificate in " + folder + ": " + e, e);
+        }
+    }
+
+    /** The flags with which a member demands certificates from clients and peers. */
+    public List<String> memberFlags() {
+        List<String> flags = new ArrayList<>();
+        for (String side : List.of("--", "--peer-")) {
+            flags.add(side + "cert-file=" + certificate);
+            flags.add(side + "key-file=" + key);
+            flags.add(side + "trusted-ca-file=" + certificate);
+            flags.add(side + "client-cert-auth=true");
+        }
+        return flags;
+    }
+
+    /** The settings of a Java client. */
+    public TlsConfig forClients() {
+        return TlsConfig.trusting(certificate).identifiedBy(certificate, key);
+    }
+
+    /** A context for gRPC connections that are made without the Java client. */
+    public SslContext clientContext() throws IOException {
+        try {
+            return new TlsFiles(certificate, certificate, key, null, false).context();
+        } catch (GeneralSecurityException e) {
+            throw new IOException("cannot use " + certificate + ": " + e, e);
+        }
+    }
+}

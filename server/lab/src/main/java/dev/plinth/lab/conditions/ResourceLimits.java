@@ -1,0 +1,117 @@
+package dev.plinth.lab.conditions;
+
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.List;
+
+/**
+ * The control groups that limit the CPU time and the disk writes of one member, as a container
+ * runtime does. Works with both versions of control groups.
+ */
+public final class ResourceLimits implements AutoCloseable {
+    /** Where Linux mounts the control groups. */
+    public static final Path MOUNT = Path.of("/sys/fs/cgroup");
+
+    /** The period that Kubernetes uses. */
+    private static final long PERIOD_MICROS = 100_000;
+
+    private final Path mount;
+    private final boolean isVersion2;
+    private final List<Path> groups = new ArrayList<>();
+
+    private ResourceLimits(Path mount) {
+        this.mount = mount;
+        this.isVersion2 = Files.exists(mount.resolve("cgroup.controllers"));
+    }
+
+    /**
+     * Creates the groups that the conditions need, which may be none.
+     *
+     * @param device the entry in /sys/dev/block of the file system with the member's data
+     * @throws IOException if the groups cannot be created, usually because only root may do so
+     */
+    public static ResourceLimits create(Path mount, Conditions conditions, Path device)
+            throws IOException {
+        ResourceLimits limits = new ResourceLimits(mount);
+        try {
+            if (conditions.milliCores() > 0) {
+                limits.limitCpu(conditions.milliCores() * PERIOD_MICROS / 1000);
+            }
+            if (conditions.diskWrites() > 0) {
+                limits.limitWrites(wholeDisk(device), conditions.diskWrites());
+            }
+            return limits;
+        } catch (IOException e) {
+            limits.close();
+            throw new IOException(
+                    "cannot set a limit; that needs root and control groups in %s: %s"
+                            .formatted(mount, e),
+                    e);
+        }
+    }
+
+    /** Linux throttles disks, not partitions. Returns the disk's numbers as MAJOR:MINOR. */
+    private static String wholeDisk(Path device) throws IOException {
+        if (!Files.exists(device)) {
+            throw new IOException("the data is not on a block device; choose another --dir");
+        }
+        Path disk = Files.exists(device.resolve("partition")) ? device.resolve("..") : device;
+        return Files.readString(disk.resolve("dev")).strip();
+    }
+
+    private void limitCpu(long quotaMicros) throws IOException {
+        Path group = group("cpu");
+        if (isVersion2) {
+            Files.writeString(group.resolve("cpu.max"), quotaMicros + " " + PERIOD_MICROS);
+        } else {
+            Files.writeString(group.resolve("cpu.cfs_period_us"), Long.toString(PERIOD_MICROS));
+            Files.writeString(group.resolve("cpu.cfs_quota_us"), Long.toString(quotaMicros));
+        }
+    }
+
+    private void limitWrites(String disk, int perSecond) throws IOException {
+        if (isVersion2) {
+            Files.writeString(group("io").resolve("io.max"), disk + " wiops=" + perSecond);
+        } else {
+            Files.writeString(
+                    group("blkio").resolve("blkio.throttle.write_iops_device"),
+                    disk + " " + perSecond);
+        }
+    }
+
+    /** Version 1 has a tree for each controller. In version 2, a process is in a single group. */
+    private Path group(String controller) throws IOException {
+        if (isVersion2) {
+            Files.writeString(mount.resolve("cgroup.subtree_control"), "+" + controller);
+        }
+        if (!isVersion2 || groups.isEmpty()) {
+            Path parent = isVersion2 ? mount : mount.resolve(controller);
+            groups.add(Files.createTempDirectory(parent, "plinth-bench-"));
+        }
+        return groups.getLast();
+    }
+
+    /**
+     * Wraps a command so that it runs under the limits from its first instruction. Both Go and Java
+     * size their threads at the start. The process keeps its id.
+     */
+    public List<String> apply(List<String> command) {
+        List<String> words = new ArrayList<>();
+        for (Path group : groups) {
+            String processes = group.resolve("cgroup.procs").toString();
+            words.addAll(List.of("sh", "-c", "echo $$ >\"$0\" && exec \"$@\"", processes));
+        }
+        words.addAll(command);
+        return words;
+    }
+
+    /** Removes the groups. The member must have ended. */
+    @Override
+    public void close() throws IOException {
+        for (Path group : groups) {
+            Files.deleteIfExists(group);
+        }
+    }
+}

@@ -1,0 +1,94 @@
+package dev.plinth.lab.compare;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.junit.jupiter.api.Assumptions.assumeTrue;
+
+import dev.plinth.walio.peers.Peers;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.regex.Matcher;
+import java.util.regex.Pattern;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+
+/**
+ * The benchmarks with TLS, limits and distance. The server is etcd, which starts quickly. A busy
+ * machine only makes it slower, so each test checks a bound that it cannot beat.
+ */
+class ConditionsIT {
+    private static final String SHORT = "compare --rounds=1 --seconds=1 --warm-up=100 ";
+
+    @TempDir Path dir;
+
+    private String measure(String arguments) {
+        List<String> words = new ArrayList<>(List.of(arguments.split(" ")));
+        words.addAll(List.of("--peer=etcd=" + Peers.etcd(), "--dir=" + dir));
+        PeerCommandRun run = PeerCommandRun.of(words);
+        assertThat(run.exitCode()).as(run.err()).isZero();
+        assertThat(dir).as("the data is deleted").isEmptyDirectory();
+        return run.out();
+    }
+
+    private static double figure(String report, String name) {
+        Matcher line = Pattern.compile(name + " +([0-9,.]+)").matcher(report);
+        assertThat(line.find()).as(report).isTrue();
+        return Double.parseDouble(line.group(1).replace(",", ""));
+    }
+
+    private static void assumeRoot() {
+        assumeTrue("root".equals(System.getProperty("user.name")), "limits need root");
+    }
+
+    @Test
+    void aWriteWithTlsTakesAtLeastTheRoundTripBetweenMembers() {
+        String report =
+                measure(
+                        SHORT
+                                + "--clients=16 --members=3 --tls --round-trip=30ms --val-size=16,4096");
+        assertThat(report)
+                .contains("values of 16 bytes, 3 members, to the leader, TLS, 30 ms apart")
+                .contains("values of 4096 bytes");
+        assertThat(figure(report, "latency p50, ms")).isGreaterThanOrEqualTo(30);
+        assertThat(figure(report, "failed calls")).isZero();
+    }
+
+    @Test
+    void aSingleClientWritesNoFasterThanTheLimitedDisk() {
+        assumeRoot();
+        String report = measure(SHORT + "--clients=1 --disk-writes=50");
+        // The kernel grants the writes in slices of time, so a short round can have a few more.
+        assertThat(figure(report, "calls per second")).isLessThan(75);
+    }
+
+    @Test
+    void aMemberGetsNoMoreCpuThanItsLimit() {
+        assumeRoot();
+        String report =
+                measure(
+                        SHORT
+                                + "--clients=64 --workload=GET --key-space-size=10 --cpu-limit=100m --seconds=2");
+        double cores =
+                figure(report, "calls per second") * figure(report, "CPU s per 100,000") / 1e5;
+        assertThat(cores).isLessThan(0.2);
+    }
+
+    @Test
+    void theGoClientMeasuresWarmAndRestartedClusters() {
+        Path program = Peers.etcd().resolveSibling("go-load");
+        assumeTrue(Files.exists(program), "needs .ci/get-peers.sh --go-client");
+        String common = "go-client --rounds=1 --seconds=1 --val-size=64 --go-load=" + program;
+
+        String warm = measure(common + " --warm-up-seconds=0 --case=light,pages");
+        assertThat(warm)
+                .startsWith(
+                        "Go client, 300 updates/s, 3 watchers, values of 64 bytes, 3 members, TLS")
+                .contains("pages of 500 keys");
+        assertThat(figure(warm, "calls per second")).isPositive().isLessThan(310);
+
+        String restarted = measure(common + " --restarted --members=1");
+        assertThat(figure(restarted, "CPU until ready, s")).isPositive();
+        assertThat(figure(restarted, "first pages per second")).isPositive();
+    }
+}

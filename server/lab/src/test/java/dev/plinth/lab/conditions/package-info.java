@@ -1,0 +1,4 @@
+@NullMarked
+package dev.plinth.lab.conditions;
+
+import org.jspecify.annotations.NullMarked;
