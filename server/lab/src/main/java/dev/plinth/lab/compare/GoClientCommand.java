@@ -15,6 +15,7 @@ import java.nio.file.Path;
 import java.time.Duration;
 import java.util.Arrays;
 import java.util.List;
+import java.util.Locale;
 import java.util.stream.Collectors;
 
 /** Compares servers as users run them: a cluster with TLS, called by etcd's Go client. */
@@ -160,13 +161,14 @@ final class GoClientCommand extends PeerMeasurement {
             String what, List<Figure<T>> figures, List<PeerCluster> peers, PeerAction<T> round)
             throws IOException, InterruptedException {
         String title =
-                "Go client, %s, values of %d bytes, %s%s, %d rounds"
-                        .formatted(
-                                what,
-                                load.valueBytes(),
-                                members == 1 ? "1 member" : members + " members",
-                                conditions.title(),
-                                rounds);
+                String.format(
+                        Locale.ROOT,
+                        "Go client, %s, values of %d bytes, %s%s, %d rounds",
+                        what,
+                        load.valueBytes(),
+                        members == 1 ? "1 member" : members + " members",
+                        conditions.title(),
+                        rounds);
         ratios.add(print(title, figures, inRounds(what, rounds, peers, round)));
     }
 
