@@ -46,7 +46,10 @@ final class HostileClients implements AutoCloseable {
                                 try {
                                     client.run();
                                 } catch (RuntimeException | Error e) {
-                                    failures.add(e);
+                                    // The end of the load closes the connections under the clients.
+                                    if (!isOver) {
+                                        failures.add(e);
+                                    }
                                 }
                             }));
         }
