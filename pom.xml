@@ -62,6 +62,10 @@
     <jazzer.version>0.30.0</jazzer.version>
     <lincheck.version>3.7</lincheck.version>
     <opentelemetry.version>1.67.0</opentelemetry.version>
+    <aircompressor.version>2.0.3</aircompressor.version>
+    <tink.version>1.24.0</tink.version>
+    <aws.version>2.59.7</aws.version>
+    <slf4j.version>2.0.18</slf4j.version>
     <jetcd.version>0.8.7</jetcd.version>
 
     <!-- Only the modules for other projects publish Javadoc. They set this to false. -->
@@ -211,6 +215,36 @@
             <artifactId>opentelemetry-exporter-sender-okhttp</artifactId>
           </exclusion>
         </exclusions>
+      </dependency>
+      <dependency>
+        <groupId>io.airlift</groupId>
+        <artifactId>aircompressor</artifactId>
+        <version>${aircompressor.version}</version>
+      </dependency>
+      <dependency>
+        <groupId>com.google.crypto.tink</groupId>
+        <artifactId>tink</artifactId>
+        <version>${tink.version}</version>
+      </dependency>
+      <dependency>
+        <groupId>software.amazon.awssdk</groupId>
+        <artifactId>s3</artifactId>
+        <version>${aws.version}</version>
+      </dependency>
+      <dependency>
+        <groupId>software.amazon.awssdk</groupId>
+        <artifactId>url-connection-client</artifactId>
+        <version>${aws.version}</version>
+      </dependency>
+      <dependency>
+        <groupId>org.slf4j</groupId>
+        <artifactId>slf4j-api</artifactId>
+        <version>${slf4j.version}</version>
+      </dependency>
+      <dependency>
+        <groupId>org.slf4j</groupId>
+        <artifactId>slf4j-nop</artifactId>
+        <version>${slf4j.version}</version>
       </dependency>
       <dependency>
         <groupId>io.etcd</groupId>

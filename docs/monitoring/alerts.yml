@@ -123,3 +123,24 @@ groups:
           severity: critical
         annotations:
           summary: "{{ $labels.subject }} in {{ $labels.file }} on {{ $labels.instance }} is about to expire, or just has"
+      - alert: PlinthBackupBehind
+        expr: plinth_backup_lag_seconds{job="plinth"} > 60
+        for: 5m
+        labels:
+          severity: critical
+        annotations:
+          summary: "the backup of {{ $labels.instance }} lacks the changes of {{ $value | humanizeDuration }}"
+      - alert: PlinthBackupFails
+        expr: rate(plinth_backup_failures_total{job="plinth"}[5m]) > 0
+        for: 15m
+        labels:
+          severity: warning
+        annotations:
+          summary: "{{ $labels.instance }} keeps failing to write to or delete from the target of its backup"
+      - alert: PlinthBackupHasNoMember
+        expr: max by (job) (plinth_backup_in_charge{job="plinth"}) == 0
+        for: 5m
+        labels:
+          severity: critical
+        annotations:
+          summary: "no member makes the backup: there is no leader, or it runs without --backup-url"

@@ -75,6 +75,7 @@ public final class Backend implements AutoCloseable {
     private long applyingIndex;
     private long applyingTerm;
     private boolean indexMoved;
+    private @Nullable ChangeListener listener;
 
     /** Number of operations since the last flush began. A hint for the committer. */
     private final AtomicInteger pendingOperations = new AtomicInteger();
@@ -260,6 +261,9 @@ public final class Backend implements AutoCloseable {
         requireApplyLock();
         buckets.put(bucket, key, value);
         pendingOperations.incrementAndGet();
+        if (listener != null) {
+            listener.changed(bucket, key, value);
+        }
     }
 
     /** Deletes a key. Only within an entry or maintenance, and not for bucket {@code key}. */
@@ -267,6 +271,48 @@ public final class Backend implements AutoCloseable {
         requireApplyLock();
         buckets.delete(bucket, key);
         pendingOperations.incrementAndGet();
+        if (listener != null) {
+            listener.changed(bucket, key, null);
+        }
+    }
+
+    /** Sets who is told about each {@link #put} and {@link #delete}. */
+    public void onChange(ChangeListener newListener) {
+        applyLock.lock();
+        try {
+            listener = newListener;
+        } finally {
+            applyLock.unlock();
+        }
+    }
+
+    /** Visits the changes of a revision in order. Only within the entry that has made it. */
+    public void visitRevision(long main, ChangeListener.Revisions visitor) {
+        requireApplyLock();
+        RevisionSegment[] segments = revisions.segments();
+        int first = segments.length - 1;
+        while (!segments[first].reaches(main, 0)) {
+            first--;
+        }
+        for (int i = first; i < segments.length; i++) {
+            RevisionSegment segment = segments[i];
+            int end = segment.entriesUpTo(main);
+            for (int entry = segment.entryFrom(main); entry < end; entry++) {
+                visitor.visit(
+                        main,
+                        segment.sub(entry, main),
+                        segment.isTombstone(entry),
+                        segment.memory(),
+                        segment.offset(entry),
+                        segment.length(entry));
+            }
+        }
+    }
+
+    /** Index of the current entry. Only within it. */
+    public long applyingIndex() {
+        requireApplyLock();
+        return applyingIndex;
     }
 
     /**

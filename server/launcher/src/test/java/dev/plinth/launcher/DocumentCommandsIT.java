@@ -97,6 +97,12 @@ class DocumentCommandsIT {
         there.addAll(names(Pattern.compile("(?m)^(\\S+)\t"), Files.readString(surface)));
         // Only a member with TLS has this one. CaRotationIT reads it.
         there.add("plinth_certificate_expiry_days");
+        // These need --backup-url. BackupIT reads them.
+        there.addAll(
+                List.of(
+                        "plinth_backup_lag_seconds",
+                        "plinth_backup_failures_total",
+                        "plinth_backup_in_charge"));
         for (String file : List.of("dashboard.json", "alerts.yml")) {
             Set<String> asked =
                     names(ASKED, Files.readString(TOP.resolve("docs/monitoring").resolve(file)));

@@ -145,6 +145,8 @@ final class Assembly {
         corruption.checkStart(isRestart);
         // The pools end after the loops, which still pass tasks to them.
         CallThreads threads = pools.calls();
+        BackupSetup backup = new BackupSetup(around);
+        backup.prepare(engine, core, parts);
         Loops loops = new Loops(clock, metrics, lifecycle, parts, cores());
         loops.start(engine, consensus, transport, sockets.group());
         parts.onClose("peers", transport);
@@ -196,7 +198,13 @@ final class Assembly {
                                 services,
                                 remote,
                                 new Rejoining(peerPort.dialer(), clock::monotonicNanos))
-                        .timers(auth, corruption, () -> ready(clients, services, watchdog));
+                        .timers(
+                                auth,
+                                corruption,
+                                () -> {
+                                    backup.announced();
+                                    ready(clients, services, watchdog);
+                                });
         if (autopilot != null) {
             autopilot.addTo(timers);
         }
@@ -219,6 +227,7 @@ final class Assembly {
         }
         // Stops after the client listeners, which first wait for the calls in progress.
         parts.onClose("proposals", consensus);
+        backup.start(parts);
         parts.onClose("client listeners", clients);
         clients.serveMetrics(new StatusEndpoints(services.state(), metrics, watchdog));
         parts.onClose(

@@ -46,6 +46,7 @@ public final class FlagTable {
         table.addMaintenance();
         table.addUnsafeAndOther();
         table.addOwn();
+        table.addBackup();
         table.addFormerSpellings();
         table.addV2();
         table.addIgnored();
@@ -443,6 +444,26 @@ public final class FlagTable {
                 "How to write the log durably. auto measures all methods at the start and uses "
                         + "the fastest.",
                 ACTIVE);
+    }
+
+    private void addBackup() {
+        group = Group.PLINTH;
+        text(
+                "backup-url",
+                "",
+                "Back up every change to file:///DIRECTORY or s3://BUCKET/PREFIX. Give it to all members.");
+        text("backup-key-file", "", "Encrypt the backup with the first key in this file.");
+        time("backup-interval", "1s", "How often to upload the changes.");
+        time("backup-copy-interval", "6h0m0s", "How often to make a full copy.");
+        time("backup-retention", "72h0m0s", "How far back the backup must reach.");
+        uint64(
+                "backup-retention-count",
+                "3",
+                "Number of full copies to keep, however old they are.");
+        uint64(
+                "backup-buffer-bytes",
+                "33554432",
+                "Memory for changes that are not uploaded yet. If they need more, the backup has a gap.");
     }
 
     private void addFormerSpellings() {

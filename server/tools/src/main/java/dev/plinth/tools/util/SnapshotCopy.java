@@ -168,6 +168,19 @@ final class SnapshotCopy {
         }
     }
 
+    /** Turns a database file into a snapshot file. Its pages end after {@code bytes}. */
+    static void appendChecksum(Path database, long bytes) throws IOException {
+        try (FileChannel file =
+                FileChannel.open(database, StandardOpenOption.READ, StandardOpenOption.WRITE)) {
+            file.truncate(bytes);
+            MessageDigest digest = sha256();
+            Channels.newInputStream(file)
+                    .transferTo(new DigestOutputStream(OutputStream.nullOutputStream(), digest));
+            Channels.newOutputStream(file).write(digest.digest());
+            file.force(true);
+        }
+    }
+
     private static void requireSame(byte[] found, byte[] expected) throws ToolFailure {
         if (!Arrays.equals(found, expected)) {
             throw ToolFailure.error(

@@ -26,6 +26,7 @@ import java.lang.foreign.ValueLayout;
 import java.nio.ByteBuffer;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Path;
+import java.util.List;
 
 /**
  * {@code snapshot restore}: creates the data directory of a member of a new cluster from a
@@ -46,6 +47,53 @@ final class SnapshotRestore {
 
     private static final byte[] EMPTY = {};
 
+    /** The flags that describe the new member. */
+    static final List<Flag> FLAGS =
+            List.of(
+                    Flag.text("data-dir", "", "Path to the output data directory"),
+                    Flag.text(
+                            "wal-dir",
+                            "",
+                            "Path to the WAL directory (use --data-dir if none given)"),
+                    Flag.text(
+                            "initial-cluster",
+                            "default=http://localhost:2380",
+                            "Initial cluster configuration for restore bootstrap"),
+                    Flag.text(
+                            "initial-cluster-token",
+                            "etcd-cluster",
+                            "Initial cluster token for the etcd cluster during restore"
+                                    + " bootstrap"),
+                    Flag.text(
+                            "initial-advertise-peer-urls",
+                            "http://localhost:2380",
+                            "List of this member's peer URLs to advertise to the rest of the"
+                                    + " cluster"),
+                    Flag.text("name", "default", "Human-readable name for this member"),
+                    Flag.bool(
+                            "skip-hash-check",
+                            "Ignore snapshot integrity hash value (required if copied from"
+                                    + " data directory)"),
+                    Flag.unsigned(
+                            "initial-memory-map-size",
+                            DEFAULT_MAP_BYTES,
+                            "Initial memory map size of the database in bytes"),
+                    Flag.unsigned(
+                            "bump-revision",
+                            0,
+                            "How much to increase the latest revision after restore"),
+                    Flag.bool(
+                            "mark-compacted",
+                            "Mark the latest revision after restore as the point of scheduled"
+                                    + " compaction (required if --bump-revision > 0,"
+                                    + " disallowed otherwise)"));
+
+    /** Where the data comes from. */
+    interface Origin {
+        /** Creates the database file. */
+        void writeTo(Path database) throws IOException, ToolFailure;
+    }
+
     private final UtilContext context;
 
     SnapshotRestore(UtilContext context) {
@@ -56,44 +104,7 @@ final class SnapshotRestore {
         return new Command(
                         "restore <filename> --data-dir {output dir} [options]",
                         "Restores an etcd member snapshot to an etcd directory")
-                .flags(
-                        Flag.text("data-dir", "", "Path to the output data directory"),
-                        Flag.text(
-                                "wal-dir",
-                                "",
-                                "Path to the WAL directory (use --data-dir if none given)"),
-                        Flag.text(
-                                "initial-cluster",
-                                "default=http://localhost:2380",
-                                "Initial cluster configuration for restore bootstrap"),
-                        Flag.text(
-                                "initial-cluster-token",
-                                "etcd-cluster",
-                                "Initial cluster token for the etcd cluster during restore"
-                                        + " bootstrap"),
-                        Flag.text(
-                                "initial-advertise-peer-urls",
-                                "http://localhost:2380",
-                                "List of this member's peer URLs to advertise to the rest of the"
-                                        + " cluster"),
-                        Flag.text("name", "default", "Human-readable name for this member"),
-                        Flag.bool(
-                                "skip-hash-check",
-                                "Ignore snapshot integrity hash value (required if copied from"
-                                        + " data directory)"),
-                        Flag.unsigned(
-                                "initial-memory-map-size",
-                                DEFAULT_MAP_BYTES,
-                                "Initial memory map size of the database in bytes"),
-                        Flag.unsigned(
-                                "bump-revision",
-                                0,
-                                "How much to increase the latest revision after restore"),
-                        Flag.bool(
-                                "mark-compacted",
-                                "Mark the latest revision after restore as the point of scheduled"
-                                        + " compaction (required if --bump-revision > 0,"
-                                        + " disallowed otherwise)"))
+                .flags(FLAGS.toArray(Flag[]::new))
                 .does(this::run);
     }
 
@@ -101,6 +112,28 @@ final class SnapshotRestore {
         if (flags.arguments().size() != 1) {
             throw ToolFailure.arguments("snapshot restore requires exactly one argument");
         }
+        String file = flags.arguments().getFirst();
+        try {
+            restore(
+                    flags,
+                    file,
+                    database ->
+                            SnapshotCopy.copy(
+                                    context.path(file),
+                                    database,
+                                    flags.isOn("skip-hash-check"),
+                                    context.console()));
+        } catch (IOException e) {
+            throw UtilContext.failure(e);
+        }
+    }
+
+    /**
+     * Creates the member's directories. After a failure, nothing of them is left.
+     *
+     * @param from names the origin in the log
+     */
+    void restore(ParsedFlags flags, String from, Origin origin) throws IOException, ToolFailure {
         long bump = flags.number("bump-revision");
         if (bump != 0 != flags.isOn("mark-compacted")) {
             throw ToolFailure.arguments("--mark-compacted required if --revision-bump > 0");
@@ -117,11 +150,12 @@ final class SnapshotRestore {
                 flags.text("wal-dir").isEmpty()
                         ? member.resolve("wal")
                         : context.path(flags.text("wal-dir"));
-        Object[] places = places(flags);
+        Object[] places = places(flags, from);
         try (RestoreFolders folders = new RestoreFolders(data, log)) {
             context.log().info("restoring snapshot", places);
             folders.create();
             Path snapshots = member.resolve("snap");
+            origin.writeTo(snapshots.resolve("db"));
             restoreDatabase(flags, snapshots.resolve("db"), cluster, compat);
             RestoredMember.write(
                     context.disk(),
@@ -133,8 +167,6 @@ final class SnapshotRestore {
                     cluster.members(),
                     compat);
             folders.keep(context.disk());
-        } catch (IOException e) {
-            throw UtilContext.failure(e);
         }
         context.log().info("restored snapshot", places);
     }
@@ -142,11 +174,7 @@ final class SnapshotRestore {
     private void restoreDatabase(
             ParsedFlags flags, Path database, RestoredCluster cluster, CompatVersion compat)
             throws ToolFailure {
-        SnapshotCopy.copy(
-                context.path(flags.arguments().getFirst()),
-                database,
-                flags.isOn("skip-hash-check"),
-                context.console());
+
         try (Database opened =
                 Database.open(
                         context.disk(),
@@ -162,14 +190,14 @@ final class SnapshotRestore {
     }
 
     /** The paths for the log, as the user wrote them. */
-    private static Object[] places(ParsedFlags flags) {
+    private static Object[] places(ParsedFlags flags, String from) {
         String data = flags.text("data-dir");
         String given = data.isEmpty() ? flags.text("name") + ".etcd" : data;
         Path member = Path.of(given, "member").normalize();
         String log = flags.text("wal-dir");
         return new Object[] {
             "path",
-            flags.arguments().getFirst(),
+            from,
             "wal-dir",
             log.isEmpty() ? member.resolve("wal") : log,
             "data-dir",

@@ -84,6 +84,7 @@ public final class UtilTool {
                 new Command("etcdutl", "An administrative command line tool for etcd3.")
                         .inheritedFlags(GLOBAL);
         return root.add(
+                new BackupCommands(context, environment).command(),
                 new CertsCommand(context, environment).command(),
                 new CompletionCommand(root, context.console()).command(),
                 new DecodeCommand(context).command(),

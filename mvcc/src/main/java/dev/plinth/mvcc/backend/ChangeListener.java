@@ -1,0 +1,20 @@
+package dev.plinth.mvcc.backend;
+
+import java.lang.foreign.MemorySegment;
+import org.jspecify.annotations.Nullable;
+
+/** Sees what is written to a {@link Backend}, for a copy of it. Called with the apply lock held. */
+public interface ChangeListener {
+    /**
+     * A pair in a bucket other than {@code key} has changed. The arrays never change afterwards.
+     *
+     * @param value null if the pair was deleted
+     */
+    void changed(SchemaBucket bucket, byte[] key, byte @Nullable [] value);
+
+    /** Receives pairs of bucket {@code key}; see {@link Backend#visitRevision}. */
+    interface Revisions {
+        /** One change of a transaction. The memory is only valid during the call. */
+        void visit(long main, int sub, boolean tombstone, MemorySegment memory, int at, int length);
+    }
+}

@@ -1,0 +1,126 @@
+package dev.plinth.server.backup;
+
+import dev.plinth.mvcc.backend.Backend;
+import dev.plinth.mvcc.backend.SchemaBucket;
+import dev.plinth.mvcc.codec.RevisionKey;
+import dev.plinth.pagestore.ByteView;
+import dev.plinth.pagestore.Cursor;
+import dev.plinth.pagestore.ReadTransaction;
+import dev.plinth.server.backup.archive.Chunk;
+import dev.plinth.server.backup.archive.Records;
+import java.nio.ByteBuffer;
+import java.util.ArrayDeque;
+import java.util.Deque;
+import java.util.List;
+import java.util.Objects;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Reads all rows of a database in parts, each in its own short transaction. A snapshot would keep
+ * the file from reusing its pages, so the file would grow as long as a slow target takes.
+ *
+ * <p>The rows are therefore of different moments, and the changes made during the scan complete
+ * them. For that, the order matters. The mark of the last finished compaction is read before any
+ * key. Revisions are read from the newest to the oldest, because a compaction deletes in the other
+ * direction: if the scan misses the deletion of a key, it also misses the key's older values.
+ */
+final class DatabaseScan {
+    private final Backend backend;
+    private final int partBytes;
+    private final Deque<SchemaBucket> buckets = new ArrayDeque<>();
+    private final ByteView key = new ByteView();
+    private final ByteView value = new ByteView();
+
+    /** The first key of the current small bucket that is still to be read. */
+    private byte @Nullable [] next;
+
+    /** Revisions below this key are still to be read; null if there are none. */
+    private byte @Nullable [] revisionsBelow;
+
+    private ByteBuffer part = ByteBuffer.allocate(0);
+
+    /**
+     * @param revision the last one to read
+     */
+    DatabaseScan(Backend backend, long revision, int partBytes) {
+        this.backend = backend;
+        this.partBytes = partBytes;
+        this.revisionsBelow = RevisionKey.encode(revision + 1, 0, false);
+        buckets.addAll(List.of(SchemaBucket.values()));
+        buckets.remove(SchemaBucket.KEY);
+    }
+
+    boolean isDone() {
+        return revisionsBelow == null;
+    }
+
+    /** Returns the next rows, which are valid until the next call. */
+    Chunk nextPart() {
+        try (ReadTransaction read = backend.flushedRead()) {
+            part.clear();
+            while (!buckets.isEmpty() && part.position() < partBytes) {
+                readSmallBucket(read);
+            }
+            if (part.position() < partBytes) {
+                readRevisions(cursor(read, SchemaBucket.KEY));
+            }
+            return new Chunk(part.array(), part.position());
+        }
+    }
+
+    private void readSmallBucket(ReadTransaction read) {
+        SchemaBucket bucket = buckets.getFirst();
+        Cursor cursor = cursor(read, bucket);
+        boolean more = next == null ? cursor.first() : cursor.seek(next);
+        for (; more && part.position() < partBytes; more = cursor.next()) {
+            add(bucket, cursor);
+        }
+        next = more ? cursor.keyBytes() : null;
+        if (!more) {
+            buckets.removeFirst();
+        }
+    }
+
+    /** Goes back as far as there is room, and then adds the rows in their usual order. */
+    private void readRevisions(Cursor cursor) {
+        boolean more =
+                cursor.seek(Objects.requireNonNull(revisionsBelow))
+                        ? cursor.previous()
+                        : cursor.last();
+        int rows = 0;
+        for (long bytes = part.position(); more; more = cursor.previous()) {
+            bytes += load(cursor);
+            rows++;
+            if (bytes >= partBytes) {
+                break;
+            }
+        }
+        revisionsBelow = more ? cursor.keyBytes() : null;
+        boolean isAtRow = more || cursor.first();
+        for (; isAtRow && rows > 0; rows--, isAtRow = cursor.next()) {
+            add(SchemaBucket.KEY, cursor);
+        }
+    }
+
+    /** Returns the size of the cursor's row. */
+    private int load(Cursor cursor) {
+        cursor.key(key);
+        cursor.value(value);
+        return Records.ROW_BYTES + key.length() + value.length();
+    }
+
+    private void add(SchemaBucket bucket, Cursor cursor) {
+        int needed = part.position() + load(cursor);
+        if (part.capacity() < needed) {
+            part = ByteBuffer.allocate(needed + Math.min(needed, partBytes / 4)).put(part.flip());
+        }
+        Records.putRow(part, bucket, key.length(), value.length());
+        key.copyTo(0, part.array(), part.position(), key.length());
+        value.copyTo(0, part.array(), part.position() + key.length(), value.length());
+        part.position(needed);
+    }
+
+    private static Cursor cursor(ReadTransaction read, SchemaBucket bucket) {
+        return Objects.requireNonNull(read.bucket(bucket.nameBytes())).cursor();
+    }
+}

@@ -1,0 +1,308 @@
+package dev.plinth.server.backup;
+
+import dev.plinth.mvcc.KeyValueStore;
+import dev.plinth.mvcc.backend.Backend;
+import dev.plinth.mvcc.backend.ChangeListener;
+import dev.plinth.mvcc.backend.SchemaBucket;
+import dev.plinth.mvcc.codec.RevisionKey;
+import dev.plinth.server.backup.archive.Chunk;
+import dev.plinth.server.backup.archive.Moment;
+import dev.plinth.server.backup.archive.Records;
+import dev.plinth.server.consensus.ApplyLoop;
+import dev.plinth.walio.io.Clock;
+import java.lang.foreign.MemorySegment;
+import java.nio.ByteBuffer;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.function.Supplier;
+import java.util.zip.CRC32C;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * What the latest entries have written to the database, in the format of a piece. Every member
+ * keeps one, so a new leader has the changes that the old one did not upload.
+ *
+ * <p>It has a fixed size and never makes the apply loop wait for the target: new entries overwrite
+ * the oldest. An entry costs a checksum of its data and one copy of its rows.
+ *
+ * <p>Any thread may read. A reader copies without the lock, and then checks with the lock that
+ * nothing was overwritten in the meantime.
+ */
+public final class Journal implements ChangeListener {
+    /** An entry whose rows need more than one part in this many leaves a hole. */
+    private static final int ENTRY_SHARE = 4;
+
+    /** In place of an entry's size: changes are missing up to this moment. */
+    private static final int HOLE = -1;
+
+    /** The place after an entry. */
+    record Place(Moment moment, long position) {}
+
+    /**
+     * Entries that were read.
+     *
+     * @param end the place after them
+     */
+    record Batch(Chunk content, Place end) {}
+
+    private record Row(SchemaBucket bucket, byte[] key, byte @Nullable [] value) {}
+
+    private final Supplier<Backend> backend;
+    private final KeyValueStore store;
+    private final Clock clock;
+
+    // Guarded by the backend's apply lock.
+    private final List<Row> rows = new ArrayList<>();
+    private final CRC32C crc = new CRC32C();
+    private final byte[] revisionKey = RevisionKey.encode(0, 0, true);
+    private final MemorySegment revisionKeyMemory = MemorySegment.ofArray(revisionKey);
+    private final Revisions measure = this::measureRevision;
+    private final Revisions append = this::appendRevision;
+    private long entryBytes;
+
+    // Guarded by this.
+    private final Ring ring;
+    private final ByteBuffer header = ByteBuffer.allocate(Records.ENTRY_BYTES);
+    private final MemorySegment headerMemory = MemorySegment.ofArray(header.array());
+    private Backend followed;
+    private long oldest;
+    private long newest = -1;
+
+    /**
+     * Creates a journal before the first entry is applied.
+     *
+     * @param memory where to keep the entries
+     */
+    public Journal(
+            Supplier<Backend> backend, KeyValueStore store, Clock clock, MemorySegment memory) {
+        this.backend = backend;
+        this.store = store;
+        this.clock = clock;
+        this.ring = new Ring(memory);
+        this.followed = backend.get();
+        followed.onChange(this);
+    }
+
+    /** Returns an applier that also records each entry. */
+    public ApplyLoop.EntryApplier around(ApplyLoop.EntryApplier applier) {
+        return (data, offset, length, isNewer) -> {
+            Backend current = follow();
+            long before = store.currentRevision();
+            // Between the client's request and its response, if this member leads.
+            long millis = clock.wallMillis();
+            applier.apply(data, offset, length, isNewer);
+            crc.reset();
+            crc.update(data, offset, length);
+            record(current, before, (int) crc.getValue(), millis);
+        };
+    }
+
+    private synchronized Backend follow() {
+        if (isReplaced()) {
+            followed = backend.get();
+            followed.onChange(this);
+            rows.clear();
+            begin(HOLE, 0, 0, 0, clock.wallMillis());
+        }
+        return followed;
+    }
+
+    /** Whether a leader's snapshot has replaced the database since the last entry. */
+    @SuppressWarnings("ReferenceEquality")
+    private boolean isReplaced() {
+        return backend.get() != followed;
+    }
+
+    /** Rows from outside of an entry, such as a change of members, go with the next entry. */
+    @Override
+    public void changed(SchemaBucket bucket, byte[] key, byte @Nullable [] value) {
+        rows.add(new Row(bucket, key, value));
+    }
+
+    private synchronized void record(Backend from, long before, int checksum, long millis) {
+        long revision = store.currentRevision();
+        entryBytes = Records.ENTRY_BYTES;
+        for (int i = 0; i < rows.size(); i++) {
+            Row row = rows.get(i);
+            entryBytes +=
+                    Records.ROW_BYTES + row.key.length + (row.value == null ? 0 : row.value.length);
+        }
+        for (long main = before + 1; main <= revision; main++) {
+            from.visitRevision(main, measure);
+        }
+        boolean fits = entryBytes <= ring.capacity() / ENTRY_SHARE;
+        begin(fits ? (int) entryBytes : HOLE, from.applyingIndex(), checksum, revision, millis);
+        for (long main = before + 1; fits && main <= revision; main++) {
+            from.visitRevision(main, append);
+        }
+        for (int i = 0; fits && i < rows.size(); i++) {
+            appendRow(rows.get(i));
+        }
+        rows.clear();
+    }
+
+    private void measureRevision(
+            long main, int sub, boolean tombstone, MemorySegment memory, int at, int length) {
+        entryBytes += Records.ROW_BYTES + keyBytes(tombstone) + length;
+    }
+
+    private void appendRevision(
+            long main, int sub, boolean tombstone, MemorySegment memory, int at, int length) {
+        Records.putRow(header.clear(), SchemaBucket.KEY, keyBytes(tombstone), length);
+        ring.append(headerMemory, 0, Records.ROW_BYTES);
+        RevisionKey.write(revisionKey, main, sub);
+        ring.append(revisionKeyMemory, 0, keyBytes(tombstone));
+        ring.append(memory, at, length);
+    }
+
+    private static int keyBytes(boolean tombstone) {
+        return tombstone ? RevisionKey.TOMBSTONE_BYTES : RevisionKey.PUT_BYTES;
+    }
+
+    private void appendRow(Row row) {
+        byte[] value = row.value;
+        int valueBytes = value == null ? Records.DELETED : value.length;
+        Records.putRow(header.clear(), row.bucket, row.key.length, valueBytes);
+        ring.append(headerMemory, 0, Records.ROW_BYTES);
+        ring.append(MemorySegment.ofArray(row.key), 0, row.key.length);
+        if (value != null) {
+            ring.append(MemorySegment.ofArray(value), 0, value.length);
+        }
+    }
+
+    /** Makes room for an entry and writes its start. */
+    private void begin(int size, long index, int checksum, long revision, long millis) {
+        while (ring.end() + Math.max(size, Records.ENTRY_BYTES) - oldest > ring.capacity()) {
+            oldest = loadHeader(oldest);
+        }
+        newest = ring.end();
+        Records.putEntry(header.clear(), size, index, checksum, revision, millis);
+        ring.append(headerMemory, 0, Records.ENTRY_BYTES);
+    }
+
+    /** Reads the start of an entry into {@link #header}. Returns the position of the next one. */
+    private long loadHeader(long position) {
+        ring.read(position, headerMemory, Records.ENTRY_BYTES);
+        return position + Math.max(header.getInt(0), Records.ENTRY_BYTES);
+    }
+
+    private Place placeAfter(long position) {
+        long next = loadHeader(position);
+        return new Place(Records.moment(header, 0), next);
+    }
+
+    /** The place that corresponds to the database now; null if no entry was applied to it yet. */
+    synchronized @Nullable Place end() {
+        Place end = newest < 0 || isReplaced() ? null : placeAfter(newest);
+        return end == null || end.moment().index() == 0 ? null : end;
+    }
+
+    /**
+     * Like {@link #end}, but first waits for an entry that is being applied. Whoever has proposed
+     * an entry hears of its result before the journal has it.
+     */
+    @Nullable Place awaitEnd() {
+        Backend current = backend.get();
+        current.beginMaintenance();
+        try {
+            return end();
+        } finally {
+            current.endMaintenance();
+        }
+    }
+
+    /** Index of the last entry in the database. */
+    long appliedIndex() {
+        return backend.get().consistentIndex();
+    }
+
+    /** The lowest index that {@link #find} may find. */
+    synchronized long firstIndex() {
+        long index = 0;
+        for (long at = oldest; index == 0 && at < ring.end(); ) {
+            Place place = placeAfter(at);
+            index = place.moment().index();
+            at = place.position();
+        }
+        return index;
+    }
+
+    /** The place after an entry, if this member has applied the same one and still has it. */
+    synchronized @Nullable Place find(Moment wanted) {
+        for (long at = oldest; at < ring.end(); ) {
+            at = loadHeader(at);
+            Moment moment = Records.moment(header, 0);
+            if (moment.index() >= wanted.index()) {
+                return moment.isSameEntry(wanted) ? new Place(wanted, at) : null;
+            }
+        }
+        return null;
+    }
+
+    /** Whether changes are missing right after a place that {@link #find} has just returned. */
+    synchronized boolean isHoleAfter(Place place) {
+        if (place.position() == ring.end()) {
+            return false;
+        }
+        loadHeader(place.position());
+        return place.position() < oldest || header.getInt(0) == HOLE;
+    }
+
+    /** How many bytes follow a place. */
+    synchronized long bytesAfter(Place place) {
+        return ring.end() - place.position();
+    }
+
+    /** Whether the entries after a place should be read now, because more may overwrite them. */
+    boolean isFilling(Place place, int batchBytes) {
+        return bytesAfter(place) >= Math.min(batchBytes, ring.capacity() / ENTRY_SHARE);
+    }
+
+    /** When the entry after a place was applied; if it is overwritten, the time of the place. */
+    synchronized long millisAfter(Place place) {
+        boolean isKept = place.position() >= oldest && place.position() < ring.end();
+        return (isKept ? placeAfter(place.position()) : place).moment().millis();
+    }
+
+    /**
+     * Reads the entries after a place. There must be some.
+     *
+     * @param buffer receives as many as fit. If the first one does not, it gets its own buffer
+     * @return null if the next change is not in the journal
+     */
+    @Nullable Batch read(Place from, byte[] buffer) {
+        int firstBytes;
+        long available;
+        synchronized (this) {
+            if (from.position() < oldest) {
+                return null;
+            }
+            loadHeader(from.position());
+            firstBytes = header.getInt(0);
+            available = bytesAfter(from);
+        }
+        if (firstBytes == HOLE) {
+            return null;
+        }
+        byte[] bytes = firstBytes > buffer.length ? new byte[firstBytes] : buffer;
+        int length = (int) Math.min(available, bytes.length);
+        ring.read(from.position(), MemorySegment.ofArray(bytes), length);
+        synchronized (this) {
+            if (from.position() < oldest) {
+                return null;
+            }
+        }
+        ByteBuffer content = ByteBuffer.wrap(bytes);
+        int last = 0;
+        int end = firstBytes;
+        while (length - end >= Records.ENTRY_BYTES
+                && content.getInt(end) != HOLE
+                && content.getInt(end) <= length - end) {
+            last = end;
+            end += content.getInt(end);
+        }
+        return new Batch(
+                new Chunk(bytes, end),
+                new Place(Records.moment(content, last), from.position() + end));
+    }
+}

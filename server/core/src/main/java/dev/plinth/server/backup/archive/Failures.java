@@ -1,0 +1,30 @@
+package dev.plinth.server.backup.archive;
+
+import java.nio.file.AccessDeniedException;
+import java.nio.file.FileSystemException;
+import java.nio.file.NoSuchFileException;
+import java.nio.file.NotDirectoryException;
+import java.util.Objects;
+
+/** Words for failures of a target. Java's own message is often just the name of a file. */
+public final class Failures {
+    private Failures() {}
+
+    /** What is wrong, and with which file. */
+    public static String text(Exception error) {
+        return error instanceof FileSystemException refused && refused.getFile() != null
+                ? refused.getFile() + ": " + reason(error)
+                : reason(error);
+    }
+
+    /** What is wrong. */
+    public static String reason(Exception error) {
+        return switch (error) {
+            case NoSuchFileException _ -> "no such file or directory";
+            case AccessDeniedException _ -> "permission denied";
+            case NotDirectoryException _ -> "not a directory";
+            case FileSystemException e when e.getReason() != null -> e.getReason();
+            default -> Objects.requireNonNullElse(error.getMessage(), error.toString());
+        };
+    }
+}

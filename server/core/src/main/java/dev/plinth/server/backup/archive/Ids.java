@@ -1,0 +1,33 @@
+package dev.plinth.server.backup.archive;
+
+import java.time.Instant;
+import java.time.ZoneOffset;
+import java.time.format.DateTimeFormatter;
+import java.util.HexFormat;
+import java.util.Locale;
+import java.util.random.RandomGenerator;
+
+/** Names of histories and copies: the time of their beginning, and a random number. */
+public final class Ids {
+    /** Matches an ID. */
+    static final String ID = "\\d{8}T\\d{6}Z-[0-9a-f]{8}";
+
+    private static final int TIME_CHARS = 16;
+    private static final DateTimeFormatter TIME =
+            DateTimeFormatter.ofPattern("uuuuMMdd'T'HHmmss'Z'", Locale.ROOT)
+                    .withZone(ZoneOffset.UTC);
+
+    private Ids() {}
+
+    /** Makes a new ID. */
+    public static String make(long millis, RandomGenerator random) {
+        return TIME.format(Instant.ofEpochMilli(millis))
+                + "-"
+                + HexFormat.of().toHexDigits(random.nextInt());
+    }
+
+    /** Whether an ID was made in a second before that of {@code millis}. */
+    public static boolean isOlder(String id, long millis) {
+        return id.substring(0, TIME_CHARS).compareTo(TIME.format(Instant.ofEpochMilli(millis))) < 0;
+    }
+}

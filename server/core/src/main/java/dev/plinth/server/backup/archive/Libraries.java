@@ -1,0 +1,78 @@
+package dev.plinth.server.backup.archive;
+
+import java.io.IOException;
+import java.net.URISyntaxException;
+import java.net.URL;
+import java.net.URLClassLoader;
+import java.nio.file.DirectoryStream;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.security.GeneralSecurityException;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Optional;
+import java.util.ServiceLoader;
+
+/**
+ * What a backup takes from other libraries. The module {@code server/backup} implements this. Its
+ * jars are on no class path, so they cost nothing without a backup. Any thread.
+ */
+public interface Libraries {
+    /** Authenticated encryption with one key. */
+    interface Cipher {
+        /** Encrypts {@code plain}, and binds it to {@code context}. */
+        byte[] encrypt(byte[] plain, byte[] context) throws GeneralSecurityException;
+
+        /** Fails unless key and context are those of the encryption, and no byte has changed. */
+        byte[] decrypt(byte[] encrypted, byte[] context) throws GeneralSecurityException;
+    }
+
+    /** The room that {@link #compress} needs for so many bytes. */
+    int compressedBytesMax(int length);
+
+    /** Writes one zstd frame to {@code out}, starting at {@code at}. Returns its size. */
+    int compress(byte[] plain, int length, byte[] out, int at);
+
+    /** Reads a zstd frame whose content has exactly {@code length} bytes. */
+    byte[] decompress(byte[] frame, int length) throws IOException;
+
+    /** A cipher for a key of 32 bytes. */
+    Cipher cipher(byte[] key) throws GeneralSecurityException;
+
+    /** Opens a target without contacting it. */
+    Target s3(S3Location location) throws IOException;
+
+    /** Finds the implementation on the class path, or else in the folder {@code lib/backup}. */
+    static Libraries load() throws IOException {
+        ClassLoader own = Libraries.class.getClassLoader();
+        Optional<Libraries> found = ServiceLoader.load(Libraries.class, own).findFirst();
+        if (found.isPresent()) {
+            return found.get();
+        }
+        Path folder = folder();
+        List<URL> jars = new ArrayList<>();
+        if (Files.isDirectory(folder)) {
+            try (DirectoryStream<Path> files = Files.newDirectoryStream(folder, "*.jar")) {
+                for (Path jar : files) {
+                    jars.add(jar.toUri().toURL());
+                }
+            }
+        }
+        ClassLoader loader = new URLClassLoader("backup", jars.toArray(URL[]::new), own);
+        return ServiceLoader.load(Libraries.class, loader)
+                .findFirst()
+                .orElseThrow(() ->
+                        new IOException(
+                                "plinth-backup is neither on the class path nor in " + folder));
+    }
+
+    /** This class is in a jar in {@code lib/classpath}. */
+    private static Path folder() throws IOException {
+        try {
+            URL jar = Libraries.class.getProtectionDomain().getCodeSource().getLocation();
+            return Path.of(jar.toURI()).resolveSibling("../backup").normalize();
+        } catch (URISyntaxException e) {
+            throw new IOException("cannot find the folder lib/backup: " + e.getMessage(), e);
+        }
+    }
+}

@@ -1,0 +1,35 @@
+package dev.plinth.server.backup.archive;
+
+import java.util.regex.Matcher;
+import java.util.regex.Pattern;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * An object with all changes between two moments. Pieces of different members may overlap.
+ *
+ * @param after the moment before its first entry
+ * @param last its last entry
+ * @param bytes its stored size; 0 if it is not stored yet
+ */
+public record Piece(String history, Moment after, Moment last, long bytes) {
+    static final String FOLDER = "/changes";
+
+    private static final Pattern NAME = Pattern.compile(Moment.NAME + "_" + Moment.NAME);
+
+    /** The name of the object. */
+    public String name() {
+        return history + FOLDER + "/" + last.toName() + "_" + after.toName();
+    }
+
+    /** Null for an object that someone else has put there. */
+    static @Nullable Piece of(String history, Target.Item item) {
+        Matcher name = NAME.matcher(item.name());
+        return name.matches()
+                ? new Piece(
+                        history,
+                        Moment.ofName(name.group(2)),
+                        Moment.ofName(name.group(1)),
+                        item.bytes())
+                : null;
+    }
+}

@@ -1,0 +1,115 @@
+package dev.plinth.server.backup.archive;
+
+import dev.plinth.mvcc.backend.SchemaBucket;
+import java.io.IOException;
+import java.lang.foreign.MemorySegment;
+import java.nio.ByteBuffer;
+import java.util.ArrayList;
+import java.util.List;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * The content of objects. A part of a copy is a series of rows. A piece is a series of entries,
+ * each with the rows that it has written to the database. Numbers are big-endian.
+ *
+ * <pre>
+ *   entry   size of all of it (4)  index (8)  checksum (4)  revision (8)  time (8)  rows
+ *   row     bucket (1)  size of the key (4)  size of the value, or -1 to delete (4)  key  value
+ * </pre>
+ */
+public final class Records {
+    /** Size of an entry without rows. */
+    public static final int ENTRY_BYTES = 32;
+
+    /** Size of a row without key and value. */
+    public static final int ROW_BYTES = 9;
+
+    /** In place of a value's size. */
+    public static final int DELETED = -1;
+
+    /** A bucket is stored as its index in this list, so the list may only grow at its end. */
+    private static final List<SchemaBucket> BUCKETS =
+            List.of(
+                    SchemaBucket.KEY,
+                    SchemaBucket.LEASE,
+                    SchemaBucket.META,
+                    SchemaBucket.AUTH,
+                    SchemaBucket.AUTH_ROLES,
+                    SchemaBucket.AUTH_USERS,
+                    SchemaBucket.ALARM,
+                    SchemaBucket.CLUSTER,
+                    SchemaBucket.MEMBERS,
+                    SchemaBucket.MEMBERS_REMOVED);
+
+    /** Receives rows. */
+    public interface Rows {
+        /**
+         * One row.
+         *
+         * @param value null if the key is deleted
+         */
+        void row(SchemaBucket bucket, MemorySegment key, @Nullable MemorySegment value);
+    }
+
+    /** An entry of a piece, with its encoded rows. */
+    public record Entry(Moment moment, ByteBuffer rows) {}
+
+    private Records() {}
+
+    /** Writes the start of an entry of {@code size} bytes. */
+    public static void putEntry(
+            ByteBuffer out, int size, long index, int checksum, long revision, long millis) {
+        out.putInt(size).putLong(index).putInt(checksum).putLong(revision).putLong(millis);
+    }
+
+    /** The moment of the entry that starts at {@code at}. */
+    public static Moment moment(ByteBuffer in, int at) {
+        return new Moment(
+                in.getLong(at + 4), in.getInt(at + 12), in.getLong(at + 16), in.getLong(at + 24));
+    }
+
+    /** Writes the start of a row. Key and value must follow. */
+    public static void putRow(ByteBuffer out, SchemaBucket bucket, int keyBytes, int valueBytes) {
+        out.put((byte) BUCKETS.indexOf(bucket)).putInt(keyBytes).putInt(valueBytes);
+    }
+
+    /** Splits the content of a piece. */
+    public static List<Entry> entries(String name, byte[] content) throws BadObjectException {
+        ByteBuffer in = ByteBuffer.wrap(content);
+        List<Entry> entries = new ArrayList<>();
+        for (int at = 0; at < content.length; ) {
+            int left = content.length - at;
+            int size = left < ENTRY_BYTES ? 0 : in.getInt(at);
+            if (size < ENTRY_BYTES || size > left) {
+                throw new BadObjectException(name, "is damaged: no entry at offset " + at);
+            }
+            entries.add(new Entry(moment(in, at), in.slice(at + ENTRY_BYTES, size - ENTRY_BYTES)));
+            at += size;
+        }
+        return entries;
+    }
+
+    /** Passes on all rows in a buffer. */
+    public static void rows(String name, ByteBuffer in, Rows receiver) throws IOException {
+        MemorySegment memory = MemorySegment.ofBuffer(in);
+        for (int at = 0; at < in.limit(); ) {
+            int keyAt = at + ROW_BYTES;
+            int bucket = keyAt > in.limit() ? -1 : in.get(at);
+            int keyBytes = bucket < 0 ? 0 : in.getInt(at + 1);
+            int valueBytes = bucket < 0 ? 0 : in.getInt(at + 5);
+            long end = (long) keyAt + keyBytes + Math.max(valueBytes, 0);
+            if (bucket >= BUCKETS.size()
+                    || keyBytes <= 0
+                    || valueBytes < DELETED
+                    || end > in.limit()) {
+                // The checksum was right, and earlier rows have taken effect: there is no way on.
+                throw new IOException(name + " has no row at offset " + (in.arrayOffset() + at));
+            }
+            receiver.row(
+                    BUCKETS.get(bucket),
+                    memory.asSlice(keyAt, keyBytes),
+                    valueBytes == DELETED ? null : memory.asSlice(keyAt + keyBytes, valueBytes));
+            at = (int) end;
+        }
+    }
+}

@@ -1,0 +1,8 @@
+/**
+ * The stored form of a backup, which the server writes and the tools read. See
+ * docs/internals/backup.md.
+ */
+@NullMarked
+package dev.plinth.server.backup.archive;
+
+import org.jspecify.annotations.NullMarked;

@@ -1,0 +1,164 @@
+package dev.plinth.tools.backup;
+
+import dev.plinth.mvcc.KeyValueStore;
+import dev.plinth.mvcc.StoreOptions;
+import dev.plinth.mvcc.backend.Backend;
+import dev.plinth.mvcc.backend.BackendOptions;
+import dev.plinth.mvcc.backend.MetaKeys;
+import dev.plinth.mvcc.backend.OfflineDefragmentation;
+import dev.plinth.mvcc.backend.SchemaBucket;
+import dev.plinth.mvcc.lease.Lessor;
+import dev.plinth.mvcc.lease.LessorOptions;
+import dev.plinth.pagestore.Bucket;
+import dev.plinth.pagestore.Database;
+import dev.plinth.pagestore.ReadTransaction;
+import dev.plinth.pagestore.WriteTransaction;
+import dev.plinth.pagestore.options.Options;
+import dev.plinth.server.backup.archive.Moment;
+import dev.plinth.walio.io.Disk;
+import java.io.IOException;
+import java.lang.foreign.MemorySegment;
+import java.nio.ByteBuffer;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.HashMap;
+import java.util.Map;
+import java.util.Objects;
+import java.util.concurrent.CompletableFuture;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Writes the rows of a replay to a new database file.
+ *
+ * <p>A compaction arrives as a mark in bucket {@code meta}. The store deletes the history for it,
+ * as after a crash. That needs the index of all keys, so it only happens when the file has doubled,
+ * and at the end.
+ */
+public final class DatabaseBuilder implements Replay.Receiver, AutoCloseable {
+    private static final double FILL_PERCENT = 0.9;
+    private static final long COMPACT_BYTES_MIN = 512L << 20;
+    private static final StoreOptions AT_FULL_SPEED = new StoreOptions(1000, 0, 64 << 20);
+
+    private final Disk disk;
+    private final Path file;
+    private final Options options;
+    private final Map<SchemaBucket, Bucket> buckets = new HashMap<>();
+    private @Nullable Database database;
+    private @Nullable WriteTransaction write;
+    private long compactAtBytes = COMPACT_BYTES_MIN;
+    private boolean hasFreePages;
+
+    /**
+     * @param file must not exist, or be empty
+     */
+    public DatabaseBuilder(Disk disk, Path file) {
+        this.disk = disk;
+        this.file = file;
+        this.options = Backend.databaseOptions().withPopulate(false);
+    }
+
+    @Override
+    public void reset() throws IOException {
+        close();
+        Files.deleteIfExists(file);
+    }
+
+    @Override
+    public void row(SchemaBucket bucket, MemorySegment key, @Nullable MemorySegment value) {
+        if (value == null) {
+            bucket(bucket).delete(key);
+        } else {
+            bucket(bucket).put(key, value);
+        }
+    }
+
+    private Bucket bucket(SchemaBucket wanted) {
+        if (write == null) {
+            write = database().beginWrite();
+            for (SchemaBucket each : SchemaBucket.values()) {
+                Bucket bucket = write.createBucketIfMissing(each.nameBytes());
+                bucket.setFillPercent(FILL_PERCENT);
+                buckets.put(each, bucket);
+            }
+        }
+        return Objects.requireNonNull(buckets.get(wanted));
+    }
+
+    private Database database() {
+        if (database == null) {
+            database = Database.open(disk, file, options);
+        }
+        return database;
+    }
+
+    @Override
+    public void pause(boolean isComplete) {
+        commit();
+        if (isComplete && database().stats().inUseBytes() >= compactAtBytes) {
+            compact();
+            compactAtBytes = Math.max(COMPACT_BYTES_MIN, 2 * database().stats().inUseBytes());
+        }
+    }
+
+    private void commit() {
+        if (write != null) {
+            write.commit();
+            write.close();
+            write = null;
+        }
+    }
+
+    /** Makes the file durable and closes it. It has no more pages than the state needs. */
+    public void finish(Moment reached) throws IOException {
+        bucket(SchemaBucket.META)
+                .put(
+                        MetaKeys.consistentIndex(),
+                        ByteBuffer.allocate(Long.BYTES).putLong(reached.index()).array());
+        commit();
+        compact();
+        database().checkpoint();
+        close();
+        if (hasFreePages) {
+            // They would count against the quota of the new member.
+            OfflineDefragmentation.rewrite(disk, file, options, (_, _) -> {});
+        }
+    }
+
+    private void compact() {
+        if (!database().view(DatabaseBuilder::isCompactionDue)) {
+            return;
+        }
+        hasFreePages = true;
+        try (Backend backend = Backend.open(database(), BackendOptions.DEFAULT);
+                KeyValueStore store =
+                        KeyValueStore.open(
+                                backend,
+                                Lessor.recover(backend, LessorOptions.DEFAULT),
+                                AT_FULL_SPEED)) {
+            database = null;
+            CompletableFuture<Void> done = store.compactionBarrier().toCompletableFuture();
+            while (!done.isDone()) {
+                store.compactor().doWork(0);
+            }
+        }
+    }
+
+    private static boolean isCompactionDue(ReadTransaction read) {
+        Bucket meta = Objects.requireNonNull(read.bucket(SchemaBucket.META.nameBytes()));
+        MemorySegment scheduled = meta.get(MetaKeys.scheduledCompactRevision());
+        MemorySegment finished = meta.get(MetaKeys.finishedCompactRevision());
+        return scheduled != null && (finished == null || scheduled.mismatch(finished) >= 0);
+    }
+
+    @Override
+    public void close() {
+        if (write != null) {
+            write.close();
+            write = null;
+        }
+        if (database != null) {
+            database.close();
+            database = null;
+        }
+    }
+}

@@ -1,0 +1,35 @@
+package dev.plinth.tools.backup;
+
+import dev.plinth.server.backup.archive.Moment;
+import java.time.Instant;
+
+/**
+ * The state to restore: the last one with at most this revision and time.
+ *
+ * @param revision {@link #ANY} for no limit
+ * @param millis {@link #ANY} for no limit
+ */
+public record Goal(long revision, long millis) {
+    /** In place of a limit. */
+    public static final long ANY = Long.MAX_VALUE;
+
+    /** The newest state. */
+    public static final Goal NEWEST = new Goal(ANY, ANY);
+
+    /** Whether a moment is not after the goal. */
+    boolean includes(Moment moment) {
+        return moment.revision() <= revision && moment.millis() <= millis;
+    }
+
+    /** Whether a moment is what the user asked for, even if nothing is known about later ones. */
+    boolean isMetBy(Moment moment) {
+        return moment.revision() == revision || moment.millis() == millis;
+    }
+
+    @Override
+    public String toString() {
+        return revision != ANY
+                ? "revision " + revision
+                : millis != ANY ? Instant.ofEpochMilli(millis).toString() : "the newest state";
+    }
+}

@@ -1,0 +1,63 @@
+package dev.plinth.tools.backup;
+
+import dev.plinth.api.mvccpb.KeyValue;
+import dev.plinth.mvcc.backend.SchemaBucket;
+import dev.plinth.mvcc.codec.KeyValueView;
+import dev.plinth.mvcc.codec.RevisionKey;
+import java.io.IOException;
+import java.lang.foreign.MemorySegment;
+import java.lang.foreign.ValueLayout;
+import java.util.ArrayList;
+import java.util.Arrays;
+import java.util.List;
+import java.util.Map;
+import java.util.TreeMap;
+import org.jspecify.annotations.Nullable;
+
+/** Keeps the newest pairs of a replay that have one key or prefix, and nothing else. */
+public final class KeyCollector implements Replay.Receiver {
+    private final MemorySegment wanted;
+    private final boolean isPrefix;
+    private final KeyValueView pair = new KeyValueView();
+    private final Map<byte[], byte[]> found = new TreeMap<>(Arrays::compareUnsigned);
+
+    public KeyCollector(byte[] key, boolean isPrefix) {
+        this.wanted = MemorySegment.ofArray(key);
+        this.isPrefix = isPrefix;
+    }
+
+    @Override
+    public void reset() {
+        found.clear();
+    }
+
+    @Override
+    public void row(SchemaBucket bucket, MemorySegment key, @Nullable MemorySegment value) {
+        if (bucket != SchemaBucket.KEY || value == null) {
+            return;
+        }
+        pair.wrap(value, 0, value.byteSize());
+        long differsAt = value.asSlice(pair.keyOffset(), pair.keyLength()).mismatch(wanted);
+        // The row with an empty key marks a revision that a restore has bumped.
+        if (pair.keyLength() > 0
+                && (differsAt < 0 || (isPrefix && differsAt == wanted.byteSize()))) {
+            if (RevisionKey.isTombstone(key, 0, key.byteSize())) {
+                found.remove(pair.key());
+            } else {
+                found.put(pair.key(), value.toArray(ValueLayout.JAVA_BYTE));
+            }
+        }
+    }
+
+    @Override
+    public void pause(boolean isComplete) {}
+
+    /** The pairs, in the order of their keys. */
+    public List<KeyValue> pairs() throws IOException {
+        List<KeyValue> pairs = new ArrayList<>();
+        for (byte[] encoded : found.values()) {
+            pairs.add(KeyValue.parseFrom(encoded));
+        }
+        return pairs;
+    }
+}

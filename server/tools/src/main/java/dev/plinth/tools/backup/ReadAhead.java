@@ -1,0 +1,48 @@
+package dev.plinth.tools.backup;
+
+import dev.plinth.server.backup.archive.Archive;
+import java.io.IOException;
+import java.io.InterruptedIOException;
+import java.util.ArrayDeque;
+import java.util.Deque;
+import java.util.Iterator;
+import java.util.List;
+import java.util.concurrent.ExecutionException;
+import java.util.concurrent.Future;
+import java.util.concurrent.FutureTask;
+
+/** Reads objects in order, and a few of them in advance, so that the delays of a target overlap. */
+final class ReadAhead {
+    private static final int WINDOW = 4;
+
+    private final Archive archive;
+    private final Iterator<String> names;
+    private final Deque<Future<byte[]>> started = new ArrayDeque<>();
+
+    ReadAhead(Archive archive, List<String> names) {
+        this.archive = archive;
+        this.names = names.iterator();
+    }
+
+    /**
+     * The content of the next object.
+     *
+     * @throws BadObjectException if it is missing or damaged; the next call continues after it
+     */
+    byte[] next() throws IOException {
+        while (started.size() < WINDOW && names.hasNext()) {
+            String name = names.next();
+            FutureTask<byte[]> read = new FutureTask<>(() -> archive.read(name));
+            Thread.startVirtualThread(read);
+            started.add(read);
+        }
+        try {
+            return started.remove().get();
+        } catch (ExecutionException e) {
+            throw e.getCause() instanceof IOException failure ? failure : new IOException(e);
+        } catch (InterruptedException _) {
+            Thread.currentThread().interrupt();
+            throw new InterruptedIOException("interrupted");
+        }
+    }
+}

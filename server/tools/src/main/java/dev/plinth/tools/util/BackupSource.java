@@ -1,0 +1,157 @@
+package dev.plinth.tools.util;
+
+import dev.plinth.mvcc.error.StoreCorruptedException;
+import dev.plinth.pagestore.error.DatabaseException;
+import dev.plinth.server.backup.archive.Archive;
+import dev.plinth.server.backup.archive.BackupUrl;
+import dev.plinth.server.backup.archive.Failures;
+import dev.plinth.server.backup.archive.FileTarget;
+import dev.plinth.server.backup.archive.KeyFile;
+import dev.plinth.server.backup.archive.Libraries;
+import dev.plinth.server.backup.archive.Moment;
+import dev.plinth.server.backup.archive.Target;
+import dev.plinth.tools.backup.Goal;
+import dev.plinth.tools.backup.HistoryChoice;
+import dev.plinth.tools.backup.Replay;
+import dev.plinth.tools.cli.Flag;
+import dev.plinth.tools.cli.ParsedFlags;
+import dev.plinth.tools.cli.ToolFailure;
+import dev.plinth.tools.text.Console;
+import dev.plinth.tools.text.WorkProgress;
+import java.io.IOException;
+import java.time.DateTimeException;
+import java.time.OffsetDateTime;
+import java.util.List;
+import java.util.Map;
+
+/** The backup that a command's flags name, opened for reading. It also shows the progress. */
+final class BackupSource implements Replay.Observer {
+    /** The flags that say where the backup is. */
+    static final List<Flag> FLAGS =
+            List.of(
+                    Flag.text("from", "", "the backup: file:///DIRECTORY or s3://BUCKET/PREFIX")
+                            .required(),
+                    Flag.text("key-file", "", "file with the key of an encrypted backup"),
+                    Flag.text("history", "", "use only this history, as named by backup list"));
+
+    /** The flags that choose a moment. */
+    static final List<Flag> GOAL_FLAGS =
+            List.of(
+                    Flag.number("to-revision", 0, "the last state with this revision"),
+                    Flag.text(
+                            "to-time", "", "the state at this time, such as 2026-12-24T18:00:00Z"));
+
+    /** What a command does with the backup. */
+    interface Work {
+        void run(BackupSource source) throws IOException, ToolFailure;
+    }
+
+    private final Console console;
+    private final ParsedFlags flags;
+    private final Archive archive;
+    private final WorkProgress progress;
+
+    private BackupSource(
+            Console console, ParsedFlags flags, Archive archive, WorkProgress progress) {
+        this.console = console;
+        this.flags = flags;
+        this.archive = archive;
+        this.progress = progress;
+    }
+
+    /** Opens the backup for the duration of some work. */
+    static void use(
+            UtilContext context, Map<String, String> environment, ParsedFlags flags, Work work)
+            throws ToolFailure {
+        String blamed = "--from: ";
+        try {
+            Libraries libraries = Libraries.load();
+            try (Target target =
+                            BackupUrl.open(
+                                    flags.text("from"),
+                                    environment,
+                                    libraries,
+                                    FileTarget.Reserve.NONE);
+                    WorkProgress progress = WorkProgress.counting(context.console(), "objects")) {
+                blamed = "--key-file: ";
+                String keyFile = flags.text("key-file");
+                KeyFile keys =
+                        keyFile.isEmpty() ? null : KeyFile.read(context.path(keyFile), libraries);
+                blamed = "";
+                Archive archive = new Archive(target, libraries, keys);
+                work.run(new BackupSource(context.console(), flags, archive, progress));
+            }
+        } catch (IOException | DatabaseException | StoreCorruptedException e) {
+            throw failure(blamed, e);
+        }
+    }
+
+    /** The message may contain the words of a server. */
+    private static ToolFailure failure(String blamed, Exception error) {
+        return ToolFailure.error(
+                blamed + Failures.text(error).replaceAll("[\\p{Cc}&&[^\\n]]", "?"));
+    }
+
+    Archive archive() {
+        return archive;
+    }
+
+    /** The histories that the command is about. */
+    List<String> histories() throws IOException {
+        return HistoryChoice.histories(archive, flags.text("history"));
+    }
+
+    /** Replays the backup up to the moment that the flags choose, and says which one that is. */
+    Moment replay(Replay.Receiver receiver) throws IOException, ToolFailure {
+        Goal goal = goal();
+        String history = HistoryChoice.choose(archive, flags.text("history"), goal);
+        Moment reached = new Replay(archive, goal, receiver, this).run(history);
+        endProgress();
+        console.error("using " + reached + " of history " + history);
+        return reached;
+    }
+
+    private Goal goal() throws ToolFailure {
+        if (flags.isGiven("to-revision") && flags.isGiven("to-time")) {
+            throw ToolFailure.arguments("give either --to-revision or --to-time");
+        }
+        if (flags.isGiven("to-revision")) {
+            long revision = flags.number("to-revision");
+            if (revision < 1 || revision == Goal.ANY) {
+                throw ToolFailure.arguments("--to-revision must be a revision, from 1 on");
+            }
+            return new Goal(revision, Goal.ANY);
+        }
+        if (!flags.isGiven("to-time")) {
+            return Goal.NEWEST;
+        }
+        // Also what date --rfc-3339 prints, and the zone without a colon, as in the server's log.
+        String text =
+                flags.text("to-time")
+                        .strip()
+                        .replaceFirst(" ", "T")
+                        .replaceFirst("([+-]\\d\\d)(\\d\\d)$", "$1:$2");
+        try {
+            return new Goal(Goal.ANY, OffsetDateTime.parse(text).toInstant().toEpochMilli());
+        } catch (DateTimeException | ArithmeticException _) {
+            throw ToolFailure.arguments(
+                    "--to-time must have a date, a time and a zone, such as 2026-12-24T18:00:00Z or"
+                            + " 2026-12-24T19:00:00+01:00");
+        }
+    }
+
+    /** Removes the progress bar, so that results can follow. */
+    void endProgress() {
+        progress.close();
+    }
+
+    @Override
+    public void progress(long done, long total) {
+        progress.update(done, total);
+    }
+
+    @Override
+    public void warn(String problem) {
+        console.error("Warning: " + problem);
+    }
+}

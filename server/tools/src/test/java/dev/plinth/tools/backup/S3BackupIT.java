@@ -1,0 +1,157 @@
+package dev.plinth.tools.backup;
+
+import static dev.plinth.tools.backup.BackupRuns.COPIED;
+import static dev.plinth.tools.backup.BackupRuns.await;
+import static dev.plinth.tools.backup.BackupRuns.backup;
+import static dev.plinth.tools.backup.BackupRuns.ctl;
+import static dev.plinth.tools.backup.BackupRuns.metric;
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
+import dev.plinth.server.backup.Schedule;
+import dev.plinth.server.backup.archive.BackupUrl;
+import dev.plinth.server.backup.archive.FileTarget;
+import dev.plinth.server.backup.archive.Libraries;
+import dev.plinth.server.backup.archive.Target;
+import dev.plinth.server.harness.LoopbackPorts;
+import dev.plinth.server.harness.ServerProcess;
+import dev.plinth.server.testing.TestAuthority;
+import dev.plinth.walio.peers.Peers;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.NoSuchFileException;
+import java.nio.file.Path;
+import java.util.List;
+import java.util.Map;
+import java.util.Random;
+import java.util.stream.IntStream;
+import org.jspecify.annotations.Nullable;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+
+/** The backup on a real S3 server, MinIO, with TLS on loopback. */
+class S3BackupIT {
+    private static final String SECRET = "secret-of-the-test";
+
+    @TempDir Path dir;
+    private final int port = LoopbackPorts.free();
+    private @Nullable Process minio;
+    private String url = "";
+
+    @BeforeEach
+    void prepare() throws IOException {
+        TestAuthority authority = new TestAuthority(dir, "s3-ca");
+        TestAuthority.Identity server = authority.issue("minio", "minio", "127.0.0.1");
+        Path certificates = Files.createDirectory(dir.resolve("certificates"));
+        Files.copy(server.certificate(), certificates.resolve("public.crt"));
+        Files.copy(server.key(), certificates.resolve("private.key"));
+        // MinIO takes a folder for a bucket.
+        Files.createDirectories(dir.resolve("s3/bucket"));
+        useSecret(SECRET);
+        url =
+                "s3://bucket/a/b?endpoint=https://127.0.0.1:%s&credentials-file=%s&ca-file=%s"
+                        .formatted(port, dir.resolve("credentials"), authority.certificate());
+        start();
+    }
+
+    private void useSecret(String secret) throws IOException {
+        Files.writeString(
+                dir.resolve("credentials"),
+                "[default]\r\naws_access_key_id = plinth\r\naws_secret_access_key = "
+                        + secret
+                        + "\r\n");
+    }
+
+    private void start() throws IOException {
+        ProcessBuilder builder =
+                new ProcessBuilder(
+                                Peers.fromConda("minio").toString(),
+                                "server",
+                                "--address=127.0.0.1:" + port,
+                                "--certs-dir=" + dir.resolve("certificates"),
+                                dir.resolve("s3").toString())
+                        .redirectErrorStream(true)
+                        .redirectOutput(dir.resolve("minio.log").toFile());
+        builder.environment().clear();
+        builder.environment()
+                .putAll(
+                        Map.of(
+                                "HOME", dir.toString(),
+                                "MINIO_ROOT_USER", "plinth",
+                                "MINIO_ROOT_PASSWORD", SECRET,
+                                "MINIO_UPDATE", "off",
+                                "MINIO_CALLHOME_ENABLE", "off",
+                                "MINIO_BROWSER", "off"));
+        minio = builder.start();
+        try (Target target = open(url)) {
+            await("MinIO's start", () -> responds(target));
+        }
+    }
+
+    private static boolean responds(Target target) {
+        try {
+            var _ = target.folders();
+            return true;
+        } catch (IOException _) {
+            return false;
+        }
+    }
+
+    @AfterEach
+    void stop() throws InterruptedException {
+        if (minio != null) {
+            minio.destroyForcibly().waitFor();
+        }
+    }
+
+    private static Target open(String url) throws IOException {
+        return BackupUrl.open(url, Map.of(), Libraries.load(), FileTarget.Reserve.NONE);
+    }
+
+    @Test
+    void memberOutlastsAnOutageOfTheServer() throws Exception {
+        try (ServerProcess member =
+                ServerProcess.plinth(dir.resolve("data"), "--backup-url=" + url)) {
+            member.awaitLine(COPIED);
+            stop();
+            assertThat(ctl(member.endpoint(), "put key during")).isEqualTo("OK\n");
+            member.awaitLine("the backup fails");
+            assertThat(ctl(member.endpoint(), "del key")).isEqualTo("1\n");
+            start();
+            await("the upload", () -> metric(member.endpoint(), "plinth_backup_revision") == 3);
+            assertThat(member.log())
+                    .noneMatch(line -> line.contains(SECRET) || !line.startsWith("{"));
+        }
+        assertThat(backup("get", "--from", url, "--to-revision=2", "key").succeeded().stdout())
+                .isEqualTo("key\nduring\n");
+    }
+
+    @Test
+    void listsGoBeyondOnePageAndErrorsNameTheirCause() throws IOException {
+        List<String> names = IntStream.range(1000, 2010).mapToObj(Integer::toString).toList();
+        byte[] large = new byte[Schedule.OBJECT_BYTES];
+        new Random(1).nextBytes(large);
+        try (Target target = open(url);
+                Target elsewhere = open(url.replace("//bucket", "//absent"))) {
+            for (String name : names) {
+                target.put("h/f/" + name, large, 3);
+            }
+            assertThat(target.list("h/f", "", Integer.MAX_VALUE))
+                    .map(Target.Item::name)
+                    .isEqualTo(names);
+            assertThat(target.list("h/f", "1500", 1)).containsExactly(new Target.Item("1501", 3));
+            target.put("g/f/large", large, large.length);
+            assertThat(target.get("g/f/large")).isEqualTo(large);
+            assertThat(target.folders()).containsExactly("g", "h");
+            target.delete("g/f/large");
+            target.delete("g/f/large");
+            assertThatThrownBy(() -> target.get("g/f/large"))
+                    .isInstanceOf(NoSuchFileException.class);
+            assertThatThrownBy(elsewhere::folders).hasMessageContaining("bucket does not exist");
+            useSecret("wrong");
+            assertThatThrownBy(target::folders).hasMessageContaining("signature");
+        }
+    }
+}
