@@ -45,6 +45,12 @@ final class Http2FrameWriter {
     private @Nullable ByteBuf out;
     private boolean needsFlush;
 
+    /** The stream of the last frame in {@link #out}, if that is a frame of data; otherwise 0. */
+    private int dataStream;
+
+    /** Where that frame begins. */
+    private int dataAt;
+
     Http2FrameWriter(ChannelHandlerContext ctx) {
         this.ctx = ctx;
         SslHandler tls = ctx.pipeline().get(SslHandler.class);
@@ -102,12 +108,26 @@ final class Http2FrameWriter {
     }
 
     void data(int streamId, byte[] bytes, int offset, int length) {
-        begin(length, Http2FrameTypes.DATA, 0, streamId).writeBytes(bytes, offset, length);
+        dataRoom(streamId, length).writeBytes(bytes, offset, length);
     }
 
     /** Copies the next {@code length} bytes of a buffer. */
     void data(int streamId, ByteBuf bytes, int length) {
-        begin(length, Http2FrameTypes.DATA, 0, streamId).writeBytes(bytes, length);
+        dataRoom(streamId, length).writeBytes(bytes, length);
+    }
+
+    /** Extends the last frame if it has data of the same stream. Clients pay for each frame. */
+    private ByteBuf dataRoom(int streamId, int length) {
+        ByteBuf present = out;
+        if (present == null
+                || dataStream != streamId
+                || present.writerIndex() + length > RECORD_BYTES) {
+            ByteBuf frame = begin(length, Http2FrameTypes.DATA, 0, streamId);
+            dataStream = streamId;
+            dataAt = frame.writerIndex() - FRAME_HEADER_LENGTH;
+            return frame;
+        }
+        return room(length).setMedium(dataAt, present.getUnsignedMedium(dataAt) + length);
     }
 
     /** Takes over a buffer that has room for a frame's header before its data. */
@@ -161,6 +181,7 @@ final class Http2FrameWriter {
 
     /** Writes the header of a frame. Returns a buffer with room for the payload. */
     private ByteBuf begin(int length, byte type, int flags, int streamId) {
+        dataStream = 0;
         return header(room(FRAME_HEADER_LENGTH + length), length, type, flags, streamId);
     }
 

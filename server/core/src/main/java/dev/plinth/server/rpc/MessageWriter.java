@@ -11,17 +11,13 @@ import java.io.OutputStream;
 import java.io.UncheckedIOException;
 import java.nio.ByteBuffer;
 import java.nio.channels.WritableByteChannel;
+import java.util.Arrays;
 import org.jspecify.annotations.Nullable;
 
 /** Writes the messages of a response into its stream, each with gRPC's prefix. Any thread. */
 final class MessageWriter {
     /** Shorter messages are encoded into the stream's arrays, others into pooled buffers. */
     static final int LONG_BYTES_MIN = 4096;
-
-    /**
-     * An encoder may copy the start of a shared end into its own buffer, and pass it on from there.
-     */
-    private static final int SHARED_SLACK_BYTES = 256;
 
     private static final ServerStream.Encoder<EncodableMessage> SHORT = new ShortEncoder();
 
@@ -83,8 +79,13 @@ final class MessageWriter {
         @SuppressWarnings("ReferenceEquality") // only that very array never changes
         public void write(byte[] bytes, int offset, int length) throws IOException {
             requireRoom(length);
-            if (bytes == sharedEnd && length == missingBytes && offset + length == bytes.length) {
-                endWith(bytes, offset);
+            if (sharedEnd != null) {
+                // What comes before a shared end is short, and needs no pooled buffer.
+                boolean isEnd = bytes == sharedEnd && offset + length == bytes.length;
+                stream.writeShared(
+                        isEnd ? bytes : Arrays.copyOfRange(bytes, offset, offset + length),
+                        isEnd ? offset : 0);
+                missingBytes -= length;
                 return;
             }
             for (int at = offset, end = offset + length; at < end; ) {
@@ -116,10 +117,7 @@ final class MessageWriter {
         private ByteBuf chunk() {
             ByteBuf chunk = filling;
             if (chunk == null) {
-                long copied = missingBytes - (sharedEnd == null ? 0 : sharedEnd.length);
-                chunk =
-                        stream.newChunk(
-                                Math.min(missingBytes, Math.max(copied, 0) + SHARED_SLACK_BYTES));
+                chunk = stream.newChunk(missingBytes);
                 filling = chunk;
             }
             return chunk;
@@ -140,16 +138,6 @@ final class MessageWriter {
         @Override
         public boolean isOpen() {
             return true;
-        }
-
-        private void endWith(byte[] shared, int offset) {
-            ByteBuf begun = filling;
-            if (begun != null) {
-                filling = null;
-                stream.writeChunk(begun);
-            }
-            stream.writeShared(shared, offset);
-            missingBytes = 0;
         }
 
         @Override
