@@ -160,7 +160,7 @@ public final class Bootstrap {
         try {
             SocketLoops sockets =
                     SocketLoops.open(
-                            SocketLoops.countFor(Runtime.getRuntime().availableProcessors()),
+                            Math.min(4, Runtime.getRuntime().availableProcessors()),
                             config.listeners().reusePort(),
                             Scheduling::urgently);
             parts.onClose("sockets", sockets);

@@ -130,7 +130,7 @@ final class PeerPort {
         // Like in etcd: an election timeout and one second.
         long connectMillis = config.raft().electionMillis() + 1000;
         return new PeerDialer(
-                sockets.group(),
+                sockets.peerLoop(),
                 sockets.socketChannel(),
                 (int) Math.min(Integer.MAX_VALUE, connectMillis),
                 security.dialing(),
@@ -229,7 +229,7 @@ final class PeerPort {
         SocketAddress address = PortCheck.address(url, sockets);
         return PeerListener.start(
                 address,
-                sockets.group(),
+                sockets.peerLoop(),
                 sockets.serverChannel(address),
                 sockets.listeningOptions(address),
                 timeouts.readNanos(),

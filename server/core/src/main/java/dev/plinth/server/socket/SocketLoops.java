@@ -4,9 +4,9 @@ import io.netty.bootstrap.ServerBootstrap;
 import io.netty.channel.Channel;
 import io.netty.channel.ChannelFuture;
 import io.netty.channel.ChannelOption;
+import io.netty.channel.EventLoop;
 import io.netty.channel.EventLoopGroup;
 import io.netty.channel.IoHandlerFactory;
-import io.netty.channel.MultiThreadIoEventLoopGroup;
 import io.netty.channel.ServerChannel;
 import io.netty.channel.epoll.Epoll;
 import io.netty.channel.epoll.EpollChannelOption;
@@ -56,15 +56,6 @@ public record SocketLoops(
     public static final long UNSENT_BYTES_MAX = 128 << 10;
 
     private static final int BACKLOG = 4096;
-    private static final int LOOPS_MAX = 4;
-
-    /**
-     * How many loops a member should have. One core is left to the log writer and the apply loop. A
-     * loop without a core would add nothing but hand-overs between threads.
-     */
-    public static int countFor(int cores) {
-        return Math.clamp(cores - 1, 1, LOOPS_MAX);
-    }
 
     /** Starts event loops. Their listeners do not share ports with other processes. */
     public static SocketLoops open(int loops) {
@@ -86,7 +77,7 @@ public record SocketLoops(
         ThreadFactory threads = work -> named.newThread(around.apply(work));
         boolean epoll = Epoll.isAvailable();
         IoHandlerFactory handlers = epoll ? EpollIoHandler.newFactory() : NioIoHandler.newFactory();
-        EventLoopGroup group = new MultiThreadIoEventLoopGroup(loops, threads, handlers);
+        EventLoopGroup group = new BalancedLoops(loops, threads, handlers);
         return new SocketLoops(
                 group,
                 epoll ? EpollServerSocketChannel.class : NioServerSocketChannel.class,
@@ -157,6 +148,14 @@ public record SocketLoops(
         return isEpoll()
                 ? EpollServerDomainSocketChannel.class
                 : NioServerDomainSocketChannel.class;
+    }
+
+    /**
+     * The loop for all connections between members. A turn of raft that runs there sends its
+     * messages without waking another thread.
+     */
+    public EventLoop peerLoop() {
+        return (EventLoop) group.iterator().next();
     }
 
     /** The address of a Unix socket. */

@@ -217,21 +217,21 @@ final class LoopbackTest {
 
     @Test
     void connectionThatWaitsForItsEventLoopIsClosedToo() throws Exception {
-        // The loops take turns: the first one listens, and the second gets the first connection.
+        // The last loop listens, and the first one gets the first connection.
         List<EventExecutor> both = new ArrayList<>();
         loops.group().forEach(both::add);
-        SingleThreadEventExecutor second = (SingleThreadEventExecutor) both.getLast();
+        SingleThreadEventExecutor first = (SingleThreadEventExecutor) both.getFirst();
         Semaphore busy = new Semaphore(0);
         Semaphore goOn = new Semaphore(0);
-        second.execute(() -> {
+        first.execute(() -> {
             busy.release();
             goOn.acquireUninterruptibly();
         });
         busy.acquire();
         try (Socket client = new Socket(HOST, listener.port())) {
             try {
-                while (second.pendingTasks() == 0) {
-                    both.getFirst().submit(() -> {}).sync();
+                while (first.pendingTasks() == 0) {
+                    both.getLast().submit(() -> {}).sync();
                 }
                 listener.close();
             } finally {
