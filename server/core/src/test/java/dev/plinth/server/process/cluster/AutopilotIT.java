@@ -62,8 +62,8 @@ class AutopilotIT {
 
         first.putPatiently(text("/kept"), text("value"));
         fill(first);
-        first.process().awaitLine("of history");
-        assertThat(first.process().log())
+        assertThat(hasAnyLogged("the database is close to its quota")).isTrue();
+        assertThat(members.stream().flatMap(each -> each.process().log().stream()))
                 .anyMatch(line ->
                         line.contains("of history") && line.contains("/registry/hogs/shop/"));
 
@@ -83,9 +83,11 @@ class AutopilotIT {
                 || first.status().getErrorsCount() > 0) {
             Thread.sleep(POLL_MILLIS);
         }
-        assertThat(Http.get(first.endpoint(), "/metrics"))
-                .containsPattern(
-                        "plinth_autopilot_actions_total\\{action=\"list-prefixes\"} [1-9]");
+        assertThat(members.stream().map(each -> Http.get(each.endpoint(), "/metrics")))
+                .anyMatch(page ->
+                        page.contains("plinth_autopilot_actions_total{action=\"defragment\"}")
+                                && !page.contains(
+                                        "plinth_autopilot_actions_total{action=\"lift-nospace\"} 0"));
         RangeRequest all =
                 RangeRequest.newBuilder().setKey(text("\0")).setRangeEnd(text("\0")).build();
         assertThat(first.keys().range(all).getKvsList())
@@ -95,10 +97,10 @@ class AutopilotIT {
         first.putPatiently(text("/after"), VALUE);
     }
 
-    /** Writes until the member has warned and refused a write. */
-    private static void fill(ClusterNode member) throws InterruptedException {
+    /** Writes until a member has warned, and a write was refused. */
+    private void fill(ClusterNode member) throws InterruptedException {
         boolean isRefused = false;
-        for (int i = 0; !isRefused || !hasLogged(member, "close to its quota"); i++) {
+        for (int i = 0; !isRefused || !hasAnyLogged("of history"); i++) {
             try {
                 member.putPatiently(text("/registry/hogs/shop/" + i), VALUE);
             } catch (StatusRuntimeException e) {
