@@ -41,7 +41,7 @@ public record WalMetadata(long memberId, long clusterId) {
      *
      * @throws StartException if it is invalid or an id is missing
      */
-    static WalMetadata decode(byte[] bytes) throws StartException {
+    public static WalMetadata decode(byte[] bytes) throws StartException {
         long member = 0;
         long cluster = 0;
         try {

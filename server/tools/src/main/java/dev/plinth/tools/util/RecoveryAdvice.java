@@ -1,0 +1,273 @@
+package dev.plinth.tools.util;
+
+import dev.plinth.server.cluster.MemberIds;
+import dev.plinth.server.member.ClusterMember;
+import dev.plinth.server.observe.SafeText;
+import dev.plinth.tools.print.Table;
+import java.time.temporal.ChronoUnit;
+import java.util.ArrayList;
+import java.util.Comparator;
+import java.util.List;
+import java.util.Locale;
+import java.util.stream.Collectors;
+
+/**
+ * Says which of a cluster's surviving directories is the newest, what may be lost, and what to do.
+ *
+ * <p>An acknowledged write is in the logs of a majority of the voters. So unless the missing voters
+ * are a majority themselves, a survivor has it. And as in an election, the log with the highest
+ * last term, and then the longest, has every committed entry that any of the others has.
+ */
+final class RecoveryAdvice {
+    private static final Comparator<Survivor> OLDEST_FIRST =
+            Comparator.comparingLong(Survivor::lastTerm)
+                    .thenComparingLong(Survivor::lastIndex)
+                    .thenComparing(each -> !each.hasLostLog())
+                    .thenComparingLong(Survivor::commitIndex);
+
+    private final List<Survivor> survivors;
+    private final Survivor newest;
+    private final List<ClusterMember> members;
+    private final List<ClusterMember> voters;
+
+    /** The voters whose log is not among the survivors, or not whole. */
+    private final List<ClusterMember> missing;
+
+    private final StringBuilder text = new StringBuilder();
+    private int steps;
+
+    private RecoveryAdvice(List<Survivor> given) {
+        survivors = given.stream().sorted(OLDEST_FIRST.reversed()).toList();
+        newest = survivors.getFirst();
+        members =
+                survivors.stream()
+                        .max(Comparator.comparingLong(Survivor::commitIndex))
+                        .orElseThrow()
+                        .members()
+                        .stream()
+                        .sorted(Comparator.comparing(RecoveryAdvice::name))
+                        .toList();
+        voters = members.stream().filter(each -> !each.isLearner()).toList();
+        missing =
+                voters.stream()
+                        .filter(voter ->
+                                survivors.stream()
+                                        .noneMatch(each ->
+                                                each.memberId() == voter.id()
+                                                        && !each.hasLostLog()))
+                        .toList();
+    }
+
+    /** The advice for at least one directory, all of the same cluster. */
+    static String of(List<Survivor> survivors) {
+        RecoveryAdvice advice = new RecoveryAdvice(survivors);
+        advice.compare();
+        if (advice.voters.size() - advice.missing.size() >= advice.majority()) {
+            advice.restart();
+        } else {
+            advice.loss();
+            advice.force();
+        }
+        return advice.text.toString();
+    }
+
+    private int majority() {
+        return voters.size() / 2 + 1;
+    }
+
+    private void compare() {
+        List<List<String>> rows = new ArrayList<>();
+        for (Survivor each : survivors) {
+            rows.add(
+                    List.of(
+                            SafeText.of(each.dataDir()),
+                            name(each.memberId()),
+                            role(each),
+                            Long.toString(each.lastTerm()),
+                            Long.toString(each.lastIndex()),
+                            Long.toString(each.commitIndex()),
+                            each.written().truncatedTo(ChronoUnit.SECONDS).toString()));
+        }
+        text.append(
+                Table.draw(
+                        List.of(
+                                "directory",
+                                "member",
+                                "role",
+                                "last term",
+                                "last index",
+                                "committed",
+                                "log written"),
+                        rows));
+        line("");
+        line(
+                "The newest is %s, of member %s.",
+                SafeText.of(newest.dataDir()), name(newest.memberId()));
+        line(
+                "These directories have the whole logs of %d of %d voters%s.",
+                voters.size() - missing.size(),
+                voters.size(),
+                missing.isEmpty() ? "" : "; missing: " + names(missing));
+    }
+
+    private String role(Survivor survivor) {
+        String role =
+                members.stream()
+                        .filter(each -> each.id() == survivor.memberId())
+                        .map(each -> each.isLearner() ? "learner" : "voter")
+                        .findAny()
+                        .orElse("no member");
+        return survivor.hasLostLog() ? role + ", log cut short" : role;
+    }
+
+    private void restart() {
+        line("That is a quorum, so nothing is lost and nothing has to be forced.");
+        line("");
+        List<ClusterMember> present = new ArrayList<>(voters);
+        present.removeAll(missing);
+        step("Start %s as usual, each on its own directory.", names(present));
+        List<ClusterMember> cluster = new ArrayList<>(members);
+        for (ClusterMember lost : missing) {
+            step("If %s cannot come back with its data, replace it:", name(lost));
+            command(ctl(present.getFirst()) + " member remove " + MemberIds.text(lost.id()));
+            cluster.remove(lost);
+            addAgain(lost, cluster, present.getFirst());
+        }
+    }
+
+    private void loss() {
+        if (missing.size() < majority()) {
+            line(
+                    "That is no quorum. But every quorum included one of them, so no acknowledged write is lost.");
+        } else {
+            line(
+                    "The missing voters were a quorum by themselves. Whatever they acknowledged after index %d is lost.",
+                    newest.lastIndex());
+            line(
+                    "That is nothing if %s was in touch with them to the end. If you can still get one of their directories, run this command again with it.",
+                    name(newest.memberId()));
+        }
+        long undecided = newest.lastIndex() - newest.commitIndex();
+        if (undecided > 0) {
+            line(
+                    "Entries at the end of the log that are not known to be committed: %d. They will take effect, even if their clients got a timeout.",
+                    undecided);
+        }
+        line("");
+    }
+
+    private void force() {
+        ClusterMember first =
+                members.stream()
+                        .filter(each -> each.id() == newest.memberId())
+                        .findAny()
+                        .orElse(
+                                new ClusterMember(
+                                        newest.memberId(), "", List.of(), List.of(), false));
+        step(
+                "Stop all members, and make sure that none starts on its old directory again: they could form a second cluster.");
+        step("Keep a copy:");
+        command(copy(newest.dataDir()));
+        String flags = " --data-dir " + quoted(newest.dataDir());
+        String walDir = newest.walDir();
+        if (walDir != null) {
+            command(copy(walDir));
+            flags += " --wal-dir " + quoted(walDir);
+        }
+        step(
+                "Start %s as a cluster of one. FLAGS stands for each member's usual flags:",
+                name(first));
+        command("plinth server FLAGS" + flags + " --force-new-cluster");
+        step(
+                "When it is ready, stop it and start it without --force-new-cluster, which would remove the others at every start.");
+        if (missing.size() >= majority()) {
+            step(
+                    "Restart the clients that watch or cache, such as Kubernetes' API servers: lost revisions will be assigned again.");
+        }
+        List<ClusterMember> cluster = new ArrayList<>(List.of(first));
+        for (ClusterMember other : members) {
+            if (other.id() != first.id()) {
+                step("Add %s again, on an empty directory:", name(other));
+                addAgain(other, cluster, first);
+            }
+        }
+    }
+
+    private void addAgain(ClusterMember member, List<ClusterMember> cluster, ClusterMember asked) {
+        cluster.add(member);
+        String initial =
+                cluster.stream()
+                        .flatMap(each ->
+                                each.peerUrls().stream().map(url -> rawName(each) + "=" + url))
+                        .collect(Collectors.joining(","));
+        command(
+                "%s member add %s --learner --peer-urls %s"
+                        .formatted(
+                                ctl(asked),
+                                quoted(rawName(member)),
+                                quoted(String.join(",", member.peerUrls()))));
+        command(
+                "plinth server FLAGS --data-dir EMPTY-DIRECTORY --initial-cluster-state existing --initial-cluster "
+                        + quoted(initial));
+        if (!member.isLearner()) {
+            command(ctl(asked) + " member promote ID-THAT-ADD-PRINTED");
+        }
+    }
+
+    private static String ctl(ClusterMember asked) {
+        return "plinth ctl --endpoints "
+                + (asked.clientUrls().isEmpty()
+                        ? "CLIENT-URL"
+                        : quoted(asked.clientUrls().getFirst()));
+    }
+
+    private static String copy(String folder) {
+        String name = folder.replaceFirst("(?<=.)/+$", "");
+        return "cp -a " + quoted(name) + " " + quoted(name + ".before-recovery");
+    }
+
+    /** One word for a shell, which is also safe in a terminal. */
+    private static String quoted(String word) {
+        if (word.matches("[A-Za-z0-9_@%+=:,./-]+")) {
+            return word;
+        }
+        String safe = SafeText.of(word);
+        return safe.equals(word)
+                ? "'" + word.replace("'", "'\\''") + "'"
+                : "$'" + safe.replace("'", "\\'") + "'";
+    }
+
+    private static String rawName(ClusterMember member) {
+        return member.name().isEmpty() ? MemberIds.text(member.id()) : member.name();
+    }
+
+    private static String name(ClusterMember member) {
+        return SafeText.of(rawName(member));
+    }
+
+    private String name(long id) {
+        return members.stream()
+                .filter(each -> each.id() == id)
+                .map(RecoveryAdvice::name)
+                .findAny()
+                .orElse(MemberIds.text(id));
+    }
+
+    private static String names(List<ClusterMember> some) {
+        return some.stream().map(RecoveryAdvice::name).collect(Collectors.joining(", "));
+    }
+
+    @SuppressWarnings("AnnotateFormatMethod") // the annotation's library is not a dependency
+    private void line(String format, Object... values) {
+        text.append(String.format(Locale.ROOT, format, values)).append('\n');
+    }
+
+    private void step(String format, Object... values) {
+        text.append(++steps).append(". ");
+        line(format, values);
+    }
+
+    private void command(String words) {
+        text.append("     ").append(words).append('\n');
+    }
+}

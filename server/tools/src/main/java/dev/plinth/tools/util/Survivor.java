@@ -1,0 +1,31 @@
+package dev.plinth.tools.util;
+
+import dev.plinth.server.member.ClusterMember;
+import java.time.Instant;
+import java.util.List;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * What the directory of a stopped member holds.
+ *
+ * @param dataDir as the user gave it
+ * @param walDir likewise; null if the log is in the data directory
+ * @param lastTerm the term of the last entry
+ * @param lastIndex the last entry in the log, or in the database if that is further
+ * @param commitIndex the last entry that the member knew to be committed
+ * @param hasLostLog whether the log ends before the database, so that it may lack entries that the
+ *     member had acknowledged
+ * @param written when the log was last changed
+ * @param members the cluster as of {@code commitIndex}
+ */
+record Survivor(
+        String dataDir,
+        @Nullable String walDir,
+        long clusterId,
+        long memberId,
+        long lastTerm,
+        long lastIndex,
+        long commitIndex,
+        boolean hasLostLog,
+        Instant written,
+        List<ClusterMember> members) {}

@@ -1,0 +1,189 @@
+package dev.plinth.tools.util;
+
+import com.google.protobuf.InvalidProtocolBufferException;
+import dev.plinth.api.etcdserverpb.InternalRaftRequest;
+import dev.plinth.mvcc.backend.MetaKeys;
+import dev.plinth.mvcc.backend.SchemaBucket;
+import dev.plinth.pagestore.Bucket;
+import dev.plinth.pagestore.Cursor;
+import dev.plinth.pagestore.Database;
+import dev.plinth.pagestore.ReadTransaction;
+import dev.plinth.pagestore.check.CheckOptions;
+import dev.plinth.pagestore.error.DatabaseException;
+import dev.plinth.raft.Bytes;
+import dev.plinth.raft.ConfChange;
+import dev.plinth.raft.ConfChangeType;
+import dev.plinth.raft.Entry;
+import dev.plinth.raft.EntryType;
+import dev.plinth.raft.RaftDecodeException;
+import dev.plinth.server.cluster.MemberJson;
+import dev.plinth.server.member.ClusterMember;
+import dev.plinth.server.member.StartException;
+import dev.plinth.server.storage.WalMetadata;
+import dev.plinth.walio.LogEntry;
+import dev.plinth.walio.LogState;
+import dev.plinth.walio.Replay;
+import java.io.IOException;
+import java.lang.foreign.MemorySegment;
+import java.lang.foreign.ValueLayout;
+import java.nio.ByteBuffer;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.Collections;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.TreeMap;
+import org.jspecify.annotations.Nullable;
+
+/** Reads one {@link Survivor} from a member's files, and checks them. Changes nothing. */
+final class SurvivorReader {
+    private final Map<Long, ClusterMember> members = new TreeMap<>(Long::compareUnsigned);
+    private long appliedIndex;
+    private long appliedTerm;
+
+    private SurvivorReader() {}
+
+    /**
+     * Reads a directory.
+     *
+     * @param logFolder the folder of {@code log}
+     * @throws IOException if a file is damaged
+     */
+    static Survivor read(
+            String dataDir, @Nullable String walDir, Database database, Path logFolder, Replay log)
+            throws IOException {
+        SurvivorReader reader = new SurvivorReader();
+        try {
+            reader.readDatabase(database);
+            long commit =
+                    Math.max(reader.appliedIndex, log.state().map(LogState::commit).orElse(0L));
+            if (reader.appliedIndex < log.snapshot().index()
+                    && !Files.exists(received(database, log))) {
+                throw new IOException(
+                        "the database ends at index %d, and the log begins at index %d"
+                                .formatted(reader.appliedIndex, log.snapshot().index()));
+            }
+            for (LogEntry entry : log.entries()) {
+                if (entry.index() > reader.appliedIndex && entry.index() <= commit) {
+                    reader.follow(Entry.decode(entry.bytes(), 0, entry.bytes().length));
+                }
+            }
+            WalMetadata owner = WalMetadata.decode(log.metadata());
+            boolean hasLostLog = reader.appliedIndex > log.lastIndex();
+            long logTerm =
+                    log.entries().isEmpty()
+                            ? log.snapshot().term()
+                            : log.entries().getLast().term();
+            return new Survivor(
+                    dataDir,
+                    walDir,
+                    owner.clusterId(),
+                    owner.memberId(),
+                    Math.max(logTerm, reader.appliedTerm),
+                    Math.max(log.lastIndex(), reader.appliedIndex),
+                    commit,
+                    hasLostLog,
+                    Files.getLastModifiedTime(Objects.requireNonNullElse(log.endFile(), logFolder))
+                            .toInstant(),
+                    List.copyOf(reader.members.values()));
+        } catch (DatabaseException
+                | RaftDecodeException
+                | StartException
+                | IllegalArgumentException e) {
+            throw new IOException(e.getMessage(), e);
+        }
+    }
+
+    /** The leader's database, if the member stopped before it had installed that. */
+    private static Path received(Database database, Replay log) {
+        return database.path().resolveSibling("%016x.snap.db".formatted(log.snapshot().index()));
+    }
+
+    private void readDatabase(Database database) throws IOException {
+        try (ReadTransaction read = database.beginRead()) {
+            List<String> findings = new ArrayList<>();
+            read.check(CheckOptions.wholeFile(), finding -> findings.add(finding.text()));
+            if (!findings.isEmpty()) {
+                throw new IOException(database.path() + ": " + findings.getFirst());
+            }
+            Bucket meta = read.root().bucket(SchemaBucket.META.nameBytes());
+            appliedIndex = number(meta, MetaKeys.consistentIndex());
+            appliedTerm = number(meta, MetaKeys.term());
+            Bucket stored = read.root().bucket(SchemaBucket.MEMBERS.nameBytes());
+            if (stored != null) {
+                Cursor cursor = stored.cursor();
+                for (boolean found = cursor.first(); found; found = cursor.next()) {
+                    put(MemberJson.read(cursor.value().toArray(ValueLayout.JAVA_BYTE)).member());
+                }
+            }
+        }
+    }
+
+    private static long number(@Nullable Bucket meta, byte[] key) {
+        MemorySegment value = meta == null ? null : meta.get(key);
+        return value == null || value.byteSize() != Long.BYTES
+                ? 0
+                : ByteBuffer.wrap(value.toArray(ValueLayout.JAVA_BYTE)).getLong();
+    }
+
+    private void put(ClusterMember member) {
+        members.put(member.id(), member);
+    }
+
+    /** The database lags behind the log, so the last changes of members may only be in the log. */
+    private void follow(Entry entry) throws RaftDecodeException {
+        Bytes data = entry.data();
+        if (data == null) {
+            return;
+        }
+        if (entry.type() == EntryType.CONF_CHANGE) {
+            follow(ConfChange.decode(data));
+            return;
+        }
+        try {
+            var published = InternalRaftRequest.parseFrom(data.toArray()).getClusterMemberAttrSet();
+            ClusterMember old = members.get(published.getMemberID());
+            if (old != null) {
+                put(
+                        new ClusterMember(
+                                old.id(),
+                                published.getMemberAttributes().getName(),
+                                old.peerUrls(),
+                                published.getMemberAttributes().getClientUrlsList(),
+                                old.isLearner()));
+            }
+        } catch (InvalidProtocolBufferException _) {
+            // A request of the V2 API. At most a member's name is missed.
+        }
+    }
+
+    private void follow(ConfChange change) {
+        Bytes context = change.context();
+        if (change.type() == ConfChangeType.REMOVE_NODE || context == null) {
+            members.remove(change.nodeId());
+            return;
+        }
+        MemberJson.Change wanted = MemberJson.read(context.toArray());
+        ClusterMember old = members.get(change.nodeId());
+        List<String> urls = wanted.member().peerUrls();
+        if (old == null) {
+            // The log also holds changes that the members refused.
+            if (!wanted.isPromotion()
+                    && change.type() != ConfChangeType.UPDATE_NODE
+                    && areFree(urls)) {
+                put(wanted.member());
+            }
+        } else if (wanted.isPromotion()) {
+            put(new ClusterMember(old.id(), old.name(), old.peerUrls(), old.clientUrls(), false));
+        } else if (change.type() == ConfChangeType.UPDATE_NODE) {
+            put(new ClusterMember(old.id(), old.name(), urls, old.clientUrls(), old.isLearner()));
+        }
+    }
+
+    private boolean areFree(List<String> urls) {
+        return members.values().stream()
+                .allMatch(each -> Collections.disjoint(each.peerUrls(), urls));
+    }
+}
