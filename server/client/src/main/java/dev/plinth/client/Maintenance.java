@@ -61,6 +61,29 @@ public final class Maintenance {
     }
 
     /**
+     * A hash of a member's keys and history. Two hashes can only be compared if both revisions are
+     * the same.
+     *
+     * @param revision the last revision that it includes
+     * @param compactRevision that of the last compaction; -1 if there was none
+     */
+    public record StoreHash(int hash, long revision, long compactRevision) {}
+
+    /** Like {@link #hash} for all history, and says which revisions that covers. */
+    public StoreHash currentHash() {
+        return Await.result(
+                calls.call(
+                        MaintenanceGrpc.getHashKVMethod(),
+                        HashKVRequest.getDefaultInstance(),
+                        options,
+                        response ->
+                                new StoreHash(
+                                        response.getHash(),
+                                        response.getHeader().getRevision(),
+                                        response.getCompactRevision())));
+    }
+
+    /**
      * Defragments the member's database, which returns free space to the file system. The member
      * does not answer other requests meanwhile.
      */

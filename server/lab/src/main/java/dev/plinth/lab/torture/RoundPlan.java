@@ -110,7 +110,13 @@ record RoundPlan(
                 victim = smallDisk;
             }
             double share = random.nextDouble();
-            double longest = kind == Fault.Kind.KILL ? KILL_SECONDS_MAX : LONGEST_SECONDS;
+            double longest =
+                    switch (kind) {
+                        case KILL -> KILL_SECONDS_MAX;
+                        // Like the loss of the majority, it stops all writes.
+                        case FLOOD -> WITHOUT_MAJORITY_SECONDS_MAX;
+                        default -> LONGEST_SECONDS;
+                    };
             double seconds = SHORTEST_SECONDS * Math.pow(longest / SHORTEST_SECONDS, share);
             double now = at;
             long others = ends.stream().filter(end -> end > now).count();

@@ -50,6 +50,7 @@ final class TortureCampaign {
             int firstRound,
             Duration duration,
             RoundPlan.Choices choices,
+            TortureRound.Features features,
             MemberProgram program,
             List<MemberProgram> foreign,
             Path folder,
@@ -65,6 +66,7 @@ final class TortureCampaign {
                     duration,
                     new RoundPlan.Choices(
                             choices.members(), choices.shapes(), others, choices.isSecure()),
+                    features,
                     program,
                     foreign,
                     folder,
@@ -157,7 +159,8 @@ final class TortureCampaign {
         Folders.delete(folder(number));
         interruption.deleteAtEnd(folder(number));
         try {
-            return new TortureRound(plan, folder(number), length, guardian, this::say)
+            return new TortureRound(
+                            plan, settings.features(), folder(number), length, guardian, this::say)
                     .run(programs);
         } finally {
             interruption.blockIfEnding();

@@ -4,13 +4,16 @@ import dev.plinth.client.CallOptions;
 import dev.plinth.client.EtcdException;
 import dev.plinth.client.PlinthClient;
 import dev.plinth.client.RetryPolicy;
+import dev.plinth.lab.torture.cluster.BackupFolder;
 import dev.plinth.lab.torture.cluster.MemberProgram;
 import dev.plinth.lab.torture.cluster.ProcessGuardian;
 import dev.plinth.lab.torture.cluster.TortureCluster;
 import dev.plinth.lab.torture.cluster.TortureMember;
+import dev.plinth.lab.torture.cluster.Upkeep;
 import dev.plinth.lab.torture.faults.ErrorCheck;
 import dev.plinth.lab.torture.faults.FaultLog;
 import dev.plinth.lab.torture.faults.FaultRunner;
+import dev.plinth.lab.torture.faults.Flood;
 import dev.plinth.lab.torture.history.ChangeLog;
 import dev.plinth.lab.torture.history.Operation;
 import dev.plinth.lab.torture.history.StoreCheck;
@@ -22,6 +25,8 @@ import dev.plinth.lab.torture.traffic.LeaseTraffic;
 import dev.plinth.lab.torture.traffic.RecordingClient;
 import dev.plinth.lab.torture.traffic.Traffic;
 import dev.plinth.lab.torture.traffic.TrafficContext;
+import dev.plinth.lab.torture.upkeep.AutopilotCheck;
+import dev.plinth.lab.torture.upkeep.BackupCheck;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -56,6 +61,7 @@ final class TortureRound {
     private static final long SAMPLE_MILLIS = 500;
 
     private final RoundPlan plan;
+    private final Features features;
     private final Path folder;
     private final Duration length;
     private final ProcessGuardian guardian;
@@ -88,13 +94,22 @@ final class TortureRound {
             int lateWrites,
             long latestNanos) {}
 
+    /**
+     * What the user has turned on in the members.
+     *
+     * @param backupTool the launcher that restores the backup; null for no backup
+     */
+    record Features(boolean hasAutopilot, @Nullable String backupTool) {}
+
     TortureRound(
             RoundPlan plan,
+            Features features,
             Path folder,
             Duration length,
             ProcessGuardian guardian,
             Consumer<String> progress) {
         this.plan = plan;
+        this.features = features;
         this.folder = folder;
         this.length = length;
         this.guardian = guardian;
@@ -109,11 +124,16 @@ final class TortureRound {
      */
     Result run(List<MemberProgram> programs) throws IOException, InterruptedException {
         Deaths deaths = new Deaths();
+        Upkeep upkeep =
+                new Upkeep(
+                        features.hasAutopilot(),
+                        features.backupTool() == null ? null : new BackupFolder(folder));
         try (TortureCluster cluster =
                 new TortureCluster(
                         folder,
                         programs,
                         plan.limits(),
+                        upkeep,
                         plan.smallDisk(),
                         plan.isSecure(),
                         guardian,
@@ -131,36 +151,23 @@ final class TortureRound {
                             disturbances,
                             clock,
                             (member, client) -> caller(member, client, clock));
-            try (Traffic traffic = plan.shape().traffic(stage)) {
+            try (Traffic traffic = plan.shape().traffic(stage);
+                    BackupCheck backup = backupCheck(stage, upkeep)) {
                 for (TortureMember member : cluster.members()) {
                     historians.add(new ChangeWatcher(member, log, violations, clock));
                 }
                 // Leases must hold under any load.
                 Traffic leases = new LeaseTraffic(stage, LeaseTraffic.Habit.STEADY);
                 List<Thread> threads = startThreads(cluster, traffic, leases, clock);
-                try (Housekeeper _ = new Housekeeper(cluster.members(), log, random.split())) {
-                    FaultRunner faults =
-                            new FaultRunner(
-                                    cluster,
-                                    disturbances,
-                                    violations,
-                                    clock,
-                                    progress,
-                                    length.toNanos());
-                    faults.run(plan.faults());
-                    long left = length.toNanos() - clock.getAsLong();
-                    if (left > 0) {
-                        Thread.sleep(Duration.ofNanos(left));
-                    }
-                    faults.awaitEnd();
-                }
+                disturb(cluster, clock);
                 isStopping = true;
                 for (Thread thread : threads) {
                     thread.join();
                 }
-                if (settle(cluster, List.of(traffic, leases), clock)) {
+                if (settle(cluster, List.of(traffic, leases), stage)) {
                     traffic.check();
                     leases.check();
+                    checkUpkeep(stage, backup);
                 }
             } finally {
                 isStopping = true;
@@ -173,6 +180,40 @@ final class TortureRound {
             throw new IOException("a client of this tool failed: " + failed, failed);
         }
         return judge();
+    }
+
+    /** Injects the faults, and returns when the round's time is up and all are undone. */
+    private void disturb(TortureCluster cluster, LongSupplier clock) throws InterruptedException {
+        boolean defragments = !features.hasAutopilot();
+        try (Housekeeper _ = new Housekeeper(cluster.members(), log, defragments, random.split())) {
+            FaultRunner faults =
+                    new FaultRunner(
+                            cluster, disturbances, violations, clock, progress, length.toNanos());
+            faults.run(plan.faults());
+            long left = length.toNanos() - clock.getAsLong();
+            if (left > 0) {
+                Thread.sleep(Duration.ofNanos(left));
+            }
+            faults.awaitEnd();
+        }
+    }
+
+    private @Nullable BackupCheck backupCheck(TrafficContext stage, Upkeep upkeep) {
+        BackupFolder backup = upkeep.backup();
+        String tool = features.backupTool();
+        return backup == null || tool == null
+                ? null
+                : new BackupCheck(stage, backup, tool, guardian, folder, random.split());
+    }
+
+    private void checkUpkeep(TrafficContext stage, @Nullable BackupCheck backup)
+            throws IOException, InterruptedException {
+        if (features.hasAutopilot()) {
+            progress.accept("          autopilot: " + new AutopilotCheck(stage).checkTurns());
+        }
+        if (backup != null) {
+            progress.accept("          backup: " + backup.check());
+        }
     }
 
     /** Reports members that exit on their own. */
@@ -200,7 +241,9 @@ final class TortureRound {
             MemoryCheck check =
                     new MemoryCheck(
                             plan.limits().catchUpMebibytes(),
-                            traffic.entryBytesMax(),
+                            Math.max(
+                                    traffic.entryBytesMax(),
+                                    features.hasAutopilot() ? Flood.VALUE_BYTES : 0),
                             callerCount,
                             text ->
                                     violations.add(
@@ -277,8 +320,9 @@ final class TortureRound {
      *
      * @return whether the change log is complete
      */
-    private boolean settle(TortureCluster cluster, List<Traffic> all, LongSupplier clock)
+    private boolean settle(TortureCluster cluster, List<Traffic> all, TrafficContext stage)
             throws InterruptedException {
+        LongSupplier clock = stage.clock();
         for (TortureMember member : cluster.members()) {
             if (!member.awaitServing(QUIET_LIMIT)) {
                 violations.add(
@@ -289,6 +333,9 @@ final class TortureRound {
                                         .formatted(member, member.endOfLog())));
                 return false;
             }
+        }
+        if (features.hasAutopilot()) {
+            new AutopilotCheck(stage).awaitRoom();
         }
         TortureMember first = cluster.members().getFirst();
         for (Traffic each : all) {
@@ -359,7 +406,7 @@ final class TortureRound {
         callers.forEach(caller -> operations.addAll(caller.history()));
         StoreCheck check = new StoreCheck(log, operations, violations);
         check.run();
-        new ErrorCheck(disturbances, violations).run(operations);
+        new ErrorCheck(disturbances, violations, features.hasAutopilot()).run(operations);
         return new Result(
                 plan,
                 operations,

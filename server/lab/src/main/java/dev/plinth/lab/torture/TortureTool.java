@@ -74,6 +74,12 @@ public final class TortureTool {
                         Flag.bool(
                                 "tls",
                                 "Use TLS with client certificates, for clients and between members"),
+                        Flag.bool(
+                                "autopilot",
+                                "Start members with --autopilot and a small quota, and add the fault flood"),
+                        Flag.bool(
+                                "backup",
+                                "Start members with --backup-url, restore to random revisions, and add the fault backup-outage"),
                         Flag.bool("keep-going", "Go on with the next round after a violation"))
                 .does(this::torture);
     }
@@ -114,17 +120,34 @@ public final class TortureTool {
         } catch (IOException e) {
             throw ToolFailure.error("cannot make " + folder + ": " + e.getMessage());
         }
+        MemberProgram program = program(flags);
         return new TortureCampaign.Settings(
                 seed != 0 ? seed : new SecureRandom().nextInt(1, Integer.MAX_VALUE),
                 Math.toIntExact(flags.number("round")),
                 Duration.ofNanos(flags.nanos("duration")),
                 new RoundPlan.Choices(
                         members(flags), shapes(flags), kinds(flags), flags.isOn("tls")),
-                program(flags),
+                features(flags, program),
+                program,
                 peers(flags),
                 folder,
                 flags.isOn("keep-going"),
                 planFlags(flags));
+    }
+
+    private TortureRound.Features features(ParsedFlags flags, MemberProgram program)
+            throws ToolFailure {
+        if (flags.isOn("autopilot") && !program.has("--autopilot")) {
+            throw ToolFailure.error("--autopilot: the members' program does not have this flag");
+        }
+        if (!flags.isOn("backup")) {
+            return new TortureRound.Features(flags.isOn("autopilot"), null);
+        }
+        if (!program.has("--backup-url") || !flags.texts("peer").isEmpty()) {
+            throw ToolFailure.error(
+                    "--backup needs members that all have --backup-url, and so excludes --peer");
+        }
+        return new TortureRound.Features(flags.isOn("autopilot"), launcher());
     }
 
     /** Skips full disks if this machine cannot provide a small one. */
@@ -156,7 +179,10 @@ public final class TortureTool {
                 text.append(value.contains(" ") ? "'" + value + "'" : value);
             }
         }
-        return text + (flags.isOn("tls") ? " --tls" : "");
+        for (String name : List.of("tls", "autopilot", "backup")) {
+            text.append(flags.isOn(name) ? " --" + name : "");
+        }
+        return text.toString();
     }
 
     private static List<Integer> members(ParsedFlags flags) throws ToolFailure {
@@ -196,7 +222,17 @@ public final class TortureTool {
                             .orElseThrow(
                                     () -> unknown("faults", word, words(Fault.Kind.values()))));
         }
+        keepOnlyWith("autopilot", Fault.Kind.FLOOD, kinds, flags);
+        keepOnlyWith("backup", Fault.Kind.BACKUP_OUTAGE, kinds, flags);
         return kinds;
+    }
+
+    private static void keepOnlyWith(
+            String flag, Fault.Kind kind, Set<Fault.Kind> kinds, ParsedFlags flags)
+            throws ToolFailure {
+        if (!flags.isOn(flag) && kinds.remove(kind) && flags.isGiven("faults")) {
+            throw ToolFailure.error("--faults: %s needs --%s".formatted(kind.word(), flag));
+        }
     }
 
     private static ToolFailure unknown(String flag, String word, String known) {
@@ -209,12 +245,16 @@ public final class TortureTool {
         if (!command.isEmpty()) {
             return probe("program", MemberProgram.words(command));
         }
+        return probe("plinth", List.of(launcher(), "server"));
+    }
+
+    private String launcher() throws ToolFailure {
         String launcher = environment.get("PLINTH_LAUNCHER");
         if (launcher == null) {
             throw ToolFailure.error(
                     "start this command with the launcher, plinth, or use --program");
         }
-        return probe("plinth", List.of(launcher, "server"));
+        return launcher;
     }
 
     private static List<MemberProgram> peers(ParsedFlags flags) throws ToolFailure {

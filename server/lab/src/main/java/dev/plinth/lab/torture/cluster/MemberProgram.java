@@ -63,10 +63,13 @@ public record MemberProgram(String name, List<String> words, String help, String
         return help.contains("--compat-version");
     }
 
+    /** Whether the program has a flag, such as {@code --autopilot}. */
+    public boolean has(String flag) {
+        return help.contains(flag + " ");
+    }
+
     /** Filters out the flags that the program lacks. Older versions lack some. */
     List<String> supported(List<String> flags) {
-        return flags.stream()
-                .filter(flag -> help.contains(flag.substring(0, flag.indexOf('=')) + " "))
-                .toList();
+        return flags.stream().filter(flag -> has(flag.substring(0, flag.indexOf('=')))).toList();
     }
 }

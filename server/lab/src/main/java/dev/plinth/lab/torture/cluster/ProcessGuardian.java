@@ -39,7 +39,7 @@ public final class ProcessGuardian implements AutoCloseable {
     }
 
     /** Starts a process that dies with this one. */
-    synchronized Process start(ProcessBuilder builder) throws IOException {
+    public synchronized Process start(ProcessBuilder builder) throws IOException {
         Process process = builder.start();
         try {
             send("+ " + process.pid());

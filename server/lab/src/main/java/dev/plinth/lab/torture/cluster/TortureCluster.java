@@ -30,6 +30,7 @@ public final class TortureCluster implements AutoCloseable {
     private final @Nullable SmallDisk disk;
     private final FreePorts ports;
     private final List<String> flags;
+    private final Upkeep upkeep;
     private int generation = 1;
 
     /**
@@ -45,12 +46,14 @@ public final class TortureCluster implements AutoCloseable {
             Path folder,
             List<MemberProgram> programs,
             MemberLimits limits,
+            Upkeep upkeep,
             int smallDisk,
             boolean isSecure,
             ProcessGuardian guardian,
             BiConsumer<TortureMember, String> onDeath)
             throws IOException, InterruptedException {
         this.flags = flags(programs, limits);
+        this.upkeep = upkeep;
         Files.createDirectories(folder);
         ClusterTls tls = isSecure ? new ClusterTls(folder) : null;
         disk = smallDisk == NONE ? null : new SmallDisk(folder.resolve("small-disk"), guardian);
@@ -79,7 +82,7 @@ public final class TortureCluster implements AutoCloseable {
                                 tls));
             }
             for (TortureMember member : members) {
-                member.start(members, "new", flags);
+                member.start(members, "new", flags(member));
             }
             MemberProcess.awaitAll(
                     members,
@@ -109,6 +112,19 @@ public final class TortureCluster implements AutoCloseable {
             flags.add("--compat-version=" + versions.getFirst());
         }
         return flags;
+    }
+
+    /** An etcd keeps its large quota, since nobody would defragment it. */
+    private List<String> flags(TortureMember member) {
+        List<String> all = new ArrayList<>(flags);
+        if (member.program().has("--autopilot")) {
+            all.addAll(upkeep.flags(members.indexOf(member)));
+        }
+        return all;
+    }
+
+    public Upkeep upkeep() {
+        return upkeep;
     }
 
     private void registerName(TortureMember member) {
@@ -169,7 +185,7 @@ public final class TortureCluster implements AutoCloseable {
             awaitChange(member);
         }
         member.forget(++generation);
-        member.start(cluster, "existing", flags);
+        member.start(cluster, "existing", flags(member));
     }
 
     /**

@@ -294,6 +294,11 @@ public final class TortureMember extends MemberProcess implements AutoCloseable 
         rename(name + "-" + generation);
     }
 
+    /** The log of all its processes. */
+    public Path logFile() {
+        return log();
+    }
+
     public String endOfLog() {
         return endOfLog(LOG_LINES);
     }

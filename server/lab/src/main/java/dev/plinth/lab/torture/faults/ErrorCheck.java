@@ -24,16 +24,22 @@ public final class ErrorCheck {
 
     private final FaultLog disturbances;
     private final Violations violations;
+    private final boolean mayBeFull;
 
-    public ErrorCheck(FaultLog disturbances, Violations violations) {
+    /**
+     * @param mayBeFull whether the quota is so small that the traffic may reach it
+     */
+    public ErrorCheck(FaultLog disturbances, Violations violations, boolean mayBeFull) {
         this.disturbances = disturbances;
         this.violations = violations;
+        this.mayBeFull = mayBeFull;
     }
 
     public void run(List<Operation> operations) {
         for (Operation each : operations) {
             if (each.outcome() != Outcome.DONE
                     && EXCUSED.stream().noneMatch(each.error()::startsWith)
+                    && !(mayBeFull && each.error().contains("database space exceeded"))
                     && !disturbances.isAnyBetween(each.begin() - AFTERMATH_NANOS, each.end())) {
                 violations.add(
                         Violation.of("calls succeed while there is no fault", "it failed", each));

@@ -40,7 +40,11 @@ public record Fault(Kind kind, Duration at, int victim, Duration length, Directi
         /**
          * Reset the member's peer connections and refuse new ones for a while. Its process lives.
          */
-        RESET("reset", 2);
+        RESET("reset", 2),
+        /** Write through the member until the quota is reached, and delete it all after a while. */
+        FLOOD("flood", 1),
+        /** Let the target of the backup fail for a while. It hits no member. */
+        BACKUP_OUTAGE("backup-outage", 1);
 
         private final String word;
         private final int membersMin;
@@ -63,7 +67,10 @@ public record Fault(Kind kind, Duration at, int victim, Duration length, Directi
 
     /** Describes the fault for people. {@code victimName} is the member that it hit. */
     String describe(String victimName) {
-        String name = kind == Kind.ROLLING_RESTART ? "all members" : victimName;
+        String name =
+                kind == Kind.ROLLING_RESTART || kind == Kind.BACKUP_OUTAGE
+                        ? "all members"
+                        : victimName;
         String side =
                 switch (direction) {
                     case BOTH -> "";
@@ -75,7 +82,7 @@ public record Fault(Kind kind, Duration at, int victim, Duration length, Directi
                 };
         return switch (kind) {
             case ROLLING_RESTART, REPLACE -> "%s: %s".formatted(kind.word(), name);
-            case KILL, PAUSE, PARTITION, FULL_DISK, RESET ->
+            case KILL, PAUSE, PARTITION, FULL_DISK, RESET, FLOOD, BACKUP_OUTAGE ->
                     String.format(
                             Locale.ROOT,
                             "%s: %s for %.1f s%s",

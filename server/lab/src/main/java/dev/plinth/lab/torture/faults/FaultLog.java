@@ -28,9 +28,11 @@ public final class FaultLog {
         all.set(number, new Disturbance(one.member, one.what, one.kind, one.begin, time));
     }
 
-    /** Whether any member had a fault during this period. */
+    /** Whether any member had a fault during this period. Clients must not notice the backup's. */
     public synchronized boolean isAnyBetween(long begin, long end) {
-        return all.stream().anyMatch(each -> each.begin <= end && each.end >= begin);
+        return all.stream()
+                .filter(each -> each.kind != Fault.Kind.BACKUP_OUTAGE)
+                .anyMatch(each -> each.begin <= end && each.end >= begin);
     }
 
     public synchronized List<Disturbance> all() {

@@ -1,5 +1,6 @@
 package dev.plinth.lab.torture.faults;
 
+import dev.plinth.lab.torture.cluster.BackupFolder;
 import dev.plinth.lab.torture.cluster.TortureCluster;
 import dev.plinth.lab.torture.cluster.TortureMember;
 import dev.plinth.lab.torture.history.Violation;
@@ -9,6 +10,7 @@ import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Locale;
+import java.util.Objects;
 import java.util.concurrent.locks.ReentrantLock;
 import java.util.function.Consumer;
 import java.util.function.LongSupplier;
@@ -117,23 +119,33 @@ public final class FaultRunner {
 
     private void inject(Fault fault, TortureMember victim)
             throws IOException, InterruptedException {
+        if (fault.kind() == Fault.Kind.BACKUP_OUTAGE) {
+            // The member may have another fault meanwhile.
+            injectAndLog(fault, victim);
+            return;
+        }
         victim.lock.lockInterruptibly();
         try {
-            long begin = clock.getAsLong();
-            if (begin >= end) {
-                // The member's previous fault took until the end of the round.
-                return;
-            }
-            String what = fault.describe(victim.name());
-            progress.accept(String.format(Locale.ROOT, "%7.1f s  %s", begin / 1e9, what));
-            int number = disturbances.began(victim.name(), what, fault.kind(), begin);
-            try {
-                inject(fault.kind(), fault, victim);
-            } finally {
-                disturbances.ended(number, clock.getAsLong());
-            }
+            injectAndLog(fault, victim);
         } finally {
             victim.lock.unlock();
+        }
+    }
+
+    private void injectAndLog(Fault fault, TortureMember victim)
+            throws IOException, InterruptedException {
+        long begin = clock.getAsLong();
+        if (begin >= end) {
+            // The member's previous fault took until the end of the round.
+            return;
+        }
+        String what = fault.describe(victim.name());
+        progress.accept(String.format(Locale.ROOT, "%7.1f s  %s", begin / 1e9, what));
+        int number = disturbances.began(victim.name(), what, fault.kind(), begin);
+        try {
+            inject(fault.kind(), fault, victim);
+        } finally {
+            disturbances.ended(number, clock.getAsLong());
         }
     }
 
@@ -195,6 +207,20 @@ public final class FaultRunner {
                     victim.startIfEnded();
                 }
                 awaitServing(victim);
+            }
+            case FLOOD -> {
+                Flood.fill(victim, () -> clock.getAsLong() < end);
+                waitOut(fault);
+                Flood.drain(cluster.members());
+            }
+            case BACKUP_OUTAGE -> {
+                BackupFolder backup = Objects.requireNonNull(cluster.upkeep().backup());
+                backup.fail();
+                try {
+                    waitOut(fault);
+                } finally {
+                    backup.mend();
+                }
             }
             case REPLACE -> {
                 // One at a time: if two members lose their data, the cluster may lose its majority.

@@ -21,11 +21,20 @@ public final class Housekeeper implements AutoCloseable {
 
     private final List<TortureMember> members;
     private final ChangeLog log;
+    private final boolean defragments;
     private final RandomGenerator random;
     private final Thread thread;
     private long compacted = ChangeLog.FIRST_REVISION;
 
-    public Housekeeper(List<TortureMember> members, ChangeLog log, RandomGenerator random) {
+    /**
+     * @param defragments false to leave that to the members' autopilots
+     */
+    public Housekeeper(
+            List<TortureMember> members,
+            ChangeLog log,
+            boolean defragments,
+            RandomGenerator random) {
+        this.defragments = defragments;
         this.members = members;
         this.log = log;
         this.random = random;
@@ -38,7 +47,7 @@ public final class Housekeeper implements AutoCloseable {
                 Thread.sleep(random.nextInt(PAUSE_MILLIS_MIN, PAUSE_MILLIS_MAX));
                 PlinthClient client = members.get(random.nextInt(members.size())).client();
                 try {
-                    if (random.nextInt(DEFRAGMENT_ONE_IN) == 0) {
+                    if (defragments && random.nextInt(DEFRAGMENT_ONE_IN) == 0) {
                         client.with(CallOptions.DEFAULT.withDeadline(DEFRAGMENT_LIMIT))
                                 .maintenance()
                                 .defragment();

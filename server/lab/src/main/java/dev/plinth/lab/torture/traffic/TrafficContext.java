@@ -26,7 +26,7 @@ public record TrafficContext(
         LongSupplier clock,
         BiFunction<TortureMember, PlinthClient, RecordingClient> callers) {
     /** Reports a violation that was noticed just now. */
-    void broken(String promise, String text) {
+    public void broken(String promise, String text) {
         violations.add(Violation.at(clock.getAsLong(), promise, text));
     }
 }

@@ -1,0 +1,49 @@
+package dev.plinth.lab.torture.cluster;
+
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.nio.file.StandardCopyOption;
+
+/**
+ * The target of a cluster's backup, which can fail. Members reach it through a symbolic link.
+ * During an outage, that points to a plain file. Thread-safe.
+ */
+public final class BackupFolder {
+    private final Path link;
+    private final Path working;
+    private final Path broken;
+    private int outages;
+
+    /** Creates the target in a round's folder. */
+    public BackupFolder(Path folder) throws IOException {
+        link = folder.resolve("backup");
+        working = Files.createDirectories(folder.resolve("backup-files"));
+        broken = Files.createFile(folder.resolve("backup-outage"));
+        Files.createSymbolicLink(link, working.getFileName());
+    }
+
+    public String url() {
+        // Without the slash that toUri() adds to a folder.
+        return link.toUri().toString().replaceFirst("/$", "");
+    }
+
+    /** Begins an outage. Outages may overlap. */
+    public synchronized void fail() throws IOException {
+        outages++;
+        pointTo(broken);
+    }
+
+    /** Ends an outage. */
+    public synchronized void mend() throws IOException {
+        if (--outages == 0) {
+            pointTo(working);
+        }
+    }
+
+    private void pointTo(Path target) throws IOException {
+        Path next =
+                Files.createSymbolicLink(link.resolveSibling("backup.new"), target.getFileName());
+        Files.move(next, link, StandardCopyOption.ATOMIC_MOVE);
+    }
+}

@@ -1,0 +1,57 @@
+package dev.plinth.lab.torture.faults;
+
+import dev.plinth.client.Bytes;
+import dev.plinth.client.Delete;
+import dev.plinth.client.EtcdException;
+import dev.plinth.client.Put;
+import dev.plinth.client.Reason;
+import dev.plinth.lab.torture.cluster.TortureMember;
+import dev.plinth.lab.torture.cluster.Upkeep;
+import dev.plinth.lab.torture.history.StoreCheck;
+import java.util.List;
+import java.util.SplittableRandom;
+import java.util.function.BooleanSupplier;
+
+/** A client that writes until the database is full, and later deletes what it wrote. */
+public final class Flood {
+    /** The size of each value. */
+    public static final int VALUE_BYTES = 256 << 10;
+
+    private static final String ROOT = StoreCheck.UNRECORDED + "flood/";
+    private static final int PUTS_MAX = 5 * Upkeep.QUOTA_BYTES / VALUE_BYTES / 4;
+    private static final long RETRY_MILLIS = 200;
+
+    private Flood() {}
+
+    /** Writes through a member until it refuses for lack of space, or the time is up. */
+    static void fill(TortureMember member, BooleanSupplier hasTime) throws InterruptedException {
+        byte[] value = new byte[VALUE_BYTES];
+        new SplittableRandom(0).nextBytes(value);
+        for (int i = 0; i < PUTS_MAX && hasTime.getAsBoolean(); i++) {
+            try {
+                var _ = member.client().kv().put(Put.of(Bytes.of(ROOT + i), Bytes.copyOf(value)));
+            } catch (EtcdException e) {
+                if (e.reason() == Reason.NO_SPACE) {
+                    return;
+                }
+                Thread.sleep(RETRY_MILLIS);
+            }
+        }
+    }
+
+    /** Deletes the keys. Retries until that succeeds, since other faults may be in the way. */
+    static void drain(List<TortureMember> members) throws InterruptedException {
+        for (int i = 0; ; i++) {
+            try {
+                var _ =
+                        members.get(i % members.size())
+                                .client()
+                                .kv()
+                                .delete(Delete.prefix(Bytes.of(ROOT)));
+                return;
+            } catch (EtcdException _) {
+                Thread.sleep(RETRY_MILLIS);
+            }
+        }
+    }
+}
