@@ -27,6 +27,7 @@ final class TortureCampaign {
     /** Time that a round needs besides its traffic, for the cluster to start and to settle. */
     private static final Duration OVERHEAD = Duration.ofSeconds(12);
 
+    private static final long REVISIONS_MIN = 100;
     private static final long FREE_BYTES_MIN = 2L << 30;
 
     private final Settings settings;
@@ -212,6 +213,9 @@ final class TortureCampaign {
                                         result.latestNanos() / 1e9),
                         count == 0 ? "good" : count + " VIOLATIONS"));
         if (count == 0) {
+            if (result.revisions() < REVISIONS_MIN) {
+                say("          so few writes show little; is this machine overloaded?");
+            }
             Folders.delete(folder(result.plan().number()));
             return;
         }

@@ -1,20 +1,16 @@
 package dev.plinth.lab.torture.cluster;
 
 import dev.plinth.client.TlsConfig;
+import dev.plinth.lab.conditions.LoopbackCertificate;
 import dev.plinth.server.pem.PemException;
 import dev.plinth.server.pem.PemKeys;
-import dev.plinth.server.tls.SelfSigned;
 import java.io.IOException;
 import java.net.Socket;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.nio.file.attribute.PosixFilePermissions;
 import java.security.GeneralSecurityException;
 import java.security.KeyStore;
-import java.security.SecureRandom;
 import java.security.cert.X509Certificate;
-import java.time.Instant;
-import java.util.ArrayList;
 import java.util.List;
 import javax.net.ssl.KeyManagerFactory;
 import javax.net.ssl.SSLContext;
@@ -29,25 +25,16 @@ import javax.net.ssl.TrustManagerFactory;
 final class ClusterTls {
     private static final String HOST = "127.0.0.1";
 
-    private final Path certificate;
-    private final Path key;
+    private final LoopbackCertificate own;
     private final SSLContext context;
 
     /** Makes a key and its certificate in the folder. */
     ClusterTls(Path folder) throws IOException {
+        own = LoopbackCertificate.make(folder);
         try {
-            SelfSigned made =
-                    SelfSigned.withSmallKey(List.of(HOST), Instant.now(), new SecureRandom());
-            certificate = Files.writeString(folder.resolve("cert.pem"), made.certificate());
-            key =
-                    Files.createFile(
-                            folder.resolve("key.pem"),
-                            PosixFilePermissions.asFileAttribute(
-                                    PosixFilePermissions.fromString("rw-------")));
-            Files.writeString(key, made.key());
-            context = context(certificate, key);
+            context = context(own.certificate(), own.key());
         } catch (GeneralSecurityException | PemException e) {
-            throw new IOException("cannot make a certificate in " + folder + ": " + e, e);
+            throw new IOException("cannot use the certificate in " + folder + ": " + e, e);
         }
     }
 
@@ -72,18 +59,11 @@ final class ClusterTls {
 
     /** The flags of a member. */
     List<String> flags() {
-        List<String> flags = new ArrayList<>();
-        for (String side : List.of("--", "--peer-")) {
-            flags.add(side + "cert-file=" + certificate);
-            flags.add(side + "key-file=" + key);
-            flags.add(side + "trusted-ca-file=" + certificate);
-            flags.add(side + "client-cert-auth=true");
-        }
-        return flags;
+        return own.memberFlags();
     }
 
     TlsConfig forClients() {
-        return TlsConfig.trusting(certificate).identifiedBy(certificate, key);
+        return own.forClients();
     }
 
     /** Puts TLS on a connection of a proxy. Closing the plain socket ends both. */
