@@ -195,7 +195,7 @@ public final class Backend implements AutoCloseable {
             consistentTerm = applyingTerm;
         }
         indexMoved = true;
-        pendingOperations.incrementAndGet();
+        committer.pending(pendingOperations.incrementAndGet());
         inEntry = false;
         applyLock.unlock();
     }
@@ -260,7 +260,7 @@ public final class Backend implements AutoCloseable {
     public void put(SchemaBucket bucket, byte[] key, byte[] value) {
         requireApplyLock();
         buckets.put(bucket, key, value);
-        pendingOperations.incrementAndGet();
+        committer.pending(pendingOperations.incrementAndGet());
         if (listener != null) {
             listener.changed(bucket, key, value);
         }
@@ -270,7 +270,7 @@ public final class Backend implements AutoCloseable {
     public void delete(SchemaBucket bucket, byte[] key) {
         requireApplyLock();
         buckets.delete(bucket, key);
-        pendingOperations.incrementAndGet();
+        committer.pending(pendingOperations.incrementAndGet());
         if (listener != null) {
             listener.changed(bucket, key, null);
         }
@@ -379,7 +379,7 @@ public final class Backend implements AutoCloseable {
 
     /** Call this after appending a revision to the buffer. */
     public void revisionAppended() {
-        pendingOperations.incrementAndGet();
+        committer.pending(pendingOperations.incrementAndGet());
     }
 
     // --- the committer's thread ---

@@ -10,6 +10,14 @@ import java.util.concurrent.atomic.AtomicLong;
  * #doCheckpoints} from two threads instead of {@link #doWork}.
  */
 public final class Committer {
+    /** With this many waiting operations, the limits for a flush may be reached at any moment. */
+    private static final int BUSY_OPERATIONS = 32;
+
+    private static final long BUSY_PAUSE_NANOS = 10_000_000;
+
+    /** Other threads flush too, and wake nobody for the checkpoint that follows. */
+    private static final long PAUSE_NANOS_MAX = 500_000_000;
+
     private final Backend backend;
     private final BackendOptions options;
     private long firstPendingNanos;
@@ -17,10 +25,45 @@ public final class Committer {
     private final AtomicLong flushedBytes = new AtomicLong();
     private long lastCheckpointNanos;
     private boolean hasCheckpointTime;
+    private volatile Runnable wakeUp = () -> {};
 
     Committer(Backend backend, BackendOptions options) {
         this.backend = backend;
         this.options = options;
+    }
+
+    /** Sets a callback that runs, on any thread, when {@link #idleNanosMax} has become shorter. */
+    public void onWork(Runnable wakeUp) {
+        this.wakeUp = wakeUp;
+    }
+
+    /** Called for each operation, with the number of those that wait for a flush. */
+    void pending(int operations) {
+        if (operations == 1 || operations == BUSY_OPERATIONS) {
+            wakeUp.run();
+        }
+    }
+
+    /**
+     * How long the thread may sleep after a call of {@link #doWork} that had nothing to do, unless
+     * the callback of {@link #onWork} wakes it.
+     */
+    public long idleNanosMax(long nowNanos) {
+        int operations = backend.pendingOperations();
+        long idleNanos = operations < BUSY_OPERATIONS ? PAUSE_NANOS_MAX : BUSY_PAUSE_NANOS;
+        if (operations > 0 && isPending) {
+            idleNanos =
+                    Math.min(
+                            idleNanos,
+                            options.flushIntervalNanos() - (nowNanos - firstPendingNanos));
+        }
+        if (backend.flusher().isCheckpointWanted()) {
+            idleNanos =
+                    Math.min(
+                            idleNanos,
+                            options.checkpointIntervalNanos() - (nowNanos - lastCheckpointNanos));
+        }
+        return Math.max(0, idleNanos);
     }
 
     /**

@@ -20,6 +20,7 @@ import java.nio.file.Path;
 import java.nio.file.StandardOpenOption;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.concurrent.atomic.AtomicInteger;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
@@ -200,6 +201,35 @@ class BackendTest {
             assertThat(backend.committer().doWork(10 * second)).isEqualTo(1);
             assertThat(backend.durableConsistentIndex()).isEqualTo(backend.consistentIndex());
             assertThat(backend.committer().doWork(20 * second)).isZero();
+        }
+    }
+
+    @Test
+    void committerSleepsUntilWorkIsDueAndIsWokenForNewWork() {
+        try (TestMember member = new TestMember(file())) {
+            long milli = 1_000_000L;
+            Committer committer = member.backend().committer();
+            member.backend().forceCommit();
+            AtomicInteger wakeUps = new AtomicInteger();
+            committer.onWork(wakeUps::incrementAndGet);
+            assertThat(committer.doWork(0)).isZero();
+            assertThat(committer.idleNanosMax(0)).isEqualTo(500 * milli);
+
+            put(member, "a");
+            assertThat(wakeUps).hasValue(1);
+            assertThat(committer.doWork(0)).isZero();
+            assertThat(committer.idleNanosMax(30 * milli)).isEqualTo(70 * milli);
+
+            for (int i = 0; i < 100; i++) {
+                put(member, "a");
+            }
+            assertThat(wakeUps).hasValue(2);
+            assertThat(committer.idleNanosMax(30 * milli)).isEqualTo(10 * milli);
+
+            assertThat(committer.doWork(100 * milli)).isPositive();
+            assertThat(committer.idleNanosMax(4_800 * milli))
+                    .as("the checkpoint")
+                    .isEqualTo(200 * milli);
         }
     }
 

@@ -1,7 +1,9 @@
 package dev.plinth.server.agent;
 
 import java.util.ArrayList;
+import java.util.Iterator;
 import java.util.List;
+import java.util.function.BooleanSupplier;
 import java.util.function.LongSupplier;
 
 /**
@@ -12,10 +14,10 @@ import java.util.function.LongSupplier;
 public final class Timers implements Agent {
     private static final class Task {
         private final long intervalNanos;
-        private final Runnable work;
+        private final BooleanSupplier work;
         private long dueNanos;
 
-        Task(long intervalNanos, long dueNanos, Runnable work) {
+        Task(long intervalNanos, long dueNanos, BooleanSupplier work) {
             this.intervalNanos = intervalNanos;
             this.dueNanos = dueNanos;
             this.work = work;
@@ -31,6 +33,16 @@ public final class Timers implements Agent {
 
     /** Runs the task as soon as the thread starts, and then after each interval. */
     public void every(long intervalNanos, Runnable work) {
+        until(
+                intervalNanos,
+                () -> {
+                    work.run();
+                    return false;
+                });
+    }
+
+    /** Like {@link #every}, until the task returns true. */
+    public void until(long intervalNanos, BooleanSupplier work) {
         tasks.add(new Task(intervalNanos, nanoClock.getAsLong(), work));
     }
 
@@ -42,10 +54,13 @@ public final class Timers implements Agent {
     @Override
     public int doWork() {
         int done = 0;
-        for (Task task : tasks) {
+        for (Iterator<Task> all = tasks.iterator(); all.hasNext(); ) {
+            Task task = all.next();
             long now = nanoClock.getAsLong();
             if (now - task.dueNanos >= 0) {
-                task.work.run();
+                if (task.work.getAsBoolean()) {
+                    all.remove();
+                }
                 task.dueNanos = now + task.intervalNanos;
                 done++;
             }

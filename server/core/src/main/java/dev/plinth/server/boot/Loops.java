@@ -61,7 +61,7 @@ final class Loops {
             RaftLoop raft,
             WalWriter wal,
             ApplyLoop apply,
-            Agent committer,
+            CommitTurn committer,
             Agent compactor,
             Agent watches) {
         /** The agents of an opened member. */
@@ -70,11 +70,7 @@ final class Loops {
                     consensus.raftLoop(),
                     consensus.walWriter(),
                     consensus.applyLoop(),
-                    new TurnAgent(
-                            "committer",
-                            new CommitTurn(engine.backend(), clock, metrics),
-                            clock::monotonicNanos,
-                            10 * MILLI),
+                    new CommitTurn(engine.backend(), clock, metrics),
                     new CompactionTimer(engine.store(), clock, metrics),
                     new TurnAgent(
                             "watch-syncer",
@@ -106,6 +102,7 @@ final class Loops {
         AgentThread committer = thread(agents.committer(), 0);
         AgentThread compactor = thread(agents.compactor(), 0);
         AgentThread watches = thread(agents.watches(), 0);
+        agents.committer().onWork(committer::wake);
         engine.store().compactor().onWork(compactor::wake);
         engine.store().watchHub().onWork(watches::wake);
         AgentThread apply = thread(agents.apply(), spins);

@@ -122,7 +122,7 @@ final class PeriodicTasks {
                 "The current revision of auth store.",
                 auth::revision);
         Timers timers = new Timers(clock::monotonicNanos);
-        timers.every(20 * MILLI, announcer::turn);
+        timers.until(10 * MILLI, announcer::turn);
         timers.every(100 * MILLI, releases::turn);
         timers.every(100 * MILLI, versions::turn);
         long downgradeCheckNanos = config.flags().nanos("downgrade-check-time");

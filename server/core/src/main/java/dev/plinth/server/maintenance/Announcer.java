@@ -54,13 +54,15 @@ public final class Announcer {
 
     /**
      * Proposes the attributes, unless that is already done or in progress, or there is no leader.
+     * Returns true once clients can be served.
      */
-    public void turn() {
+    public boolean turn() {
         if (isPublished) {
             reportWhenServable();
         } else if (!isUnderWay && member.leaderId() != 0) {
             publish();
         }
+        return isDone;
     }
 
     private void reportWhenServable() {

@@ -2,19 +2,19 @@ package dev.plinth.server.threads;
 
 import dev.plinth.mvcc.backend.Backend;
 import dev.plinth.mvcc.backend.Committer;
+import dev.plinth.server.agent.Agent;
 import dev.plinth.server.observe.Buckets;
 import dev.plinth.server.observe.Histogram;
 import dev.plinth.server.observe.Metrics;
 import dev.plinth.server.storage.BackendSlot;
 import dev.plinth.walio.io.Clock;
-import java.util.function.LongToIntFunction;
 import org.jspecify.annotations.Nullable;
 
 /**
  * Runs a turn of the committer and measures it, using etcd's names for the phases of a commit. A
  * flush moves buffered changes into the database's pages, and a checkpoint makes these durable.
  */
-public final class CommitTurn implements LongToIntFunction {
+public final class CommitTurn implements Agent {
     private final BackendSlot slot;
     private final Clock clock;
     private final Histogram seconds;
@@ -28,6 +28,7 @@ public final class CommitTurn implements LongToIntFunction {
     private @Nullable Backend measured;
 
     private long rebalancedNanos;
+    private Runnable wakeUp = () -> {};
 
     public CommitTurn(BackendSlot slot, Clock clock, Metrics metrics) {
         this.slot = slot;
@@ -54,11 +55,28 @@ public final class CommitTurn implements LongToIntFunction {
                         Buckets.SYNC_SECONDS);
     }
 
-    /** Runs a turn at the given time. Returns the amount of work done; 0 if there was none. */
+    /** Sets the callback that wakes the thread. Call it before the thread starts. */
+    public void onWork(Runnable wakeUp) {
+        this.wakeUp = wakeUp;
+    }
+
     @Override
-    public int applyAsInt(long now) {
+    public String name() {
+        return "committer";
+    }
+
+    @Override
+    public long idleNanosMax() {
+        return slot.get().committer().idleNanosMax(clock.monotonicNanos());
+    }
+
+    @Override
+    public int doWork() {
+        long now = clock.monotonicNanos();
         Backend backend = slot.get();
         Committer committer = backend.committer();
+        // Each time, because a leader's snapshot may have replaced the backend.
+        committer.onWork(wakeUp);
         int flushed = committer.doFlushes(now);
         long flushedNanos = clock.monotonicNanos();
         if (flushed > 0) {

@@ -19,6 +19,9 @@ public final class CompactionTimer implements Agent {
     private static final long IDLE = -1;
     private static final long SLEEP_NANOS_MAX = 10_000_000;
 
+    /** A new compaction wakes the thread, so it only has to look for overdue responses. */
+    private static final long IDLE_SLEEP_NANOS = 5_000_000_000L;
+
     private final KeyValueStore store;
     private final Clock clock;
     private final Histogram pauseMillis;
@@ -62,9 +65,16 @@ public final class CompactionTimer implements Agent {
 
     @Override
     public long idleNanosMax() {
+        if (isComplete()) {
+            return IDLE_SLEEP_NANOS;
+        }
         return startNanos == IDLE
                 ? SLEEP_NANOS_MAX
                 : Math.min(SLEEP_NANOS_MAX, store.compactor().pauseNanos());
+    }
+
+    private boolean isComplete() {
+        return store.compactionBarrier().toCompletableFuture().isDone();
     }
 
     /** Runs a step if one is due. */
@@ -81,8 +91,7 @@ public final class CompactionTimer implements Agent {
         }
         long end = clock.monotonicNanos();
         (isIndexNext ? indexPauseMillis : pauseMillis).observe((end - nowNanos) / NANOS_PER_MILLI);
-        boolean isComplete = store.compactionBarrier().toCompletableFuture().isDone();
-        if (isComplete) {
+        if (isComplete()) {
             totalMillis.observe((end - startNanos) / NANOS_PER_MILLI);
             lastSeconds.set(clock.wallMillis() / SECOND_MILLIS);
             startNanos = IDLE;
