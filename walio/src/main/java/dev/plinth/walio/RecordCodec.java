@@ -14,8 +14,11 @@ import java.lang.foreign.ValueLayout;
 final class RecordCodec {
     private RecordCodec() {}
 
-    /** raftpb.Entry: Type 1, Term 2, Index 3, Data 4. */
-    static LogEntry entry(MemorySegment data) throws MalformedMessageException {
+    /**
+     * raftpb.Entry: Type 1, Term 2, Index 3, Data 4. Up to the snapshot, the result has no bytes,
+     * because nobody needs them.
+     */
+    static LogEntry entry(MemorySegment data, long snapshotIndex) throws MalformedMessageException {
         long type = 0;
         long term = 0;
         long index = 0;
@@ -28,7 +31,12 @@ final class RecordCodec {
                 default -> {}
             }
         }
-        return new LogEntry(index, term, (int) type, data.toArray(ValueLayout.JAVA_BYTE));
+        boolean isNeeded = Long.compareUnsigned(index, snapshotIndex) > 0;
+        return new LogEntry(
+                index,
+                term,
+                (int) type,
+                isNeeded ? data.toArray(ValueLayout.JAVA_BYTE) : new byte[0]);
     }
 
     /** raftpb.HardState: term 1, vote 2, commit 3. */

@@ -81,7 +81,8 @@ public final class Replay {
         try {
             switch (scanner.type()) {
                 case Frame.TYPE_METADATA -> takeMetadata(scanner, data);
-                case Frame.TYPE_ENTRY -> takeEntry(scanner, RecordCodec.entry(data));
+                case Frame.TYPE_ENTRY ->
+                        takeEntry(scanner, RecordCodec.entry(data, snapshot.index()));
                 case Frame.TYPE_STATE -> state = RecordCodec.state(data);
                 case Frame.TYPE_CRC -> {}
                 case Frame.TYPE_SNAPSHOT -> takeSnapshot(scanner, RecordCodec.snapshot(data));

@@ -95,7 +95,7 @@ final class HostileLog {
 
     private static void decode(MemorySegment data) {
         try {
-            RecordCodec.entry(data);
+            RecordCodec.entry(data, 0);
             RecordCodec.state(data);
             RecordCodec.snapshot(data);
         } catch (MalformedMessageException e) {

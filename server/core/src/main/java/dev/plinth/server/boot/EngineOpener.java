@@ -246,8 +246,12 @@ final class EngineOpener {
         // We receive nothing here, so no one needs these metrics.
         ReceivedSnapshots received =
                 new ReceivedSnapshots(disk, dir.snap(), log, new Metrics(), clock);
-        long begin = files.beginning();
         try {
+            // Finding the log's beginning means reading all of it.
+            if (!received.hasAny()) {
+                return;
+            }
+            long begin = files.beginning();
             if (slot.get().consistentIndex() >= begin || !received.has(begin)) {
                 return;
             }

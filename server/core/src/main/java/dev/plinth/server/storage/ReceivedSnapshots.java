@@ -86,6 +86,11 @@ public final class ReceivedSnapshots implements SnapshotSink {
         return disk.exists(path(index));
     }
 
+    /** Whether the folder contains the database of any snapshot. */
+    public boolean hasAny() throws IOException {
+        return disk.list(folder).stream().anyMatch(name -> name.endsWith(".snap.db"));
+    }
+
     /** Durably replaces the member's database with the one for the snapshot at an index. */
     public void adopt(long index, Path database) throws IOException {
         disk.rename(path(index), database);
