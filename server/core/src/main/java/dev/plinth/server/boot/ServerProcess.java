@@ -36,19 +36,16 @@ final class ServerProcess {
     private static final int FAILED = 1;
 
     private final Map<String, String> environment;
-    private final WarmUp warmUp;
     private final LogSink sink = SinkLoggerFinder.processSink();
     private final Log log = new Log(sink, "");
 
-    private ServerProcess(Map<String, String> environment, WarmUp warmUp) {
+    private ServerProcess(Map<String, String> environment) {
         this.environment = environment;
-        this.warmUp = warmUp;
     }
 
-    /** Returns the exit code. The warm-up starts first, so that it need not wait for the log. */
+    /** Returns the exit code. */
     static int runMember(List<String> arguments) {
-        WarmUp warmUp = WarmUp.start(new SystemClock());
-        return new ServerProcess(System.getenv(), warmUp).run(arguments);
+        return new ServerProcess(System.getenv()).run(arguments);
     }
 
     private int run(List<String> arguments) {
@@ -132,7 +129,18 @@ final class ServerProcess {
         return config;
     }
 
+    /** Returns what must run before the first clients are served. */
+    private Runnable startWarmUp(ServerConfig config) {
+        boolean isRestart = Files.exists(config.identity().dataDir().resolve("member"));
+        if (!WarmUp.isWorthwhile(Runtime.getRuntime().availableProcessors(), isRestart)) {
+            return () -> {};
+        }
+        WarmUp warmUp = WarmUp.start(new SystemClock());
+        return () -> warmUp.finish(log);
+    }
+
     private int serve(ServerConfig config) {
+        Runnable beforeServing = startWarmUp(config);
         if (config.identity().wasDataDirDefaulted()) {
             log.warn(
                     "'data-dir' was empty; using default",
@@ -143,9 +151,7 @@ final class ServerProcess {
             while (true) {
                 Lifecycle lifecycle =
                         new Lifecycle(
-                                log,
-                                environment.getOrDefault("NOTIFY_SOCKET", ""),
-                                () -> warmUp.finish(log));
+                                log, environment.getOrDefault("NOTIFY_SOCKET", ""), beforeServing);
                 lifecycle.starting();
                 RunningParts parts =
                         new Bootstrap(config, new SystemClock(), log, lifecycle).start();

@@ -15,13 +15,12 @@ import java.util.function.BooleanSupplier;
 /**
  * Prepares a new process for its first clients. It needs a tenth of a second of processor time to
  * initialize the classes for a request, and most of a second until the quick compiler has
- * translated their methods. So while the member reads its flags, opens its files and waits for a
- * leader, a {@link ScratchMember} answers some hundred calls. If this fails, the member starts
- * anyway.
+ * translated their methods. So while the member opens its files and waits for a leader, a {@link
+ * ScratchMember} answers some hundred calls. If this fails, the member starts anyway.
  */
 final class WarmUp {
     /** How long the warm-up may delay a member that could serve clients. */
-    private static final Duration DELAY_MAX = Duration.ofMillis(400);
+    private static final Duration DELAY_MAX = Duration.ofMillis(500);
 
     /** What a warm-up does. */
     interface Work {
@@ -40,7 +39,16 @@ final class WarmUp {
         this.delayMax = delayMax;
     }
 
-    /** Starts the warm-up of this process. It needs no log, which takes 60 ms to set up. */
+    /**
+     * Whether a warm-up is worth its processor time, which is as much as that of the whole rest of
+     * the start. It needs a core that would be idle. A restart keeps two busy, with reading the
+     * files and compiling the code for that, and clients are waiting for its end.
+     */
+    static boolean isWorthwhile(int cores, boolean isRestart) {
+        return cores >= (isRestart ? 4 : 2);
+    }
+
+    /** Starts the warm-up of this process. */
     static WarmUp start(Clock clock) {
         WarmUp warmUp = new WarmUp(isWanted -> callScratchMember(clock, isWanted), DELAY_MAX);
         threads().newThread(warmUp::run).start();
