@@ -107,9 +107,10 @@ path_flags() {
 
 # Most ctl commands run for a fraction of a second. So ctl uses only the fast compiler (C1) and the simplest collector,
 # and a class path, which opens faster than a module path. "lock" and "watch" need native access, because they start
-# programs through the C library.
+# programs through the C library. Compiling a method pays off only after about a thousand calls (NotifyFreqLog).
 ctl_flags() {
-  defaults -XX:+UseSerialGC -XX:TieredStopAtLevel=1 -XX:-UsePerfData -XX:+UseCompactObjectHeaders
+  defaults -XX:+UseSerialGC -XX:TieredStopAtLevel=1 -XX:-UsePerfData -XX:+UseCompactObjectHeaders \
+    -XX:Tier0InvokeNotifyFreqLog=10 -XX:Tier0BackedgeNotifyFreqLog=13
   echo "--enable-native-access=ALL-UNNAMED --sun-misc-unsafe-memory-access=allow" \
     "-Dio.netty.transport.noNative=true -Djava.library.path=$dist/lib/native $netty_flags"
 }
@@ -151,6 +152,7 @@ heap_limit_flags() {
 #                     the heap. So a heap above 8 GiB gets G1, if there are more than four cores to run it.
 #   -Xms              Start with a small heap, which grows under load. The JVM's default is 1/64 of the memory. With one
 #                     client, a member then took 361 MB of resident memory instead of 164 MB.
+#   ShrinkHeapInSteps The one collection after a load must return the whole surplus.
 #   young generation  12 MiB for new objects, and two survivor spaces of the same size. The objects of a write are
 #                     needed until it is flushed and removed from the log in memory. With this much room, they are
 #                     collected before they would move to the old generation. With the JVM's default sizes, 1,000,000
@@ -168,7 +170,7 @@ collector_flags() {
   ! user_sets -Xmn -XX:NewSize -XX:MaxNewSize -XX:NewRatio || initial='' young=''
   is_large=$((millicores > 4000 && heap_mib > 8192))
   if user_sets -XX:+UseSerialGC || { ! user_sets_collector && [ $is_large = 0 ]; }; then
-    defaults -XX:+UseSerialGC $initial $young -XX:SurvivorRatio=1 -XX:TargetSurvivorRatio=90
+    defaults -XX:+UseSerialGC $initial $young -XX:SurvivorRatio=1 -XX:TargetSurvivorRatio=90 -XX:-ShrinkHeapInSteps
   else
     defaults -XX:+UseG1GC $initial
   fi
@@ -187,14 +189,17 @@ collector_flags() {
 #   NotifyFreqLog     How many calls or turns of a loop (as a power of two) pass until the JVM checks whether a method
 #                     needs better code. With the AOT cache, the first check always says yes. By default, the optimizing
 #                     compiler then takes a core during the start and the first requests, and the quick one compiles each
-#                     method with a loop twice. With these values, the most frequent methods come first.
+#                     method with a loop twice. With these values, the most frequent methods come first. On one core or
+#                     less, the compilers take their time from the requests, so a method waits twice as long.
 #   CompactHeaders    Object headers of 8 instead of 12 bytes.
 #   unsafe access     Netty and protobuf still use sun.misc.Unsafe. Without the flag, each start prints warnings.
 server_flags() {
   find_resources
   heap_limit_flags
   collector_flags
-  defaults -XX:Tier0BackedgeNotifyFreqLog=16 -XX:Tier2InvokeNotifyFreqLog=13 -XX:Tier2BackedgeNotifyFreqLog=16 \
+  later=$((millicores <= 1000))
+  defaults -XX:Tier0InvokeNotifyFreqLog=$((8 + later)) -XX:Tier0BackedgeNotifyFreqLog=16 \
+    -XX:Tier2InvokeNotifyFreqLog=$((15 + later)) -XX:Tier2BackedgeNotifyFreqLog=$((17 + later)) \
     -XX:FreqInlineSize=50 -XX:C1MaxInlineSize=10 -XX:-ProfileInterpreter \
     -XX:+UseCompactObjectHeaders -XX:+ExitOnOutOfMemoryError \
     -XX:TrimNativeHeapInterval=5000 -XX:-UsePerfData --sun-misc-unsafe-memory-access=allow
