@@ -38,7 +38,8 @@ train() {
   install_cache server
   # shellcheck disable=SC2046,SC2086  # split the flags into words
   "$java" $(ctl_flags) $any_processor "-XX:AOTCacheOutput=$cache" ${PLINTH_JAVA_OPTS:-} --class-path "$(ctl_path)" \
-    dev.plinth.tools.ctl.TrainingRun "$folder/ctl" >"$folder/log" 2>&1 || {
+    dev.plinth.tools.ctl.TrainingRun "$folder/ctl" "$folder/data/client.crt" "$folder/data/client.key" \
+    >"$folder/log" 2>&1 || {
     tail -n 20 "$folder/log" >&2
     fail "the training run of ctl failed; ctl works, but starts more slowly"
   }
@@ -61,7 +62,8 @@ record_classes() {
     fail "the training run of the server failed; see $1/log"
   # shellcheck disable=SC2046,SC2086  # split the flags into words
   "$java" -Xshare:off "-XX:DumpLoadedClassList=$1/ctl.recorded" $(ctl_flags) --class-path "$(ctl_path)" \
-    dev.plinth.tools.ctl.TrainingRun "$1/ctl" >"$1/log" 2>&1 || fail "the training run of ctl failed; see $1/log"
+    dev.plinth.tools.ctl.TrainingRun "$1/ctl" "$1/data/client.crt" "$1/data/client.key" >"$1/log" 2>&1 ||
+    fail "the training run of ctl failed; see $1/log"
 }
 
 # The internal command "plinth --archive-classes FOLDER [server|ctl]": makes the class archives of the server and ctl,

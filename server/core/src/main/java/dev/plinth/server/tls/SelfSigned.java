@@ -20,7 +20,9 @@ import org.bouncycastle.asn1.ASN1Encoding;
 import org.bouncycastle.asn1.ASN1Integer;
 import org.bouncycastle.asn1.ASN1ObjectIdentifier;
 import org.bouncycastle.asn1.DERBitString;
+import org.bouncycastle.asn1.DERNull;
 import org.bouncycastle.asn1.DERSequence;
+import org.bouncycastle.asn1.pkcs.PKCSObjectIdentifiers;
 import org.bouncycastle.asn1.sec.SECObjectIdentifiers;
 import org.bouncycastle.asn1.x500.X500Name;
 import org.bouncycastle.asn1.x509.AlgorithmIdentifier;
@@ -45,35 +47,21 @@ import org.bouncycastle.util.IPAddress;
  * P-521 key, for the given hosts. As in etcd, its organization is "etcd".
  *
  * @param certificate PEM
- * @param key PEM, SEC 1
+ * @param key PEM; SEC 1 for a curve
  */
 public record SelfSigned(String certificate, String key) {
     /** The curves, each with the signature that goes with it. */
     private enum Curve {
-        P256(
-                256,
-                SECObjectIdentifiers.secp256r1,
-                "SHA256withECDSA",
-                X9ObjectIdentifiers.ecdsa_with_SHA256),
-        P521(
-                521,
-                SECObjectIdentifiers.secp521r1,
-                "SHA512withECDSA",
-                X9ObjectIdentifiers.ecdsa_with_SHA512);
+        P256(256, SECObjectIdentifiers.secp256r1, X9ObjectIdentifiers.ecdsa_with_SHA256),
+        P521(521, SECObjectIdentifiers.secp521r1, X9ObjectIdentifiers.ecdsa_with_SHA512);
 
         final int bits;
         final String id;
-        final String signature;
         final String signatureId;
 
-        Curve(
-                int bits,
-                ASN1ObjectIdentifier id,
-                String signature,
-                ASN1ObjectIdentifier signatureId) {
+        Curve(int bits, ASN1ObjectIdentifier id, ASN1ObjectIdentifier signatureId) {
             this.bits = bits;
             this.id = id.getId();
-            this.signature = signature;
             this.signatureId = signatureId.getId();
         }
     }
@@ -97,14 +85,48 @@ public record SelfSigned(String certificate, String key) {
         return make(Curve.P256, hosts, now, 1, random);
     }
 
+    /** Like {@link #make}, for a year and with an RSA key of 2048 bits, as kubeadm makes them. */
+    public static SelfSigned withRsaKey(List<String> hosts, Instant now, RandomGenerator random)
+            throws GeneralSecurityException, IOException {
+        KeyPairGenerator generator = KeyPairGenerator.getInstance("RSA");
+        generator.initialize(2048);
+        KeyPair pair = generator.generateKeyPair();
+        var algorithm =
+                new AlgorithmIdentifier(
+                        PKCSObjectIdentifiers.sha256WithRSAEncryption, DERNull.INSTANCE);
+        return new SelfSigned(
+                certificate(pair, algorithm, hosts, now, 1, random),
+                PemKeys.text("PRIVATE KEY", pair.getPrivate().getEncoded()));
+    }
+
     private static SelfSigned make(
             Curve curve, List<String> hosts, Instant now, long years, RandomGenerator random)
             throws GeneralSecurityException, IOException {
         KeyPairGenerator generator = KeyPairGenerator.getInstance("EC");
         generator.initialize(new ECGenParameterSpec(curve.id));
         KeyPair pair = generator.generateKeyPair();
-        var publicKey = SubjectPublicKeyInfo.getInstance(pair.getPublic().getEncoded());
         var algorithm = new AlgorithmIdentifier(new ASN1ObjectIdentifier(curve.signatureId));
+        var sec1 =
+                new org.bouncycastle.asn1.sec.ECPrivateKey(
+                        curve.bits,
+                        ((ECPrivateKey) pair.getPrivate()).getS(),
+                        SubjectPublicKeyInfo.getInstance(pair.getPublic().getEncoded())
+                                .getPublicKeyData(),
+                        new ASN1ObjectIdentifier(curve.id));
+        return new SelfSigned(
+                certificate(pair, algorithm, hosts, now, years, random),
+                PemKeys.text("EC PRIVATE KEY", sec1.getEncoded(ASN1Encoding.DER)));
+    }
+
+    private static String certificate(
+            KeyPair pair,
+            AlgorithmIdentifier algorithm,
+            List<String> hosts,
+            Instant now,
+            long years,
+            RandomGenerator random)
+            throws GeneralSecurityException, IOException {
+        var publicKey = SubjectPublicKeyInfo.getInstance(pair.getPublic().getEncoded());
         X500Name name = new X500Name("O=etcd");
         byte[] serial = new byte[SERIAL_BYTES];
         random.nextBytes(serial);
@@ -120,19 +142,11 @@ public record SelfSigned(String certificate, String key) {
         fields.setExtensions(extensions(hosts));
         TBSCertificate content = fields.generateTBSCertificate();
 
-        Signature signature = Signature.getInstance(curve.signature);
+        Signature signature = Signature.getInstance(algorithm.getAlgorithm().getId());
         signature.initSign(pair.getPrivate());
         signature.update(content.getEncoded(ASN1Encoding.DER));
         ASN1Encodable[] signed = {content, algorithm, new DERBitString(signature.sign())};
-        var sec1 =
-                new org.bouncycastle.asn1.sec.ECPrivateKey(
-                        curve.bits,
-                        ((ECPrivateKey) pair.getPrivate()).getS(),
-                        publicKey.getPublicKeyData(),
-                        new ASN1ObjectIdentifier(curve.id));
-        return new SelfSigned(
-                PemKeys.text("CERTIFICATE", new DERSequence(signed).getEncoded()),
-                PemKeys.text("EC PRIVATE KEY", sec1.getEncoded(ASN1Encoding.DER)));
+        return PemKeys.text("CERTIFICATE", new DERSequence(signed).getEncoded());
     }
 
     private static Time time(Instant instant) {

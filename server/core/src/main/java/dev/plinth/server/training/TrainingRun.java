@@ -6,17 +6,12 @@ import dev.plinth.server.member.StartException;
 import dev.plinth.server.observe.LogLevel;
 import dev.plinth.server.observe.LogSink;
 import dev.plinth.server.ports.FreePorts;
-import dev.plinth.server.tls.SelfSigned;
 import java.io.IOException;
 import java.net.InetAddress;
 import java.net.Socket;
 import java.nio.charset.StandardCharsets;
-import java.nio.file.Files;
 import java.nio.file.Path;
-import java.security.GeneralSecurityException;
-import java.security.SecureRandom;
 import java.time.Duration;
-import java.time.Instant;
 import java.time.InstantSource;
 import java.time.ZoneOffset;
 import java.util.ArrayList;
@@ -57,25 +52,30 @@ public final class TrainingRun {
             return "https://127.0.0.1:" + peerPort;
         }
 
-        List<String> flags(String folder, List<Address> cluster) {
+        List<String> flags(String data, String folder, List<Address> cluster) {
             String members =
                     cluster.stream()
                             .map(address -> address.name + "=" + address.peer())
                             .collect(Collectors.joining(","));
             return List.of(
                     "--name=" + name,
-                    "--data-dir=" + folder + "/" + name,
+                    "--data-dir=" + data,
                     "--listen-client-urls=http://" + client() + ",https://" + tlsClient(),
                     "--advertise-client-urls=http://" + client(),
                     "--listen-peer-urls=" + peer(),
                     "--initial-advertise-peer-urls=" + peer(),
                     "--initial-cluster=" + members,
-                    "--cert-file=" + certificate(folder),
-                    "--key-file=" + key(folder),
-                    "--trusted-ca-file=" + certificate(folder),
-                    "--peer-cert-file=" + certificate(folder),
-                    "--peer-key-file=" + key(folder),
-                    "--peer-trusted-ca-file=" + certificate(folder));
+                    "--cert-file=" + folder + "/client.crt",
+                    "--key-file=" + folder + "/client.key",
+                    "--trusted-ca-file=" + folder + "/client.crt",
+                    "--peer-cert-file=" + folder + "/peer.crt",
+                    "--peer-key-file=" + folder + "/peer.key",
+                    "--peer-trusted-ca-file=" + folder + "/peer.crt",
+                    // As kubeadm sets them.
+                    "--peer-client-cert-auth=true",
+                    "--snapshot-count=10000",
+                    "--watch-progress-notify-interval=5s",
+                    "--feature-gates=InitialCorruptCheck=true");
         }
     }
 
@@ -101,16 +101,27 @@ public final class TrainingRun {
     private static int train(
             String folder, Iterator<Integer> ports, String loadPath, String loadClass)
             throws Exception {
-        makeCertificate(folder);
-        Address alone = Address.of("alone", ports);
-        List<String> flags = alone.flags(folder, List.of(alone));
-        try (EmbeddedMember first = start(flags)) {
-            first.awaitServing(START_LIMIT);
-            putKey(alone);
+        String allJars = System.getProperty("java.class.path") + ":" + loadPath;
+        // A class literal would put the class into the cache.
+        if (run(
+                        allJars,
+                        TrainingRun.class.getPackageName() + ".TrainingCertificates",
+                        List.of(folder))
+                != 0) {
+            throw new IOException("cannot make certificates in " + folder);
         }
-        // The restart goes through the real main method, so that the profile covers it.
+        Address alone = Address.of("alone", ports);
+        List<String> flags = alone.flags(folder + "/restarted", folder, List.of(alone));
+        for (int start = 0; start < 2; start++) {
+            try (EmbeddedMember member = start(flags)) {
+                member.awaitServing(START_LIMIT);
+                putKey(alone);
+            }
+        }
+        // A first start through the real main method, so that the profile covers it and the
+        // warm-up.
         List<String> command = new ArrayList<>(List.of("server"));
-        command.addAll(flags);
+        command.addAll(alone.flags(folder + "/alone", folder, List.of(alone)));
         new Thread(() -> Main.main(command.toArray(String[]::new)), "main").start();
 
         List<Address> cluster = new ArrayList<>();
@@ -118,27 +129,18 @@ public final class TrainingRun {
             cluster.add(Address.of("member" + number, ports));
         }
         for (Address member : cluster) {
-            var _ = start(member.flags(folder, cluster));
+            var _ = start(member.flags(folder + "/" + member.name(), folder, cluster));
         }
-        return load(loadPath, loadClass, folder, alone, cluster.getFirst());
-    }
-
-    private static Path certificate(String folder) {
-        return Path.of(folder, "cert.pem");
-    }
-
-    private static Path key(String folder) {
-        return Path.of(folder, "key.pem");
-    }
-
-    /** One self-signed certificate serves as the CA, and for all members and clients. */
-    private static void makeCertificate(String folder)
-            throws IOException, GeneralSecurityException {
-        SelfSigned made =
-                SelfSigned.withSmallKey(List.of("127.0.0.1"), Instant.now(), new SecureRandom());
-        Files.createDirectories(Path.of(folder));
-        Files.writeString(certificate(folder), made.certificate());
-        Files.writeString(key(folder), made.key());
+        return run(
+                loadPath,
+                loadClass,
+                List.of(
+                        folder + "/client.crt",
+                        folder + "/client.key",
+                        alone.client(),
+                        alone.tlsClient(),
+                        cluster.getFirst().client(),
+                        cluster.stream().map(Address::tlsClient).collect(Collectors.joining(","))));
     }
 
     private static EmbeddedMember start(List<String> flags) throws StartException {
@@ -167,29 +169,22 @@ public final class TrainingRun {
         }
     }
 
-    /** Returns the exit code of the load. */
-    private static int load(
-            String path, String mainClass, String folder, Address alone, Address ofCluster)
+    /** Runs a Java program, and returns its exit code. */
+    private static int run(String path, String mainClass, List<String> arguments)
             throws IOException, InterruptedException {
-        return new ProcessBuilder(
-                        Path.of(System.getProperty("java.home"), "bin", "java").toString(),
-                        "-XX:+UseSerialGC",
-                        "-XX:TieredStopAtLevel=1",
-                        "-XX:-UsePerfData",
-                        "--enable-native-access=ALL-UNNAMED",
-                        "--sun-misc-unsafe-memory-access=allow",
-                        "--class-path",
-                        forChild(path),
-                        mainClass,
-                        certificate(folder).toString(),
-                        key(folder).toString(),
-                        alone.client(),
-                        alone.tlsClient(),
-                        ofCluster.client(),
-                        ofCluster.tlsClient())
-                .inheritIO()
-                .start()
-                .waitFor();
+        List<String> command =
+                new ArrayList<>(
+                        List.of(
+                                Path.of(System.getProperty("java.home"), "bin", "java").toString(),
+                                "-XX:TieredStopAtLevel=1",
+                                "-XX:-UsePerfData",
+                                "--enable-native-access=ALL-UNNAMED",
+                                "--sun-misc-unsafe-memory-access=allow",
+                                "--class-path",
+                                forChild(path),
+                                mainClass));
+        arguments.forEach(argument -> command.add(forChild(argument)));
+        return new ProcessBuilder(command).inheritIO().start().waitFor();
     }
 
     /** The launcher may name its folder by a file descriptor, which a child does not inherit. */

@@ -1,9 +1,6 @@
 package dev.plinth.lab.training;
 
 import dev.plinth.api.etcdserverpb.KVGrpc;
-import dev.plinth.client.Bytes;
-import dev.plinth.client.PlinthClient;
-import dev.plinth.client.Range;
 import dev.plinth.client.TlsConfig;
 import dev.plinth.lab.compare.FirstRequests;
 import dev.plinth.lab.load.ClosedLoop;
@@ -18,11 +15,8 @@ import java.util.concurrent.TimeUnit;
 /** The clients of the members that {@code plinth train} runs. */
 final class TrainingLoad {
     private static final int KEYS = 10_000;
-    private static final int PUTS = 20_000;
-    private static final int READS = 10_000;
-    private static final int OBJECT_BYTES = 4096;
-    private static final int PAGE_KEYS = 400;
-    private static final int PAGES = 20;
+    private static final int PUTS = 15_000;
+    private static final int READS = 6_000;
 
     /** Each with a lease, a watch, a request in JSON and logins. */
     private static final int SESSIONS = 2;
@@ -34,8 +28,8 @@ final class TrainingLoad {
     /**
      * Runs every kind of load against each member, and ends the process.
      *
-     * @param arguments the files of a certificate and its key, and for each member its endpoints
-     *     without and with TLS
+     * @param arguments the files of a certificate and its key, and for each cluster an endpoint
+     *     without TLS, and all those with TLS, separated by commas
      */
     public static void main(String[] arguments) throws IOException, InterruptedException {
         Path certificate = Path.of(arguments[0]);
@@ -43,28 +37,9 @@ final class TrainingLoad {
                 TlsConfig.trusting(certificate).identifiedBy(certificate, Path.of(arguments[1]));
         for (int i = 2; i < arguments.length; i += 2) {
             load(arguments[i]);
-            loadWithTls(arguments[i + 1], tls);
+            ApiServerCalls.run(arguments[i + 1].split(",", -1), tls);
         }
         System.exit(0);
-    }
-
-    /** Handshakes, values of kilobytes and long lists, as Kubernetes' API servers send them. */
-    private static void loadWithTls(String endpoint, TlsConfig tls) {
-        for (int session = 0; session < SESSIONS; session++) {
-            try (PlinthClient client =
-                    PlinthClient.builder("https://" + endpoint).tls(tls).build()) {
-                for (int i = 0; i < PAGE_KEYS; i++) {
-                    var _ =
-                            client.kv()
-                                    .put(
-                                            Bytes.of("/objects/" + i),
-                                            Bytes.of("v".repeat(OBJECT_BYTES)));
-                }
-                for (int i = 0; i < PAGES; i++) {
-                    var _ = client.kv().range(Range.prefix(Bytes.of("/objects/")).limit(PAGE_KEYS));
-                }
-            }
-        }
     }
 
     private static void load(String endpoint) throws IOException, InterruptedException {

@@ -45,20 +45,27 @@ public final class TrainingRun {
 
     /**
      * Runs the commands and ends the process. {@code arguments[0]} is the directory for the
-     * server's data.
+     * server's data, and the others are the files of a self-signed certificate and its key.
      */
     public static void main(String[] arguments) throws IOException {
-        FreePorts ports = FreePorts.reserve(2);
+        FreePorts ports = FreePorts.reserve(3);
         String endpoint = "127.0.0.1:" + ports.get(0);
-        Process server = server(arguments[0], endpoint, "http://127.0.0.1:" + ports.get(1));
+        String secure = "https://127.0.0.1:" + ports.get(2);
+        List<String> tls =
+                List.of(
+                        "--cacert=" + arguments[1],
+                        "--cert=" + arguments[1],
+                        "--key=" + arguments[2]);
+        Process server = server(arguments, endpoint, secure, "http://127.0.0.1:" + ports.get(1));
         int code = 0;
         try {
-            // This waits for the server to start. Only its exit code counts, since some of the
-            // other commands are wrong on purpose.
-            code = run(endpoint, "put training value --command-timeout 60s");
+            // This waits for the server to start. The exit codes in the loop do not count, since
+            // some of its commands are wrong on purpose.
+            code = run(endpoint, List.of(), "put training value --command-timeout 60s");
             for (String command : COMMANDS) {
-                run(endpoint, command);
+                run(endpoint, List.of(), command);
             }
+            code |= run(secure, tls, "get training --command-timeout 60s");
         } finally {
             server.destroyForcibly();
             ports.close();
@@ -66,22 +73,27 @@ public final class TrainingRun {
         Runtime.getRuntime().halt(code);
     }
 
-    private static Process server(String data, String endpoint, String peer) throws IOException {
+    private static Process server(String[] files, String endpoint, String secure, String peer)
+            throws IOException {
         List<String> command =
                 new ArrayList<>(
                         List.of(
                                 Path.of(System.getProperty("java.home"), "bin", "java").toString(),
+                                "-XX:TieredStopAtLevel=1",
                                 "--enable-native-access=ALL-UNNAMED",
                                 "--sun-misc-unsafe-memory-access=allow",
                                 "-cp",
-                                System.getProperty("java.class.path"),
+                                forChild(System.getProperty("java.class.path")),
                                 "dev.plinth.server.boot.Main"));
         command.addAll(
                 List.of(
                         "server",
                         "--name=training",
-                        "--data-dir=" + data,
-                        "--listen-client-urls=http://" + endpoint,
+                        "--data-dir=" + forChild(files[0]),
+                        "--cert-file=" + forChild(files[1]),
+                        "--key-file=" + forChild(files[2]),
+                        "--trusted-ca-file=" + forChild(files[1]),
+                        "--listen-client-urls=http://" + endpoint + "," + secure,
                         "--advertise-client-urls=http://" + endpoint,
                         "--listen-peer-urls=" + peer,
                         "--initial-advertise-peer-urls=" + peer,
@@ -91,14 +103,25 @@ public final class TrainingRun {
         return builder.start();
     }
 
-    private static int run(String endpoint, String command) {
+    /** The launcher may name its folder by a file descriptor, which a child does not inherit. */
+    private static String forChild(String path) {
+        return path.replace("/proc/self/", "/proc/" + ProcessHandle.current().pid() + "/");
+    }
+
+    private static int run(String endpoint, List<String> flags, String command) {
         // For the command txn: a put without conditions.
         InputStream in =
                 new ByteArrayInputStream("\nput a b\n\n\n".getBytes(StandardCharsets.UTF_8));
         Console console =
                 Console.of(in, OutputStream.nullOutputStream(), OutputStream.nullOutputStream());
-        String[] words = (command + " --endpoints=" + endpoint).split(" ");
+        List<String> words =
+                new ArrayList<>(List.of((command + " --endpoints=" + endpoint).split(" ")));
+        words.addAll(flags);
         return CtlTool.run(
-                console, Map.of(), Path.of(""), new ProcessSignals(), ProcessWords.of(words));
+                console,
+                Map.of(),
+                Path.of(""),
+                new ProcessSignals(),
+                ProcessWords.of(words.toArray(String[]::new)));
     }
 }

@@ -1,0 +1,36 @@
+package dev.plinth.server.training;
+
+import dev.plinth.server.tls.SelfSigned;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.security.GeneralSecurityException;
+import java.security.SecureRandom;
+import java.time.Instant;
+import java.util.List;
+
+/**
+ * Makes the certificates of a training, in a process of its own. The virtual machine links all
+ * classes of the cache at each start. If one of them refers to Bouncy Castle, it first checks the
+ * signature of that jar, which takes half a second.
+ */
+final class TrainingCertificates {
+    private TrainingCertificates() {}
+
+    /**
+     * Writes client.crt, client.key, peer.crt and peer.key into the folder {@code arguments[0]}.
+     * Each certificate is its own CA. They have different types of keys, so that the training
+     * covers both.
+     */
+    public static void main(String[] arguments) throws IOException, GeneralSecurityException {
+        Path folder = Files.createDirectories(Path.of(arguments[0]));
+        List<String> hosts = List.of("127.0.0.1");
+        write(folder, "client", SelfSigned.withRsaKey(hosts, Instant.now(), new SecureRandom()));
+        write(folder, "peer", SelfSigned.withSmallKey(hosts, Instant.now(), new SecureRandom()));
+    }
+
+    private static void write(Path folder, String name, SelfSigned made) throws IOException {
+        Files.writeString(folder.resolve(name + ".crt"), made.certificate());
+        Files.writeString(folder.resolve(name + ".key"), made.key());
+    }
+}
