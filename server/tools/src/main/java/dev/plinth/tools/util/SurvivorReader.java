@@ -32,6 +32,7 @@ import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.Collections;
 import java.util.List;
+import java.util.Locale;
 import java.util.Map;
 import java.util.Objects;
 import java.util.TreeMap;
@@ -62,8 +63,11 @@ final class SurvivorReader {
             if (reader.appliedIndex < log.snapshot().index()
                     && !Files.exists(received(database, log))) {
                 throw new IOException(
-                        "the database ends at index %d, and the log begins at index %d"
-                                .formatted(reader.appliedIndex, log.snapshot().index()));
+                        String.format(
+                                Locale.ROOT,
+                                "the database ends at index %d, and the log begins at index %d",
+                                reader.appliedIndex,
+                                log.snapshot().index()));
             }
             for (LogEntry entry : log.entries()) {
                 if (entry.index() > reader.appliedIndex && entry.index() <= commit) {
