@@ -87,11 +87,13 @@ public final class StoreMemory {
         }
     }
 
+    private final KeyValueStore store;
     private final Part index;
     private final Part leases;
 
     private StoreMemory(
             KeyValueStore store, long indexBytesMin, LongSupplier indexBytes, long leaseBytes) {
+        this.store = store;
         index =
                 new Part(
                         "index",
@@ -142,7 +144,7 @@ public final class StoreMemory {
 
     /** Refuses a put if the index is full, or if it names a lease and the leases are. */
     public void check(PutRequest put) throws RefusedException {
-        if (index.isFull()) {
+        if (mustCompact()) {
             throw index.refusal();
         }
         if (put.getLease() != 0) {
@@ -152,7 +154,7 @@ public final class StoreMemory {
 
     /** Refuses a transaction if one of its puts would be refused, in whichever branch. */
     public void check(TxnRequest txn) throws RefusedException {
-        if (index.isFull() && hasPut(txn, _ -> true)) {
+        if (mustCompact() && hasPut(txn, _ -> true)) {
             throw index.refusal();
         }
         if (leases.isFull() && hasPut(txn, put -> put.getLease() != 0)) {
@@ -165,6 +167,14 @@ public final class StoreMemory {
         if (leases.isFull()) {
             throw leases.refusal();
         }
+    }
+
+    /**
+     * A compaction keeps the keys that were deleted in its own revision. If that is the current
+     * one, only a further write lets the next compaction remove them. So that write is allowed.
+     */
+    private boolean mustCompact() {
+        return index.isFull() && store.compactRevision() < store.currentRevision();
     }
 
     private static boolean hasPut(TxnRequest txn, Predicate<PutRequest> wanted) {

@@ -59,6 +59,13 @@ final class StoreMemoryTest {
         memory.check(DELETE);
         memory.checkGrant();
         StoreMemory.unbounded(around.store).check(PLAIN);
+
+        var _ = around.store.compact(around.store.currentRevision());
+        memory.check(PLAIN);
+        put(8, 1, 0);
+        assertThatThrownBy(() -> memory.check(PLAIN))
+                .as("only one after a compaction")
+                .isInstanceOf(RefusedException.class);
     }
 
     @Test
