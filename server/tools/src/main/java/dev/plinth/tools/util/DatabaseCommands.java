@@ -90,7 +90,7 @@ final class DatabaseCommands {
         try {
             // Use a copy: opening the store would resume an unfinished compaction and change the
             // file. Do not require a checksum, since a member's own file has none.
-            Path folder = Files.createTempDirectory(temporaryFolder(), "hashkv");
+            Path folder = Files.createTempDirectory(temporaryFolder(file), "hashkv");
             Path copy = folder.resolve("db");
             // For a signal, which skips the block below. The JVM deletes in reverse order.
             folder.toFile().deleteOnExit();
@@ -119,10 +119,17 @@ final class DatabaseCommands {
                                 result.compactRevision()));
     }
 
-    /** Java itself ignores TMPDIR, which is how users make room for a large copy. */
-    private static Path temporaryFolder() {
+    /**
+     * Java itself ignores TMPDIR, which is how users make room for a large copy. In a container
+     * with a read-only root, the file's own volume is the only place for it.
+     */
+    private static Path temporaryFolder(Path file) {
         String chosen = System.getenv().getOrDefault("TMPDIR", "");
-        return Path.of(chosen.isEmpty() ? System.getProperty("java.io.tmpdir") : chosen);
+        if (!chosen.isEmpty()) {
+            return Path.of(chosen);
+        }
+        Path usual = Path.of(System.getProperty("java.io.tmpdir"));
+        return Files.isWritable(usual) ? usual : file.toAbsolutePath().resolveSibling("");
     }
 
     private HashResult hash(Path file, ParsedFlags flags) throws ToolFailure {
