@@ -1,18 +1,26 @@
-# The container image of a release. To build it from the archive in server/dist/target:
+# The container images of a release. To build them from the archive in server/dist/target:
 #
-#   docker build -f server/dist/Dockerfile -t plinth server/dist/target
+#   docker build -f server/dist/Dockerfile --target etcd -t etcd:$(server/dist/tag) server/dist/target
+#   docker build -f server/dist/Dockerfile -t plinth:$(server/dist/tag) server/dist/target
 #
-# Start it like etcd's image: docker run plinth etcd --name ...
-# It writes only to the volume /var/lib/etcd, so it also works with --read-only.
-FROM debian:13-slim
+# Start either like etcd's image: docker run IMAGE etcd --name ...
+# A member writes only to its data directory, so both work with --read-only and --cap-drop ALL.
+ARG BASE=debian:13-slim
+
+# The drop-in for etcd's image, with the same user (root), paths and command, and like that one without a volume.
+FROM $BASE AS etcd
 ADD plinth-*-linux-*.tar.gz /opt/
 RUN ln -s /opt/plinth-* /opt/plinth && \
     for name in plinth etcd etcdctl etcdutl; do ln -s /opt/plinth/bin/plinth "/usr/local/bin/$name"; done && \
-    install -d -m 0700 -o 65532 -g 65532 /var/lib/etcd
+    mkdir /var/etcd /var/lib/etcd
 # Makes members fast right after their start. A running container could not do this, because it cannot write to /opt.
 RUN plinth train
-USER 65532:65532
 WORKDIR /var/lib/etcd
-VOLUME /var/lib/etcd
 EXPOSE 2379 2380
 CMD ["/usr/local/bin/etcd"]
+
+# The same without root. It is the last stage, so a build without --target makes it.
+FROM etcd AS plinth
+RUN install -d -m 0700 -o 65532 -g 65532 /var/lib/etcd
+USER 65532:65532
+VOLUME /var/lib/etcd
