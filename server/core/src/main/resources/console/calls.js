@@ -2,6 +2,17 @@
 
 let token = '';
 
+// plinth ctl console prints an address with a key. The key leaves the address bar, and lasts as long as the tab.
+const KEY = /^#key=(\w+)$/;
+if (KEY.test(location.hash)) {
+  sessionStorage.setItem('key', KEY.exec(location.hash)[1]);
+  history.replaceState(null, '', location.pathname);
+}
+// A new address in the same tab differs only after the hash sign, which does not load the page again.
+addEventListener('hashchange', () => location.reload());
+const key = sessionStorage.getItem('key');
+const keyHeader = key ? { 'Plinth-Console-Key': key } : {};
+
 export class Refused extends Error {
   constructor(message, code) {
     super(message);
@@ -10,7 +21,7 @@ export class Refused extends Error {
 }
 
 export async function call(path, body) {
-  const headers = { 'Content-Type': 'application/json' };
+  const headers = { 'Content-Type': 'application/json', ...keyHeader };
   if (token) headers.Authorization = token;
   const answer = await fetch(path, { method: 'POST', headers, body: JSON.stringify(body || {}) });
   const text = await answer.text();
@@ -25,7 +36,7 @@ export async function call(path, body) {
 }
 
 export async function page(path) {
-  return (await fetch(path)).text();
+  return (await fetch(path, { headers: keyHeader })).text();
 }
 
 export async function logIn(name, password) {
@@ -38,4 +49,4 @@ export function logOut() {
 }
 
 /** Whether somebody else's permissions would help: no user, no permission, an old token. */
-export const wantsLogin = (failure) => failure instanceof Refused && [3, 7, 16].includes(failure.code);
+export const wantsLogin = (failure) => !key && failure instanceof Refused && [3, 7, 16].includes(failure.code);

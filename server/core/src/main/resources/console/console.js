@@ -2,6 +2,7 @@
 import { call, logIn, logOut, page, wantsLogin } from './calls.js';
 import { histogram, labelValues, observations, parseMetrics, quantile, series, total } from './metrics.js';
 import { byId, bytes, duration, element, facts, grouped, hexId, number, short, table } from './view.js';
+import './insight.js';
 import './keys.js';
 import './leases.js';
 

@@ -96,6 +96,9 @@ final class LeaseKeepAliveStream
 
         private long observedNanos;
 
+        /** The user of the latest request; null until it is known. */
+        private volatile @Nullable String user;
+
         /** Whether to read the next request as soon as the client takes more responses. */
         private boolean isRequestOwed;
 
@@ -127,6 +130,7 @@ final class LeaseKeepAliveStream
             callers.identify(
                     headers,
                     caller -> {
+                        user = caller.user();
                         auth.checkUser(caller);
                         rights.checkLease(request.getID(), caller);
                         renew(request.getID(), revision);
@@ -178,7 +182,7 @@ final class LeaseKeepAliveStream
         }
 
         private void report(EndedCall.Result result) {
-            observers.ended(new EndedCall(call, headers, null, observed, observedNanos, result));
+            observers.ended(new EndedCall(call, headers, user, observed, observedNanos, result));
             observed = null;
         }
 

@@ -2,6 +2,7 @@ package dev.plinth.server.api;
 
 import com.google.protobuf.Message;
 import com.google.protobuf.Parser;
+import com.google.protobuf.StringValue;
 import dev.plinth.api.etcdserverpb.AlarmRequest;
 import dev.plinth.api.etcdserverpb.AuthDisableRequest;
 import dev.plinth.api.etcdserverpb.AuthEnableRequest;
@@ -61,6 +62,8 @@ import dev.plinth.server.call.ResponseMarshaller;
 import dev.plinth.server.call.ServerStreamHandler;
 import dev.plinth.server.call.ServiceContext;
 import dev.plinth.server.call.UnaryHandler;
+import dev.plinth.server.insight.InsightCalls;
+import dev.plinth.server.insight.InsightService;
 import dev.plinth.server.observe.Counter;
 import io.grpc.MethodDescriptor;
 import io.grpc.ServerCallHandler;
@@ -255,7 +258,18 @@ public final class Services {
                                 cluster::memberPromote)
                         .build(),
                 maintenance(),
-                auth());
+                auth(),
+                insight());
+    }
+
+    private ServerServiceDefinition insight() {
+        InsightService insight = new InsightService(context, callers);
+        RequestMarshaller<StringValue> documents = decoding(StringValue.parser());
+        return new Binder(InsightCalls.SERVICE)
+                .unary(InsightCalls.DU, documents, CallGuard.ALSO_ON_LEARNER, insight::du)
+                .unary(InsightCalls.TOP, documents, CallGuard.ALSO_ON_LEARNER, insight::top)
+                .unary(InsightCalls.DOCTOR, documents, CallGuard.ALSO_ON_LEARNER, insight::doctor)
+                .build();
     }
 
     private ServerServiceDefinition lease() {

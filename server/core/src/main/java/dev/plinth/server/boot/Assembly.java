@@ -337,6 +337,7 @@ final class Assembly {
         MemberMetrics sources = new MemberMetrics(metrics);
         sources.log(engine.found().log(), consensus::logMemoryBytes);
         sources.database(engine.backend(), engine.store(), quota);
+        sources.disks(dir.snap(), dir.wal());
         sources.consensus(consensus);
         LocalMember local = consensus.member();
         sources.member(local, () -> local.leaderId() == local.memberId());

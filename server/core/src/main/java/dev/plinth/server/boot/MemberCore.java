@@ -221,6 +221,7 @@ record MemberCore(
                 memory,
                 new Measurements(
                         clock::monotonicNanos,
+                        clock::wallMillis,
                         around.metrics(),
                         recorder,
                         new SlowCalls(

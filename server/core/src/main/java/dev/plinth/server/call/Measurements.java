@@ -9,6 +9,7 @@ import java.util.function.LongSupplier;
  * Where the services record what they did and how long it took.
  *
  * @param nanoClock monotonic time
+ * @param wallMillis time of day
  * @param metrics the services' metrics
  * @param recorder records reads
  * @param slowCalls logs calls that took long
@@ -16,6 +17,7 @@ import java.util.function.LongSupplier;
  */
 public record Measurements(
         LongSupplier nanoClock,
+        LongSupplier wallMillis,
         Metrics metrics,
         ApplyRecorder recorder,
         SlowCalls slowCalls,

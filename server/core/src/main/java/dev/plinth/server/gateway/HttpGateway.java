@@ -196,7 +196,7 @@ public final class HttpGateway implements DispatchedHttp {
 
     /** All these methods use protobuf messages. */
     @SuppressWarnings("unchecked")
-    private static MethodDescriptor<Message, Message> ofMessages(MethodDescriptor<?, ?> method) {
+    static MethodDescriptor<Message, Message> ofMessages(MethodDescriptor<?, ?> method) {
         return (MethodDescriptor<Message, Message>) method;
     }
 

@@ -8,6 +8,7 @@ import dev.plinth.api.etcdserverpb.MaintenanceGrpc;
 import dev.plinth.api.etcdserverpb.WatchGrpc;
 import dev.plinth.api.v3electionpb.ElectionGrpc;
 import dev.plinth.api.v3lockpb.LockGrpc;
+import dev.plinth.server.insight.InsightCalls;
 import io.grpc.MethodDescriptor;
 import java.util.Map;
 import java.util.stream.Stream;
@@ -70,6 +71,9 @@ public final class Routes {
                     Map.entry("auth/role/delete", AuthGrpc.getRoleDeleteMethod()),
                     Map.entry("auth/role/grant", AuthGrpc.getRoleGrantPermissionMethod()),
                     Map.entry("auth/role/revoke", AuthGrpc.getRoleRevokePermissionMethod()),
+                    Map.entry("plinth/du", InsightCalls.DU),
+                    Map.entry("plinth/top", InsightCalls.TOP),
+                    Map.entry("plinth/doctor", InsightCalls.DOCTOR),
                     Map.entry("lock/lock", LockGrpc.getLockMethod()),
                     Map.entry("lock/unlock", LockGrpc.getUnlockMethod()),
                     Map.entry("election/campaign", ElectionGrpc.getCampaignMethod()),

@@ -26,7 +26,16 @@ public final class WebConsole implements Site {
     private static final String SCRIPT = "text/javascript; charset=utf-8";
     private static final String PAGE = "/console";
     private static final List<String> SCRIPTS =
-            List.of("console", "calls", "keys", "leases", "metrics", "protobuf", "values", "view");
+            List.of(
+                    "console",
+                    "calls",
+                    "insight",
+                    "keys",
+                    "leases",
+                    "metrics",
+                    "protobuf",
+                    "values",
+                    "view");
 
     private final Map<String, Asset> assets = new HashMap<>();
 

@@ -13,8 +13,10 @@ import dev.plinth.server.observe.Metrics;
 import dev.plinth.server.storage.BackendSlot;
 import dev.plinth.server.storage.WalEntryLog;
 import dev.plinth.walio.WriteAheadLog;
+import java.nio.file.Path;
 import java.util.LinkedHashMap;
 import java.util.Map;
+import java.util.TreeMap;
 import java.util.function.BooleanSupplier;
 import java.util.function.DoubleSupplier;
 
@@ -70,6 +72,19 @@ public final class MemberMetrics {
                 "Always 1. The label has the method for writing the log.",
                 "path",
                 wal.writePath().path().label());
+    }
+
+    /** The free space of the disks with the database and the log. */
+    public void disks(Path data, Path wal) {
+        metrics.gauges(
+                "plinth_disk_free_bytes",
+                "Bytes that the member can still write to the disk of its database or its log.",
+                "folder",
+                () -> new TreeMap<>(Map.of("data", free(data), "wal", free(wal))));
+    }
+
+    private static double free(Path folder) {
+        return (double) folder.toFile().getUsableSpace();
     }
 
     public void database(BackendSlot backend, KeyValueStore store, BackendQuota quota) {

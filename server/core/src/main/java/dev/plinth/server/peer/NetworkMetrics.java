@@ -7,6 +7,8 @@ import dev.plinth.server.observe.Gauge;
 import dev.plinth.server.observe.Histogram;
 import dev.plinth.server.observe.Labeled;
 import dev.plinth.server.observe.Metrics;
+import java.util.Map;
+import java.util.concurrent.ConcurrentSkipListMap;
 
 /**
  * Metrics about the traffic between members, under etcd's names, with a label for the other member.
@@ -33,6 +35,9 @@ public final class NetworkMetrics {
     final Labeled<Gauge> snapshotReceivesUnderWay;
     final Labeled<Histogram> snapshotReceiveSeconds;
     final Labeled<Histogram> roundTripSeconds;
+
+    /** How many seconds the clock of each member is ahead of this one's. */
+    final Map<String, Double> clockOffsets = new ConcurrentSkipListMap<>();
 
     private final ReceiveMetrics strangers;
 
@@ -126,6 +131,11 @@ public final class NetworkMetrics {
                         "Round-Trip-Time histogram between peers",
                         ROUND_TRIP_SECONDS,
                         TO);
+        metrics.gauges(
+                "plinth_peer_clock_offset_seconds",
+                "How far the clock of another member is ahead of this one's; negative if it is behind.",
+                TO,
+                () -> clockOffsets);
         strangers = new ReceiveMetrics(this, MemberIds.text(0));
     }
 

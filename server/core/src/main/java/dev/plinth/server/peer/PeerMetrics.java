@@ -4,6 +4,8 @@ import dev.plinth.server.cluster.MemberIds;
 import dev.plinth.server.observe.Counter;
 import dev.plinth.server.observe.Gauge;
 import dev.plinth.server.observe.Histogram;
+import java.time.Duration;
+import java.util.Map;
 
 /** Metrics about the traffic with one other member. Any thread; updates cost one addition. */
 final class PeerMetrics {
@@ -17,10 +19,13 @@ final class PeerMetrics {
     private final Gauge snapshotsUnderWay;
     private final Histogram snapshotSeconds;
     private final Histogram roundTripSeconds;
+    private final Map<String, Double> clockOffsets;
+    private final String remote;
 
     PeerMetrics(NetworkMetrics metrics, long localId, long memberId) {
         String local = MemberIds.text(localId);
-        String remote = MemberIds.text(memberId);
+        remote = MemberIds.text(memberId);
+        clockOffsets = metrics.clockOffsets;
         active = metrics.active.with(local, remote);
         disconnected = metrics.disconnected.with(local, remote);
         sentBytes = metrics.sentBytes.with(remote);
@@ -57,6 +62,7 @@ final class PeerMetrics {
 
     /** Call this when the other member was removed, or when this one stops. */
     void forgotten() {
+        clockOffsets.remove(remote);
         active.set(0);
     }
 
@@ -72,6 +78,10 @@ final class PeerMetrics {
         } else {
             snapshotFailures.increment();
         }
+    }
+
+    void clockIsAhead(Duration ahead) {
+        clockOffsets.put(remote, ahead.toMillis() / 1000.0);
     }
 
     void roundTrip(long nanos) {

@@ -125,6 +125,7 @@ final class ServiceSurroundings implements AutoCloseable {
                         memory,
                         new Measurements(
                                 () -> clock.getAsLong(),
+                                () -> 0,
                                 metrics,
                                 new ApplyRecorder(
                                         metrics,

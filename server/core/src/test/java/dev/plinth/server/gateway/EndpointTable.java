@@ -11,10 +11,11 @@ import java.io.UncheckedIOException;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Objects;
+import java.util.stream.Stream;
 
 /**
- * All endpoints of a member and who may call them: the calls in {@code surface/calls.tsv} and the
- * routes of the ports.
+ * All endpoints of a member and who may call them: etcd's calls in {@code surface/calls.tsv},
+ * Plinth's in {@code surface/own-calls.tsv}, and the routes of the ports.
  */
 public final class EndpointTable {
     /**
@@ -31,7 +32,11 @@ public final class EndpointTable {
 
     /** All calls of the client port. */
     public static List<Call> calls() {
-        try (InputStream in = EndpointTable.class.getResourceAsStream("/surface/calls.tsv")) {
+        return Stream.concat(read("calls.tsv").stream(), read("own-calls.tsv").stream()).toList();
+    }
+
+    private static List<Call> read(String table) {
+        try (InputStream in = EndpointTable.class.getResourceAsStream("/surface/" + table)) {
             return new String(Objects.requireNonNull(in).readAllBytes(), UTF_8)
                     .lines()
                     .map(line -> line.split("\t", -1))

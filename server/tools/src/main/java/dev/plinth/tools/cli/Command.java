@@ -28,6 +28,7 @@ public final class Command {
     private ArgumentCount argumentCount = ArgumentCount.ANY;
     private String version = "";
     private boolean isHidden;
+    private boolean needsFullName;
     private boolean hasExactNames;
     private boolean hasOwnFlagsOnly;
     private boolean isStrict;
@@ -73,6 +74,19 @@ public final class Command {
     public Command hidden() {
         isHidden = true;
         return this;
+    }
+
+    /**
+     * Keeps the command out of abbreviations and suggestions. For additions to one of etcd's tools:
+     * a script that writes {@code t} for {@code txn} must keep working beside {@code top}.
+     */
+    public Command fullNameOnly() {
+        needsFullName = true;
+        return this;
+    }
+
+    boolean needsFullName() {
+        return needsFullName;
     }
 
     /** Adds flags for this command only. */
@@ -288,7 +302,10 @@ public final class Command {
             if (each.name().equals(word)) {
                 return each;
             }
-            if (!word.isEmpty() && !each.isHidden && each.name().startsWith(word)) {
+            if (!word.isEmpty()
+                    && !each.isHidden
+                    && !each.needsFullName
+                    && each.name().startsWith(word)) {
                 isPrefixEnough &= found == null;
                 found = each;
             }

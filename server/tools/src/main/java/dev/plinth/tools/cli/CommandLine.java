@@ -217,8 +217,11 @@ public final class CommandLine {
         List<String> similar = new ArrayList<>();
         for (Command each : root.subcommands()) {
             String name = each.name().toLowerCase(Locale.ROOT);
-            if (name.startsWith(typed)
-                    || EditDistance.between(name, typed) <= SUGGESTION_DISTANCE_MAX) {
+            // Short names are close to anything, so only a long beginning suggests an addition.
+            if (each.needsFullName()
+                    ? typed.length() > 2 && name.startsWith(typed)
+                    : name.startsWith(typed)
+                            || EditDistance.between(name, typed) <= SUGGESTION_DISTANCE_MAX) {
                 similar.add(each.name());
             }
         }

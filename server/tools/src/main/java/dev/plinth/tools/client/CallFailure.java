@@ -34,6 +34,11 @@ public final class CallFailure extends Exception {
         return String.valueOf(getMessage());
     }
 
+    /** The status of the call. */
+    public Status status() {
+        return status;
+    }
+
     /** Whether the server answered with this error. */
     public boolean is(EtcdError error) {
         return error.text().equals(status.getDescription());

@@ -20,6 +20,7 @@ public final class CtlTool {
     private static final String CLUSTER = "Cluster maintenance commands";
     private static final String CONCURRENCY = "Concurrency commands";
     private static final String AUTHENTICATION = "Authentication commands";
+    private static final String INSIGHT = "Commands that etcdctl does not have";
     private static final String UTILITY = "Utility commands";
     private static final String FOOTER =
             "Use \"etcdctl options\" for a list of global command-line options (applies to all"
@@ -63,6 +64,7 @@ public final class CtlTool {
     private static Command commands(CtlContext context) {
         KeyCommands keys = new KeyCommands(context);
         MaintenanceCommands maintenance = new MaintenanceCommands(context);
+        InsightCommands insight = new InsightCommands(context);
         Command root =
                 new Command("etcdctl", "A simple command line client for etcd3.")
                         .inheritedFlags(GlobalFlags.ALL)
@@ -88,6 +90,10 @@ public final class CtlTool {
                 new AuthCommand(context).command().inGroup(AUTHENTICATION),
                 new UserCommand(context).command().inGroup(AUTHENTICATION),
                 new RoleCommand(context).command().inGroup(AUTHENTICATION),
+                insight.du().inGroup(INSIGHT),
+                insight.top().inGroup(INSIGHT),
+                insight.doctor().inGroup(INSIGHT),
+                insight.console().inGroup(INSIGHT),
                 version(context.console()).inGroup(UTILITY),
                 new MirrorCommand(context).command().inGroup(UTILITY),
                 new LoadCheckCommands(context).command().inGroup(UTILITY),

@@ -82,6 +82,11 @@ public final class Console {
         return isInputTerminal;
     }
 
+    /** Whether the results go to a terminal. */
+    public boolean isOutputTerminal() {
+        return isOfProcess && isTerminal(1);
+    }
+
     /** Whether the error stream goes to a terminal. */
     public boolean isErrorTerminal() {
         return isErrorTerminal;

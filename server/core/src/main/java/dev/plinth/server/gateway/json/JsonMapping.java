@@ -2,6 +2,7 @@ package dev.plinth.server.gateway.json;
 
 import com.google.protobuf.InvalidProtocolBufferException;
 import com.google.protobuf.Message;
+import com.google.protobuf.StringValue;
 import com.google.protobuf.util.JsonFormat;
 import dev.plinth.server.json.JsonStrings;
 import io.grpc.Status;
@@ -18,6 +19,10 @@ public final class JsonMapping {
     private JsonMapping() {}
 
     public static Message parse(String document, Message prototype) throws JsonSyntaxException {
+        if (prototype instanceof StringValue) {
+            // Plinth's own methods take the document itself.
+            return StringValue.of(document);
+        }
         JsonDuplicates.check(document, prototype.getDescriptorForType());
         Message.Builder builder = prototype.newBuilderForType();
         try {

@@ -1,6 +1,7 @@
 package dev.plinth.server.gateway.json;
 
 import com.google.protobuf.Descriptors.Descriptor;
+import com.google.protobuf.StringValue;
 import dev.plinth.server.call.LongResponse;
 import dev.plinth.server.call.Pace;
 import io.grpc.MethodDescriptor.Marshaller;
@@ -47,6 +48,9 @@ public record JsonResponses(Descriptor message, boolean isStream, JsonShape.Shap
      * @throws IOException if the message is invalid
      */
     public byte[] whole(byte[] encoded) throws IOException {
+        if (isDocument()) {
+            return StringValue.parseFrom(encoded).getValueBytes().toByteArray();
+        }
         List<byte[]> pieces = new ArrayList<>(1);
         write(encoded.length, pieces::add, json -> json.write(encoded));
         byte[] json = new byte[pieces.stream().mapToInt(piece -> piece.length).sum()];
@@ -58,8 +62,17 @@ public record JsonResponses(Descriptor message, boolean isStream, JsonShape.Shap
         return json;
     }
 
+    /** Plinth's own methods return JSON already. */
+    private boolean isDocument() {
+        return message.getFullName().equals("google.protobuf.StringValue");
+    }
+
     /** Writes a response from memory, part by part. */
     public void write(byte[] encoded, Pace pace, Consumer<byte[]> pieces) throws IOException {
+        if (isDocument()) {
+            pieces.accept(whole(encoded));
+            return;
+        }
         write(
                 encoded.length,
                 pieces,

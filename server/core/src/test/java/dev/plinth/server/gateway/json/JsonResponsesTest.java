@@ -17,6 +17,7 @@ import dev.plinth.api.etcdserverpb.TxnResponse;
 import dev.plinth.api.mvccpb.KeyValue;
 import dev.plinth.server.call.Pace;
 import dev.plinth.server.gateway.Routes;
+import dev.plinth.server.insight.InsightCalls;
 import io.grpc.MethodDescriptor;
 import io.grpc.MethodDescriptor.PrototypeMarshaller;
 import java.io.ByteArrayOutputStream;
@@ -46,6 +47,7 @@ class JsonResponsesTest {
 
     static Stream<Message> responsesOfAllRoutes() {
         return Routes.methods()
+                .filter(method -> !InsightCalls.SERVICE.equals(method.getServiceName()))
                 .map(MethodDescriptor::getResponseMarshaller)
                 .map(marshaller -> (PrototypeMarshaller<?>) marshaller)
                 .map(marshaller ->

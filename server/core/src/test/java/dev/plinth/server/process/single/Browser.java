@@ -36,7 +36,7 @@ import org.junit.jupiter.api.Assumptions;
  * A page in headless Chromium, controlled through the DevTools protocol like a user would. It can
  * reach only this machine. Not thread-safe.
  */
-final class Browser implements AutoCloseable {
+public final class Browser implements AutoCloseable {
     /** A request that the page made. */
     record Asked(String method, String url) {}
 
@@ -61,7 +61,7 @@ final class Browser implements AutoCloseable {
     }
 
     /** Starts Chromium. Skips the test if Chromium is missing. */
-    static Browser start(Path profile) throws IOException {
+    public static Browser start(Path profile) throws IOException {
         Path program = program();
         Assumptions.assumeTrue(program != null, "no Chromium: install chromium");
         Process process =
@@ -138,7 +138,7 @@ final class Browser implements AutoCloseable {
     }
 
     /** Sets the size of the window and the colour scheme. A phone has a touch screen. */
-    void look(int width, int height, boolean isPhone, boolean isDark) {
+    public void look(int width, int height, boolean isPhone, boolean isDark) {
         send(
                 "Emulation.setDeviceMetricsOverride",
                 Map.of(
@@ -153,14 +153,14 @@ final class Browser implements AutoCloseable {
     }
 
     /** Opens a page and clears what was recorded of the previous one. */
-    void open(String url) {
+    public void open(String url) {
         asked.clear();
         complaints.clear();
         send("Page.navigate", Map.of("url", url));
     }
 
     /** Evaluates a JavaScript expression in the page and awaits it if it is a promise. */
-    JsonElement evaluate(String expression) {
+    public JsonElement evaluate(String expression) {
         JsonObject response =
                 send(
                         "Runtime.evaluate",
@@ -175,12 +175,12 @@ final class Browser implements AutoCloseable {
         return value == null ? JsonNull.INSTANCE : value;
     }
 
-    String text(String expression) {
+    public String text(String expression) {
         return evaluate(expression).getAsString();
     }
 
     /** Waits until an expression is true. Evaluates it again whenever the page changes. */
-    void await(String expression) {
+    public void await(String expression) {
         assertThat(
                         text(
                                 """
@@ -205,14 +205,14 @@ final class Browser implements AutoCloseable {
     }
 
     /** Replaces the text of a field by typing. */
-    void type(String id, String text) {
+    public void type(String id, String text) {
         evaluate("document.getElementById('" + id + "').value = ''");
         evaluate("document.getElementById('" + id + "').focus()");
         send("Input.insertText", Map.of("text", text));
     }
 
     /** Clicks on the centre of the element that a selector finds. */
-    void click(String selector) {
+    public void click(String selector) {
         JsonObject at =
                 evaluate(
                                 """
@@ -243,15 +243,34 @@ final class Browser implements AutoCloseable {
     }
 
     /** Saves a screenshot of the whole page as PNG. */
-    void picture(Path file) throws IOException {
+    public void picture(Path file) throws IOException {
+        save(file, Map.of("captureBeyondViewport", true));
+    }
+
+    /**
+     * Saves a screenshot from the top of the page to the end of the element that a selector finds.
+     */
+    public void picture(Path file, String last) throws IOException {
+        double height =
+                evaluate(
+                                "scrollY + document.querySelector('"
+                                        + last
+                                        + "').getBoundingClientRect().bottom + 12")
+                        .getAsDouble();
+        double width = evaluate("document.documentElement.clientWidth").getAsDouble();
+        save(
+                file,
+                Map.of(
+                        "captureBeyondViewport",
+                        true,
+                        "clip",
+                        Map.of("x", 0, "y", 0, "width", width, "height", height, "scale", 1)));
+    }
+
+    private void save(Path file, Map<String, Object> options) throws IOException {
         byte[] png =
                 Base64.getDecoder()
-                        .decode(
-                                send(
-                                                "Page.captureScreenshot",
-                                                Map.of("captureBeyondViewport", true))
-                                        .get("data")
-                                        .getAsString());
+                        .decode(send("Page.captureScreenshot", options).get("data").getAsString());
         Files.createDirectories(Objects.requireNonNull(file.getParent()));
         Files.write(file, png);
     }
@@ -262,7 +281,7 @@ final class Browser implements AutoCloseable {
     }
 
     /** Errors that Chromium has reported since the page was opened. */
-    List<String> complaints() {
+    public List<String> complaints() {
         return List.copyOf(complaints);
     }
 

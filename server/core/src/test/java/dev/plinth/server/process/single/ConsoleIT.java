@@ -14,6 +14,7 @@ import java.nio.charset.StandardCharsets;
 import java.nio.file.Path;
 import java.util.Base64;
 import java.util.Set;
+import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.BeforeEach;
@@ -33,6 +34,9 @@ class ConsoleIT {
                     "POST /v3/lease/leases",
                     "POST /v3/lease/timetolive",
                     "POST /v3/auth/authenticate",
+                    "POST /v3/plinth/du",
+                    "POST /v3/plinth/top",
+                    "POST /v3/plinth/doctor",
                     "GET /metrics",
                     "GET /readyz",
                     "GET /livez",
@@ -139,6 +143,10 @@ class ConsoleIT {
         browser.look(width, height, isPhone, isDark);
         browser.open("http://" + server.endpoint() + "/console");
         browser.await(SHOWN);
+        browser.click("#examine");
+        browser.await("document.querySelector('#findings td') !== null");
+        browser.click("#du button");
+        browser.await("document.querySelector('#du-rows td') !== null");
         browser.click("#show-leases");
         browser.await("document.querySelectorAll('#leases tbody tr').length === 1");
         browser.type("prefix", "config/");
@@ -270,6 +278,33 @@ class ConsoleIT {
     }
 
     @Test
+    void spaceAndLoadShowKeysAsText() {
+        String key = "odd/<img src=x>\033/";
+        String shown = "odd/<img src=x>\\x1b/";
+        put(key + "inside", text("value"), "");
+        browser.type("du-prefix", "odd/");
+        browser.click("#du button");
+        browser.await("document.querySelector('#du-rows td') !== null");
+        assertThat(browser.text("document.querySelector('#du-rows td').textContent"))
+                .isEqualTo(shown);
+        browser.click("#du-rows button");
+        browser.await("document.querySelector('#du-rows td').textContent.endsWith('/inside')");
+
+        browser.type("top-prefix", "odd/");
+        browser.click("#top button");
+        String row = "document.querySelector('#top-prefixes td')?.textContent ?? ''";
+        long end = System.nanoTime() + TimeUnit.SECONDS.toNanos(60);
+        while (browser.text(row).isEmpty() && System.nanoTime() - end < 0) {
+            put(key + "inside", text("value"), "");
+        }
+        assertThat(browser.text(row)).isEqualTo(shown);
+        assertThat(browser.text("document.querySelector('#top-addresses td').textContent"))
+                .isEqualTo("127.0.0.1");
+        assertThat(browser.evaluate("document.images.length").getAsInt()).isZero();
+        assertHarmless();
+    }
+
+    @Test
     void leasesAreListedWithTheirKeys() {
         browser.click("#show-leases");
         browser.await("document.querySelectorAll('#leases tbody tr').length === 1");
@@ -326,6 +361,9 @@ class ConsoleIT {
             browser.await(
                     "document.getElementById('count').textContent === 'etcdserver: permission"
                             + " denied'");
+            browser.click("#du button");
+            browser.await(
+                    "document.getElementById('du-note').textContent === 'etcdserver: permission denied'");
             browser.click("#logout");
             browser.await("!document.getElementById('login').hidden");
             assertThat(browser.text("document.getElementById('facts').textContent")).isEmpty();

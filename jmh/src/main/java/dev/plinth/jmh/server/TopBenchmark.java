@@ -1,0 +1,135 @@
+package dev.plinth.jmh.server;
+
+import com.google.protobuf.ByteString;
+import dev.plinth.api.etcdserverpb.KVGrpc;
+import dev.plinth.api.etcdserverpb.PutRequest;
+import dev.plinth.api.etcdserverpb.PutResponse;
+import dev.plinth.mvcc.usage.PrefixLevels;
+import dev.plinth.server.activity.CallObservers;
+import dev.plinth.server.activity.EndedCall;
+import dev.plinth.server.activity.Origin;
+import dev.plinth.server.traffic.TrafficRecorder;
+import io.grpc.Attributes;
+import io.grpc.Metadata;
+import io.grpc.MethodDescriptor;
+import io.grpc.ServerCall;
+import io.grpc.Status;
+import java.util.Arrays;
+import java.util.concurrent.ThreadLocalRandom;
+import java.util.concurrent.TimeUnit;
+import org.jspecify.annotations.Nullable;
+import org.openjdk.jmh.annotations.Benchmark;
+import org.openjdk.jmh.annotations.BenchmarkMode;
+import org.openjdk.jmh.annotations.Fork;
+import org.openjdk.jmh.annotations.Measurement;
+import org.openjdk.jmh.annotations.Mode;
+import org.openjdk.jmh.annotations.OutputTimeUnit;
+import org.openjdk.jmh.annotations.Param;
+import org.openjdk.jmh.annotations.Scope;
+import org.openjdk.jmh.annotations.State;
+import org.openjdk.jmh.annotations.Warmup;
+
+/**
+ * What {@code plinth ctl top} costs a put, on average. The clock is simulated, so the recorder
+ * samples as it would at {@link #callsPerSecond}, and begins a new interval every two seconds.
+ */
+@State(Scope.Thread)
+@BenchmarkMode(Mode.AverageTime)
+@OutputTimeUnit(TimeUnit.NANOSECONDS)
+@Warmup(iterations = 3, time = 1)
+@Measurement(iterations = 5, time = 1)
+@Fork(1)
+public class TopBenchmark {
+    private static final int KEYS = 4096;
+
+    /** The member's load. */
+    @Param({"2000", "50000", "200000"})
+    public int callsPerSecond;
+
+    private final CallObservers observers = new CallObservers(_ -> "");
+    private final Metadata headers = new Metadata();
+    private final Call call = new Call();
+    private final PutRequest[] puts = new PutRequest[KEYS];
+    private @Nullable TrafficRecorder recorder;
+    private long now;
+    private int callsLeft;
+
+    /** Creates puts of 256 bytes below 64 prefixes. */
+    public TopBenchmark() {
+        Arrays.setAll(
+                puts,
+                i ->
+                        PutRequest.newBuilder()
+                                .setKey(
+                                        ByteString.copyFromUtf8(
+                                                "/registry/kind-"
+                                                        + i % 64
+                                                        + "/default/object-"
+                                                        + i))
+                                .setValue(ByteString.copyFrom(new byte[256]))
+                                .build());
+    }
+
+    /** Reports a put as the services do. */
+    @Benchmark
+    public void put() {
+        if (callsLeft == 0) {
+            nextInterval();
+        }
+        callsLeft--;
+        now += 1_000_000_000L / callsPerSecond;
+        EndedCall.Result result = new EndedCall.Result(Status.OK, now, 30, null);
+        observers.ended(new EndedCall(call, headers, "", puts[callsLeft % KEYS], now, result));
+    }
+
+    private void nextInterval() {
+        if (recorder != null) {
+            observers.remove(recorder);
+            var _ = recorder.finish("", 100);
+        }
+        recorder =
+                new TrafficRecorder(
+                        observers,
+                        new PrefixLevels(new byte[0], 2),
+                        "",
+                        () -> now,
+                        () -> ThreadLocalRandom.current().nextInt());
+        observers.add(recorder);
+        callsLeft = 2 * callsPerSecond;
+    }
+
+    /** A call of which only the origin and the method are asked. */
+    private static final class Call extends ServerCall<PutRequest, PutResponse> {
+        private final Attributes attributes =
+                Attributes.newBuilder()
+                        .set(Origin.KEY, new Origin("10.0.0.1", 1, "client"))
+                        .build();
+
+        @Override
+        public Attributes getAttributes() {
+            return attributes;
+        }
+
+        @Override
+        public MethodDescriptor<PutRequest, PutResponse> getMethodDescriptor() {
+            return KVGrpc.getPutMethod();
+        }
+
+        @Override
+        public void request(int messages) {}
+
+        @Override
+        public void sendHeaders(Metadata headers) {}
+
+        @Override
+        public void sendMessage(PutResponse message) {}
+
+        @Override
+        public void close(Status status, Metadata trailers) {}
+
+        @Override
+        public boolean isCancelled() {
+            return false;
+        }
+    }
+}

@@ -1,0 +1,197 @@
+package dev.plinth.server.insight;
+
+import com.google.gson.JsonParseException;
+import com.google.protobuf.StringValue;
+import dev.plinth.mvcc.error.MvccException;
+import dev.plinth.mvcc.usage.PrefixLevels;
+import dev.plinth.server.activity.CallObservers;
+import dev.plinth.server.apply.MvccRefusals;
+import dev.plinth.server.call.Callers;
+import dev.plinth.server.call.EncodedResponse;
+import dev.plinth.server.call.MemberState;
+import dev.plinth.server.call.ServiceContext;
+import dev.plinth.server.call.UnaryCall;
+import dev.plinth.server.cluster.MemberIds;
+import dev.plinth.server.doctor.Examination;
+import dev.plinth.server.doctor.MetricsPage;
+import dev.plinth.server.doctor.Vitals;
+import dev.plinth.server.error.EtcdError;
+import dev.plinth.server.member.Build;
+import dev.plinth.server.member.ClusterMember;
+import dev.plinth.server.member.LocalMember;
+import dev.plinth.server.member.ResponseBody;
+import dev.plinth.server.observe.SafeText;
+import dev.plinth.server.observe.TextForm;
+import dev.plinth.server.traffic.TrafficRecorder;
+import dev.plinth.server.traffic.TrafficReport;
+import io.grpc.Status;
+import java.util.concurrent.Executor;
+import java.util.concurrent.Semaphore;
+import java.util.concurrent.ThreadLocalRandom;
+import java.util.concurrent.TimeUnit;
+import java.util.function.LongSupplier;
+import java.util.stream.Collectors;
+
+/**
+ * Serves the {@link InsightCalls}. They show keys and names, so they need the permissions of root.
+ * Each works from this member's own state, so also on a learner and without a quorum.
+ */
+public final class InsightService {
+    /**
+     * How many calls of one method may run at a time, since each takes memory and processor time.
+     */
+    static final int CONCURRENT_MAX = 4;
+
+    /** How soon an interval ends after its caller has gone. */
+    private static final long CANCELLATION_CHECK_NANOS = 200_000_000L;
+
+    /** Makes a response. */
+    private interface Work {
+        Object run(InsightRequest request, PrefixLevels levels, UnaryCall call)
+                throws InterruptedException;
+    }
+
+    private final ServiceContext context;
+    private final MemberState state;
+    private final Callers callers;
+    private final Semaphore scans = new Semaphore(CONCURRENT_MAX);
+    private final Semaphore intervals = new Semaphore(CONCURRENT_MAX);
+    private final Semaphore examinations = new Semaphore(CONCURRENT_MAX);
+
+    /** Creates the service, which does nothing until it is called. */
+    public InsightService(ServiceContext context, Callers callers) {
+        this.context = context;
+        this.state = context.state();
+        this.callers = callers;
+    }
+
+    /** See {@link InsightCalls#DU}. */
+    public void du(StringValue request, UnaryCall call) {
+        serve(
+                request,
+                call,
+                scans,
+                context.threads().computations(),
+                (asked, levels, _) ->
+                        SpaceReport.of(state.store().usage(levels, asked.limit()), true));
+    }
+
+    /** See {@link InsightCalls#TOP}. */
+    public void top(StringValue request, UnaryCall call) {
+        serve(request, call, intervals, context.threads().background(), this::record);
+    }
+
+    /** See {@link InsightCalls#DOCTOR}. */
+    public void doctor(StringValue request, UnaryCall call) {
+        serve(
+                request,
+                call,
+                examinations,
+                context.threads().background(),
+                (_, _, _) -> Examination.of(vitals()));
+    }
+
+    private void serve(
+            StringValue message, UnaryCall call, Semaphore turns, Executor executor, Work work) {
+        callers.identify(
+                call,
+                caller -> {
+                    state.auth().checkAdmin(caller);
+                    InsightRequest request;
+                    PrefixLevels levels;
+                    try {
+                        request = InsightCalls.decode(message, InsightRequest.class);
+                        levels = request.levels();
+                    } catch (JsonParseException | IllegalArgumentException e) {
+                        call.fail(Status.INVALID_ARGUMENT.withDescription(firstLine(e)));
+                        return;
+                    }
+                    if (!turns.tryAcquire()) {
+                        call.fail(
+                                Status.RESOURCE_EXHAUSTED.withDescription(
+                                        CONCURRENT_MAX
+                                                + " such calls are already running on this member; try again later"));
+                        return;
+                    }
+                    executor.execute(() -> run(request, levels, call, turns, work));
+                });
+    }
+
+    private static String firstLine(RuntimeException e) {
+        return SafeText.of(String.valueOf(e.getMessage()).lines().findFirst().orElse(""));
+    }
+
+    private void run(
+            InsightRequest request,
+            PrefixLevels levels,
+            UnaryCall call,
+            Semaphore turns,
+            Work work) {
+        try {
+            Object document;
+            try {
+                if (call.isCancelled()) {
+                    call.fail(Status.CANCELLED);
+                    return;
+                }
+                document = work.run(request, levels, call);
+            } finally {
+                // Before the response, which the caller may follow with its next request at once.
+                turns.release();
+            }
+            call.respond(
+                    EncodedResponse.withoutHeader(ResponseBody.of(InsightCalls.encode(document))));
+        } catch (MvccException refused) {
+            call.refuse(MvccRefusals.refusal(refused));
+        } catch (InterruptedException _) {
+            Thread.currentThread().interrupt();
+            call.fail(EtcdError.STOPPED.status());
+        } catch (RuntimeException | Error fault) {
+            // No one else would end the call.
+            call.failUnexpectedly(fault);
+        }
+    }
+
+    private TrafficReport record(InsightRequest request, PrefixLevels levels, UnaryCall call)
+            throws InterruptedException {
+        CallObservers observers = context.measurements().observers();
+        LongSupplier clock = context.measurements().nanoClock();
+        // The member's own generator is a secure one, which is too slow for every call.
+        TrafficRecorder recorder =
+                new TrafficRecorder(
+                        observers,
+                        levels,
+                        InsightCalls.TOP.getFullMethodName(),
+                        clock,
+                        () -> ThreadLocalRandom.current().nextInt());
+        long left = TimeUnit.MILLISECONDS.toNanos(request.millis());
+        long end = clock.getAsLong() + left;
+        observers.add(recorder);
+        try {
+            for (; left > 0 && !call.isCancelled(); left = end - clock.getAsLong()) {
+                TimeUnit.NANOSECONDS.sleep(Math.min(left, CANCELLATION_CHECK_NANOS));
+            }
+        } finally {
+            observers.remove(recorder);
+        }
+        return recorder.finish(MemberIds.text(state.member().memberId()), request.limit());
+    }
+
+    private Vitals vitals() {
+        LocalMember member = state.member();
+        return new Vitals(
+                MemberIds.text(member.memberId()),
+                "Plinth " + Build.OWN.version() + " as etcd " + member.serverVersion(),
+                new MetricsPage(TextForm.PROMETHEUS.write(context.measurements().metrics())),
+                member.members().stream()
+                        .filter(other -> other.id() != member.memberId())
+                        .collect(
+                                Collectors.toMap(
+                                        other -> MemberIds.text(other.id()), ClusterMember::name)),
+                state.alarms().active().stream()
+                        .map(alarm -> alarm.getAlarm().name())
+                        .collect(Collectors.toSet()),
+                context.limits().electionTimeoutNanos() / 1e9,
+                context.measurements().wallMillis().getAsLong() / 1000);
+    }
+}

@@ -1,0 +1,116 @@
+package dev.plinth.tools.ctl;
+
+import dev.plinth.server.insight.InsightRequest;
+import dev.plinth.tools.cli.ArgumentCount;
+import dev.plinth.tools.cli.Command;
+import dev.plinth.tools.cli.CommandFailure;
+import dev.plinth.tools.cli.Flag;
+import dev.plinth.tools.cli.ParsedFlags;
+import dev.plinth.tools.cli.ToolFailure;
+import dev.plinth.tools.client.ClientSettings;
+import dev.plinth.tools.insight.Doctor;
+import dev.plinth.tools.insight.Du;
+import dev.plinth.tools.insight.LocalConsole;
+import dev.plinth.tools.insight.Top;
+import dev.plinth.tools.text.Console;
+
+/**
+ * Declares {@code du}, {@code top}, {@code doctor} and {@code console}. Every start of the tool
+ * runs this, so it has no lambdas, and their code is in classes that are loaded only when one of
+ * them runs.
+ */
+final class InsightCommands implements Command.Action {
+    private static final ArgumentCount PREFIX = new ArgumentCount(0, 1);
+    private static final Flag DEPTH =
+            Flag.count(
+                    "depth",
+                    InsightRequest.DEFAULT_DEPTH,
+                    "levels below the prefix to tell apart; a slash ends a level");
+
+    private final CtlContext context;
+
+    InsightCommands(CtlContext context) {
+        this.context = context;
+    }
+
+    Command du() {
+        return command("du [PREFIX]", "Shows which key prefixes take the space")
+                .describe(
+                        """
+                        Shows keys, live bytes and bytes of history per prefix, largest first.
+                        History is what a compaction would free. etcd does not tell it, except in a snapshot (--file).
+                        """)
+                .arguments(PREFIX)
+                .flags(
+                        DEPTH,
+                        Flag.count(
+                                "limit",
+                                InsightRequest.DEFAULT_LIMIT,
+                                "number of prefixes to show"),
+                        Flag.text(
+                                "file",
+                                "",
+                                "measure this snapshot, or this data directory of a stopped member"));
+    }
+
+    Command top() {
+        return command("top [PREFIX]", "Shows which users, addresses and prefixes make the load")
+                .describe(
+                        """
+                        Shows calls, bytes, time and watchers for each interval, until it is interrupted.
+                        With a prefix, only calls for its keys count. A member knows only the calls that it receives: see --cluster.
+                        """)
+                .arguments(PREFIX)
+                .flags(
+                        DEPTH,
+                        Flag.count("limit", 5, "number of rows in each table"),
+                        Flag.duration("interval", "2s", "length of an interval, from 100ms to 1m"),
+                        Flag.count("count", 0, "end after this many intervals (default: never)"),
+                        Flag.text(
+                                "sort",
+                                "share",
+                                "calls, bytes, time, watchers, or share: the largest share of the first three"),
+                        ClusterEndpoints.CLUSTER);
+    }
+
+    Command doctor() {
+        return command("doctor", "Examines all members, and names a remedy for each finding")
+                .describe(
+                        """
+                        Examines members, leader, alarms, disks, quota, compaction, peers, clocks, certificates, versions and backup.
+                        The exit code is 0 if all is well, 1 for warnings, 2 for errors, and 3 if no member could be examined.
+                        """);
+    }
+
+    Command console() {
+        return command("console", "Serves the web console of a member on this machine")
+                .describe(
+                        """
+                        Serves the read-only console of the first endpoint on 127.0.0.1, with this command's certificate or login.
+                        The browser needs no certificate, and the member no flag. The printed address contains a secret key:
+                        whoever has it can read what you can read, until this command ends.
+                        """)
+                .flags(Flag.count("port", 0, "port on 127.0.0.1 (default: a free one)"));
+    }
+
+    private Command command(String useLine, String shortText) {
+        return new Command(useLine, shortText)
+                .fullNameOnly()
+                .arguments(ArgumentCount.exactly(0))
+                .does(this);
+    }
+
+    @Override
+    public void run(ParsedFlags flags) throws ToolFailure, CommandFailure {
+        Console console = context.console();
+        ClientSettings settings = context.settings(flags);
+        switch (flags.command().name()) {
+            case "du" -> new Du(flags, console).run(settings, context.directory());
+            case "top" ->
+                    new Top(flags, console)
+                            .run(settings.withEndpoints(ClusterEndpoints.of(flags, settings)));
+            case "doctor" -> new Doctor(flags, console, settings).run();
+            default -> new LocalConsole(flags, console).run(settings);
+        }
+    }
+}

@@ -1,0 +1,111 @@
+package dev.plinth.tools.insight;
+
+import static java.nio.charset.StandardCharsets.UTF_8;
+
+import dev.plinth.api.etcdserverpb.ClusterGrpc;
+import dev.plinth.api.etcdserverpb.Member;
+import dev.plinth.api.etcdserverpb.MemberListRequest;
+import dev.plinth.api.etcdserverpb.StatusResponse;
+import dev.plinth.server.cluster.MemberIds;
+import dev.plinth.server.doctor.Checkup;
+import dev.plinth.server.doctor.Examination;
+import dev.plinth.server.doctor.MetricsPage;
+import dev.plinth.server.doctor.Vitals;
+import dev.plinth.server.insight.InsightCalls;
+import dev.plinth.tools.cli.ParsedFlags;
+import dev.plinth.tools.client.CallFailure;
+import dev.plinth.tools.client.ClientSettings;
+import dev.plinth.tools.client.EtcdClient;
+import dev.plinth.tools.client.PageConnection;
+import io.grpc.Status;
+import java.io.IOException;
+import java.time.Instant;
+import java.util.List;
+import java.util.Map;
+import java.util.regex.Pattern;
+import java.util.stream.Collectors;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * What one endpoint has told the doctor.
+ *
+ * @param checkup null if the endpoint could not be examined
+ * @param failure why not
+ * @param isRefused whether it has responded, but refuses this user
+ * @param members the cluster as the endpoint knows it; empty for a learner, which does not tell
+ */
+record Visit(
+        String endpoint,
+        @Nullable Checkup checkup,
+        String failure,
+        boolean isRefused,
+        List<Member> members) {
+    /** etcd's default. Its API does not tell the real one. */
+    private static final double ELECTION_SECONDS = 1;
+
+    private static final Pattern ALARM = Pattern.compile("alarm:(\\w+)");
+
+    /** Examines the member at an endpoint. Any thread. */
+    static Visit to(String endpoint, ClientSettings settings, ParsedFlags flags) {
+        List<Member> members = List.of();
+        try (EtcdClient client = EtcdClient.connect(settings.withEndpoints(List.of(endpoint)))) {
+            StatusResponse status = Questions.status(client, flags);
+            if (!status.getIsLearner()) {
+                members =
+                        client.call(
+                                        ClusterGrpc.getMemberListMethod(),
+                                        MemberListRequest.getDefaultInstance(),
+                                        Questions.deadline(flags, 0))
+                                .getMembersList();
+            }
+            Checkup checkup =
+                    Questions.ask(
+                            client,
+                            InsightCalls.DOCTOR,
+                            Map.of(),
+                            Questions.deadline(flags, 0),
+                            Checkup.class);
+            if (checkup == null) {
+                byte[] page =
+                        PageConnection.read(
+                                endpoint, "/metrics", settings, Questions.timeoutMillis(flags));
+                checkup = fromOutside(status, members, new String(page, UTF_8));
+            }
+            return new Visit(endpoint, checkup, "", false, members);
+        } catch (CallFailure e) {
+            Status.Code code = e.status().getCode();
+            boolean isRefused =
+                    code == Status.Code.PERMISSION_DENIED
+                            || code == Status.Code.INVALID_ARGUMENT
+                            || code == Status.Code.UNAUTHENTICATED;
+            return new Visit(endpoint, null, e.text(), isRefused, members);
+        } catch (IOException e) {
+            return new Visit(endpoint, null, String.valueOf(e.getMessage()), true, members);
+        }
+    }
+
+    private static Checkup fromOutside(StatusResponse status, List<Member> members, String metrics)
+            throws IOException {
+        if (!metrics.contains("etcd_server_has_leader")) {
+            throw new IOException("its client URL does not serve a member's /metrics");
+        }
+        long own = status.getHeader().getMemberId();
+        return Examination.of(
+                new Vitals(
+                        MemberIds.text(own),
+                        "etcd " + status.getVersion(),
+                        new MetricsPage(metrics),
+                        members.stream()
+                                .filter(member -> member.getID() != own)
+                                .collect(
+                                        Collectors.toMap(
+                                                member -> MemberIds.text(member.getID()),
+                                                Member::getName)),
+                        ALARM.matcher(String.join(" ", status.getErrorsList()))
+                                .results()
+                                .map(alarm -> alarm.group(1))
+                                .collect(Collectors.toSet()),
+                        ELECTION_SECONDS,
+                        Instant.now().getEpochSecond()));
+    }
+}
