@@ -104,7 +104,7 @@ public final class Backup implements AutoCloseable {
     private void probe() {
         try {
             archives.get().histories();
-        } catch (IOException | RuntimeException e) {
+        } catch (IOException | RuntimeException | LinkageError e) {
             log.warn("cannot read the target of the backup", "error", Failures.text(e));
         }
     }

@@ -51,8 +51,8 @@ final class Retries {
                 pauseNanos = 0;
             }
             return isDone;
-        } catch (IOException | RuntimeException e) {
-            // No failure of a backup, not even a bug in a library, may stop the member.
+        } catch (IOException | RuntimeException | LinkageError e) {
+            // Nothing may end the backup: no bug in a library, and no jar that an upgrade removed.
             failures.increment();
             failedNanos = clock.monotonicNanos();
             if (pauseNanos == 0 || failedNanos - loggedNanos >= LOG_NANOS) {

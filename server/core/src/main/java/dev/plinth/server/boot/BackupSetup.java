@@ -43,6 +43,9 @@ final class BackupSetup {
     /** Makes the member record its changes. Call this before its loops start. */
     void prepare(Engine engine, MemberCore core, RunningParts parts) throws StartException {
         if (flags.text("backup-url").isEmpty()) {
+            if (!flags.text("backup-key-file").isEmpty()) {
+                around.log().warn("there is no backup, because --backup-url is not given");
+            }
             return;
         }
         Schedule schedule = schedule();

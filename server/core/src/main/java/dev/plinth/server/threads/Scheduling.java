@@ -25,7 +25,7 @@ public final class Scheduling {
 
     /** Not the quick compiler: after a start, requests are interpreted until it is done. */
     private static final List<String> PATIENT =
-            List.of("C2 Compiler", "committer", "compactor", "wal-filler", "scrub");
+            List.of("C2 Compiler", "committer", "compactor", "wal-filler", "scrub", "backup-");
 
     private Scheduling() {}
 

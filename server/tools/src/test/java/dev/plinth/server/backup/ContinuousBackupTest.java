@@ -266,6 +266,21 @@ class ContinuousBackupTest {
     }
 
     @Test
+    void classThatCannotBeLoadedCountsAsAFailure() throws IOException {
+        Member leader = cluster.startLeader();
+        cluster.put("key", "value");
+        site.target.refuses =
+                () -> {
+                    throw new NoClassDefFoundError("library");
+                };
+        leader.work();
+        assertThat(leader.metrics.failures.value()).isOne();
+        site.target.refuses = () -> false;
+        leader.work();
+        assertThat(site.get("", Goal.NEWEST, "key")).isEqualTo("value");
+    }
+
+    @Test
     void emptiedTargetGetsANewCopy() throws IOException {
         Member leader = cluster.startLeader();
         cluster.put("key", "value");

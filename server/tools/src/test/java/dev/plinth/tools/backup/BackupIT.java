@@ -17,6 +17,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.stream.Stream;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
@@ -101,6 +102,7 @@ class BackupIT {
         await("the upload", () -> metric(leader.endpoint(), "plinth_backup_revision") >= revision);
     }
 
+    @Tag("gate")
     @Test
     void stoppedMemberUploadsTheRestAndEtcdRestoresIt() {
         try (ServerProcess member =

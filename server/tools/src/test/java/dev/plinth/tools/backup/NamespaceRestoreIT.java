@@ -40,7 +40,7 @@ class NamespaceRestoreIT {
         var _ = Peers.fromConda("kube-apiserver");
         String url = "file://" + dir.resolve("backups");
         try (ControlPlaneMembers members = new ControlPlaneMembers(dir, 3, "--backup-url=" + url)) {
-            members.awaitReady().leader().process().awaitLine(COPIED);
+            awaitLine(members.awaitReady(), COPIED);
             String before;
             Instant second;
             try (ApiServer api = new ApiServer(dir, members.storage()).awaitReady()) {
@@ -88,8 +88,18 @@ class NamespaceRestoreIT {
             try (ApiServer api = new ApiServer(dir, members.awaitReady().storage()).awaitReady()) {
                 assertThat(content(api)).isEqualTo(before);
             }
-            members.leader().process().awaitLine("beginning a new history");
+            awaitLine(members, "beginning a new history");
         }
+    }
+
+    /** Whoever leads logs it. */
+    private static void awaitLine(ControlPlaneMembers members, String text) {
+        await(
+                text,
+                () ->
+                        members.nodes().stream()
+                                .flatMap(node -> node.process().log().stream())
+                                .anyMatch(line -> line.contains(text)));
     }
 
     private static boolean isDeletedIn(String url) {

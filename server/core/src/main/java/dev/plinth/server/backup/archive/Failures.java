@@ -11,14 +11,14 @@ public final class Failures {
     private Failures() {}
 
     /** What is wrong, and with which file. */
-    public static String text(Exception error) {
+    public static String text(Throwable error) {
         return error instanceof FileSystemException refused && refused.getFile() != null
                 ? refused.getFile() + ": " + reason(error)
                 : reason(error);
     }
 
     /** What is wrong. */
-    public static String reason(Exception error) {
+    public static String reason(Throwable error) {
         return switch (error) {
             case NoSuchFileException _ -> "no such file or directory";
             case AccessDeniedException _ -> "permission denied";
