@@ -15,7 +15,7 @@ import java.util.concurrent.Executor;
  * older than 3.5.
  */
 public final class Passwords {
-    private static final int PASSWORD_BYTES_MAX = 72;
+    static final int PASSWORD_BYTES_MAX = 72;
     private static final int COST_MIN = 4;
     private static final int COST_MAX = 31;
     private static final int COST_DEFAULT = 10;

@@ -6,6 +6,7 @@ import dev.plinth.server.apply.BackendQuota;
 import dev.plinth.server.audit.AuditLog;
 import dev.plinth.server.auth.AuthStore;
 import dev.plinth.server.auth.Caller;
+import dev.plinth.server.auth.PasswordFile;
 import dev.plinth.server.auth.Passwords;
 import dev.plinth.server.autopilot.AutopilotSetup;
 import dev.plinth.server.call.CallThreads;
@@ -22,6 +23,7 @@ import dev.plinth.server.formation.FirstElection;
 import dev.plinth.server.gateway.DiskWatchdog;
 import dev.plinth.server.gateway.StatusEndpoints;
 import dev.plinth.server.maintenance.Downgrades;
+import dev.plinth.server.maintenance.RootUser;
 import dev.plinth.server.maintenance.Upgrades;
 import dev.plinth.server.member.ClusterCalls;
 import dev.plinth.server.member.LocalMember;
@@ -44,6 +46,7 @@ import dev.plinth.server.peer.http.PeerHttp;
 import dev.plinth.server.reconfiguration.ClusterOperations;
 import dev.plinth.server.repair.Rejoining;
 import dev.plinth.server.socket.SocketLoops;
+import dev.plinth.server.statefulset.StatefulPod;
 import dev.plinth.server.storage.DataDir;
 import dev.plinth.server.storage.RejoinMark;
 import dev.plinth.server.storage.WalEntryLog;
@@ -81,6 +84,7 @@ final class Assembly {
     private final RunningParts parts;
     private final SocketLoops sockets;
     private final PeerPort peerPort;
+    private final @Nullable StatefulPod pod;
     private final SecureRandom random = new SecureRandom();
 
     Assembly(
@@ -88,7 +92,8 @@ final class Assembly {
             Lifecycle lifecycle,
             RunningParts parts,
             SocketLoops sockets,
-            PeerPort peerPort) {
+            PeerPort peerPort,
+            @Nullable StatefulPod pod) {
         this.config = around.config();
         this.log = around.log();
         this.metrics = around.metrics();
@@ -100,6 +105,7 @@ final class Assembly {
         this.around = around;
         this.sockets = sockets;
         this.peerPort = peerPort;
+        this.pod = pod;
     }
 
     /** Starts everything. Clients are served once the cluster knows this member. */
@@ -173,6 +179,7 @@ final class Assembly {
         ServiceContext services =
                 core.services(around, engine, cluster, threads, passwords, random);
         AutopilotSetup autopilot = autopilot(services, transport);
+        StatefulPod.Duties duties = duties(consensus.member(), transport, cluster.members());
         peerPort.serve(
                 parts,
                 consensus.member(),
@@ -190,6 +197,7 @@ final class Assembly {
                         consensus.member(), engine.store()::hashKv, threads.computations()),
                 rejoins(consensus.member(), cluster.members(), transport));
         DiskWatchdog watchdog = watchdog(engine.found().log());
+        RootUser root = new RootUser(consensus.member(), auth, passwords, rootPassword(), log);
         Timers timers =
                 new PeriodicTasks(
                                 around,
@@ -203,7 +211,7 @@ final class Assembly {
                                 corruption,
                                 () -> {
                                     backup.announced();
-                                    ready(clients, services, watchdog);
+                                    ready(root, clients, services, watchdog);
                                 });
         if (autopilot != null) {
             autopilot.addTo(timers);
@@ -249,6 +257,27 @@ final class Assembly {
                                 EXPIRY_SECONDS,
                                 TimeUnit.SECONDS);
         shortenFirstElection(engine, consensus, transport, threads.timer());
+        if (duties != null) {
+            duties.start(parts);
+        }
+    }
+
+    private StatefulPod.@Nullable Duties duties(
+            ConsensusMember local, NettyPeerTransport transport, ClusterCalls members) {
+        if (pod == null) {
+            return null;
+        }
+        PeerHttp http = new PeerHttp(peerPort.dialer());
+        var duties =
+                pod.duties(local, transport, members, http, lifecycle::startAgain, lifecycle::fail);
+        peerPort.add(PeerRoute.POD, duties.endpoint());
+        return duties;
+    }
+
+    private @Nullable String rootPassword() throws StartException {
+        String flag = "root-password-file";
+        String file = config.flags().text(flag);
+        return file.isEmpty() ? null : PasswordFile.read(flag, Path.of(file));
     }
 
     private void shortenFirstElection(
@@ -326,6 +355,11 @@ final class Assembly {
     }
 
     private void removedFromCluster() {
+        if (pod != null) {
+            pod.removed();
+            lifecycle.startAgain();
+            return;
+        }
         log.error("the member has been permanently removed from the cluster");
         log.error("data-dir used by this member must be removed");
         lifecycle.end(0);
@@ -389,8 +423,10 @@ final class Assembly {
                         log));
     }
 
-    private void ready(ClientPort clients, ServiceContext services, DiskWatchdog watchdog) {
+    private void ready(
+            RootUser root, ClientPort clients, ServiceContext services, DiskWatchdog watchdog) {
         try {
+            root.require();
             clients.serve(services, metrics, watchdog, clock::wallMillis, lifecycle::beforeServing);
             lifecycle.served(sockets);
         } catch (StartException | RuntimeException | Error e) {

@@ -18,6 +18,8 @@ import dev.plinth.server.peer.RemoteCluster;
 import dev.plinth.server.peer.http.PeerHttp;
 import dev.plinth.server.repair.Rejoining;
 import dev.plinth.server.socket.SocketLoops;
+import dev.plinth.server.statefulset.Admission;
+import dev.plinth.server.statefulset.StatefulPod;
 import dev.plinth.server.storage.DamageException;
 import dev.plinth.server.storage.DataDir;
 import dev.plinth.server.storage.EngineOptions;
@@ -47,11 +49,21 @@ public final class Bootstrap {
     private final ServerConfig config;
     private final Log log;
     private final Lifecycle lifecycle;
+
+    /** Null without {@code --stateful-set}. */
+    private final @Nullable StatefulPod pod;
+
     private final Disk disk = new LinuxDisk();
     private final Clock clock;
     private final Metrics metrics = new Metrics();
 
-    Bootstrap(ServerConfig config, Clock clock, Log log, Lifecycle lifecycle) {
+    Bootstrap(
+            ServerConfig config,
+            Clock clock,
+            Log log,
+            Lifecycle lifecycle,
+            @Nullable StatefulPod pod) {
+        this.pod = pod;
         this.config = config;
         this.clock = clock;
         this.log = log;
@@ -84,6 +96,9 @@ public final class Bootstrap {
         PortCheck.check(urls, listeners.reusePort());
         boolean isRestart = dir.hasWal();
         logSettings(isRestart);
+        if (pod != null && pod.needsAdmission(dir)) {
+            return start(dir, peerPort -> awaitAdmission(pod, dir, peerPort));
+        }
         boolean repairs = config.repairsItself();
         if (repairs && !isRestart && isRejoining(dir)) {
             return rejoin(dir, "an earlier repair did not end");
@@ -99,7 +114,7 @@ public final class Bootstrap {
                 throw e;
             }
             // A new object, because this one's metrics still read the parts of the failed start.
-            return new Bootstrap(config, clock, log, lifecycle)
+            return new Bootstrap(config, clock, log, lifecycle, pod)
                     .rejoin(dir, String.valueOf(e.getMessage()));
         }
     }
@@ -116,7 +131,7 @@ public final class Bootstrap {
                 return null;
             }
             // Another object, so that a failed repair leaves nothing in the metrics of this one.
-            return new Bootstrap(config, clock, log, lifecycle).rejoin(dir, mark.text());
+            return new Bootstrap(config, clock, log, lifecycle, pod).rejoin(dir, mark.text());
         } catch (IOException e) {
             throw new StartException("cannot access member directory: " + e.getMessage(), e);
         } catch (StartException e) {
@@ -195,6 +210,14 @@ public final class Bootstrap {
                 : new NewCluster(found).plan(remote);
     }
 
+    private ClusterPlan awaitAdmission(StatefulPod waiting, DataDir dir, PeerPort peerPort)
+            throws StartException {
+        Admission admission = waiting.admission(disk, dir, new PeerHttp(peerPort.dialer()));
+        try (PeerPort.RejoinListener _ = peerPort.announce(admission)) {
+            return admission.await();
+        }
+    }
+
     private RunningParts open(
             DataDir dir,
             @Nullable ClusterPlan plan,
@@ -211,6 +234,9 @@ public final class Bootstrap {
                                 new LogMetrics(metrics),
                                 log)
                         .open(dir, plan, parts);
+        if (pod != null) {
+            pod.opened(disk, dir, engine.membership().clusterId());
+        }
         // To open the store, all keys were sorted. That has left garbage in the old generation,
         // which otherwise would not be collected for a long time.
         System.gc();
@@ -219,7 +245,8 @@ public final class Bootstrap {
                         lifecycle,
                         parts,
                         sockets,
-                        peerPort)
+                        peerPort,
+                        pod)
                 .start(engine);
         return parts;
     }

@@ -94,6 +94,9 @@ public final class EmbeddedMember implements AutoCloseable {
 
     static EmbeddedMember start(ServerConfig config, Clock clock, LogSink sink, Consumer<End> onEnd)
             throws StartException {
+        if (config.flags().bool("stateful-set")) {
+            throw new StartException("--stateful-set needs a process of its own");
+        }
         Log log = new Log(sink, "");
         AtomicBoolean hasEnded = new AtomicBoolean();
         Runnable fail =
@@ -104,7 +107,7 @@ public final class EmbeddedMember implements AutoCloseable {
                 };
         // Only a standalone server speaks for its process, so this tells systemd nothing.
         Lifecycle lifecycle = new Lifecycle(log, fail, _ -> {});
-        RunningParts parts = new Bootstrap(config, clock, log, lifecycle).start();
+        RunningParts parts = new Bootstrap(config, clock, log, lifecycle, null).start();
         EmbeddedMember member = new EmbeddedMember(parts, lifecycle);
         // On a new thread, because the member's own threads end while it closes.
         var _ =

@@ -243,11 +243,16 @@ final class PeerPort {
      * closes the result to stop listening.
      */
     RejoinListener announceRejoin() throws StartException {
+        return announce(new RepairListener(log));
+    }
+
+    /** Serves the peer port while there is no member yet, until the result is closed. */
+    RejoinListener announce(PeerRequests requests) throws StartException {
         List<PeerListener> listeners = new ArrayList<>();
         RejoinListener rejoin = () -> listeners.forEach(PeerListener::close);
         for (ListenUrl url : config.listeners().peer()) {
             try {
-                listeners.add(listen(url, new RepairListener(log)));
+                listeners.add(listen(url, requests));
             } catch (IOException e) {
                 rejoin.close();
                 throw new StartException(PortCheck.failure(url, e), e);

@@ -16,15 +16,18 @@ import dev.plinth.server.member.StartException;
 import dev.plinth.server.observe.Log;
 import dev.plinth.server.observe.LogSink;
 import dev.plinth.server.observe.SinkLoggerFinder;
+import dev.plinth.server.statefulset.StatefulPod;
 import dev.plinth.server.threads.RunningParts;
 import dev.plinth.server.threads.Scheduling;
 import dev.plinth.walio.io.SystemClock;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.security.SecureRandom;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Runs {@code plinth server}: reads the command line, starts the member and waits for its end.
@@ -69,12 +72,17 @@ final class ServerProcess {
             return VersionReport.printAsEtcd(System.out, compat(values));
         }
         ServerConfig config;
+        StatefulPod pod;
         try {
             if (!parsed.rest().isEmpty()) {
                 throw new ConfigException(
                         "\"" + parsed.rest().getFirst() + "\" is not a valid flag");
             }
             config = conclude(values);
+            pod =
+                    config.flags().bool("stateful-set")
+                            ? StatefulPod.of(config, environment, new SecureRandom(), log)
+                            : null;
         } catch (ConfigException | IOException | RuntimeException e) {
             logRunning(arguments);
             log.warn("failed to verify flags", "error", String.valueOf(e.getMessage()));
@@ -82,7 +90,7 @@ final class ServerProcess {
         }
         FlagWarnings.tell(config, log);
         logRunning(arguments);
-        return serve(config);
+        return serve(config, pod);
     }
 
     /**
@@ -139,7 +147,7 @@ final class ServerProcess {
         return () -> warmUp.finish(log);
     }
 
-    private int serve(ServerConfig config) {
+    private int serve(ServerConfig config, @Nullable StatefulPod pod) {
         Runnable beforeServing = startWarmUp(config);
         if (config.identity().wasDataDirDefaulted()) {
             log.warn(
@@ -153,14 +161,16 @@ final class ServerProcess {
                         new Lifecycle(
                                 log, environment.getOrDefault("NOTIFY_SOCKET", ""), beforeServing);
                 lifecycle.starting();
+                ServerConfig next = pod == null ? config : pod.nextStart();
                 RunningParts parts =
-                        new Bootstrap(config, new SystemClock(), log, lifecycle).start();
+                        new Bootstrap(next, new SystemClock(), log, lifecycle, pod).start();
                 WarmUp.threads().newThread(() -> Scheduling.setSlices(log)).start();
                 int code = lifecycle.awaitEnd(parts);
                 if (!lifecycle.isToStartAgain()) {
                     return code;
                 }
-                log.warn("starting again, to repair damaged files");
+                boolean isRepair = pod == null || !pod.hasAskedForStart();
+                log.warn(isRepair ? "starting again, to repair damaged files" : "starting again");
             }
         } catch (StartException e) {
             // etcd's messages, whatever the reason.

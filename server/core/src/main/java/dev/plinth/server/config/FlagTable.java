@@ -396,6 +396,14 @@ public final class FlagTable {
                 "",
                 "File that gets a line of JSON for each write, administrative call and refusal.");
         bool(
+                "stateful-set",
+                "false",
+                "As a pod of a StatefulSet: found, join, rejoin and leave the cluster without an operator.");
+        text(
+                "root-password-file",
+                "",
+                "If authentication is off, switch it on before serving clients, with this password for root.");
+        bool(
                 "strict-storage",
                 "false",
                 "Do not start on storage that can lose acknowledged writes.");

@@ -38,6 +38,15 @@ public record ServerConfig(
 
     /** Returns these settings with other initial members and another cluster token. */
     public ServerConfig withInitial(InitialCluster initial, String token) {
+        return with(initial, token, cluster.forceNewCluster());
+    }
+
+    /** Returns these settings for a start that makes this member the only one. */
+    public ServerConfig withForcedCluster() {
+        return with(cluster.initial(), cluster.token(), true);
+    }
+
+    private ServerConfig with(InitialCluster initial, String token, boolean forceNewCluster) {
         return new ServerConfig(
                 identity,
                 listeners,
@@ -49,7 +58,7 @@ public record ServerConfig(
                         token,
                         cluster.isStrictReconfig(),
                         cluster.learnersMax(),
-                        cluster.forceNewCluster()),
+                        forceNewCluster),
                 raft,
                 storage,
                 requests,

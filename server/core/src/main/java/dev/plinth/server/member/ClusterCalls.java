@@ -24,6 +24,9 @@ public interface ClusterCalls {
      */
     CompletionStage<Added> add(List<String> peerUrls, boolean isLearner);
 
+    /** Adds a learner that has chosen its own id. */
+    CompletionStage<Added> addLearner(long id, List<String> peerUrls);
+
     /** Removes a member permanently. */
     CompletionStage<List<ClusterMember>> remove(long id);
 

@@ -22,6 +22,10 @@ final class MessageGate {
         removed = ids;
     }
 
+    Set<Long> removed() {
+        return removed;
+    }
+
     boolean isRemoved(long id) {
         return removed.contains(id);
     }

@@ -81,6 +81,11 @@ public final class NettyPeerTransport implements PeerTransport, AutoCloseable {
         return surroundings;
     }
 
+    /** The members that are told that they were removed when they call. */
+    public Set<Long> removedIds() {
+        return gate.removed();
+    }
+
     MessageGate gate() {
         return gate;
     }

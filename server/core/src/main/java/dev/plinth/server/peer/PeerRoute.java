@@ -41,7 +41,11 @@ public enum PeerRoute {
     /** Makes a repaired member a voter again. */
     VOTE(Route.with("auto-repair", Access.CONFIRMED, RejoinEndpoint.VOTE + "*")),
     /** What this member's autopilot tells the others. */
-    AUTOPILOT(Route.with("autopilot", Access.ANYBODY, "/plinth/autopilot"));
+    AUTOPILOT(Route.with("autopilot", Access.ANYBODY, "/plinth/autopilot")),
+    /** What this pod of a StatefulSet tells the others. */
+    POD(Route.with("stateful-set", Access.ANYBODY, PeerRoute.POD_PATH));
+
+    public static final String POD_PATH = "/plinth/pod";
 
     private static final List<PeerRoute> ALL = List.of(values());
 

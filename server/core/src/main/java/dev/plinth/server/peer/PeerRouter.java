@@ -85,7 +85,7 @@ public final class PeerRouter implements PeerRequests {
             case PROMOTE -> begin(promotions, exchange);
             case HASH -> begin(hashes, exchange);
             case REPAIR, REJOIN, VOTE -> begin(rejoins, exchange);
-            case AUTOPILOT -> begin(added.get(route), exchange);
+            case AUTOPILOT, POD -> begin(added.get(route), exchange);
             case null ->
                     // RejoinEndpoint rejects unknown paths below its prefix itself.
                     begin(

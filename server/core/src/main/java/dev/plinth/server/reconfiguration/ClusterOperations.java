@@ -88,6 +88,15 @@ public final class ClusterOperations implements ClusterCalls {
     public CompletionStage<Added> add(List<String> peerUrls, boolean isLearner) {
         List<String> urls = peerUrls.stream().sorted().toList();
         long id = MemberIds.ofAddedMember(urls, settings.wallSeconds().getAsLong());
+        return add(id, urls, isLearner);
+    }
+
+    @Override
+    public CompletionStage<Added> addLearner(long id, List<String> peerUrls) {
+        return add(id, peerUrls, true);
+    }
+
+    private CompletionStage<Added> add(long id, List<String> urls, boolean isLearner) {
         ClusterMember added = new ClusterMember(id, "", urls, List.of(), isLearner);
         ConfChangeType type = isLearner ? ConfChangeType.ADD_LEARNER_NODE : ConfChangeType.ADD_NODE;
         return checked(checks -> checks.checkAdd(isLearner))

@@ -49,6 +49,11 @@ public final class DataDir {
         return root.resolve("member");
     }
 
+    /** Where a pod of a StatefulSet keeps the files of the member that the cluster has removed. */
+    public Path formerMember() {
+        return root.resolve("member.former");
+    }
+
     public Path wal() {
         return wal;
     }
@@ -82,7 +87,7 @@ public final class DataDir {
         }
         List<String> unknown = new ArrayList<>(names);
         // "fixtures" contains self-made certificates. After a crash, there may be a ".touch".
-        unknown.removeAll(List.of("member", "fixtures", ".touch", "lost+found"));
+        unknown.removeAll(List.of("member", "member.former", "fixtures", ".touch", "lost+found"));
         for (String name : unknown) {
             log.warn(
                     "found invalid file under data directory",

@@ -32,6 +32,11 @@ public final class MarkFile {
         return new MarkFile(disk, dir.member(), "damaged");
     }
 
+    /** The mark of a pod that has begun to found the cluster of its StatefulSet. */
+    public static MarkFile ofFounding(Disk disk, DataDir dir) {
+        return new MarkFile(disk, dir.member(), "founding");
+    }
+
     /** Whether the file exists. */
     public boolean isSet() throws IOException {
         return disk.exists(path);

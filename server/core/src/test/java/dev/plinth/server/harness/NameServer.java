@@ -55,15 +55,18 @@ public final class NameServer implements AutoCloseable {
 
     /** Starts a server that knows no names. Skips the test if that is not allowed. */
     public static NameServer start(Path folder) throws IOException {
+        long pid = ProcessHandle.current().pid();
+        return start(folder, "127.53.%d.%d".formatted(pid / 250 % 250, 1 + pid % 250));
+    }
+
+    /** The same at the test's address among its {@link Namespaces}. */
+    public static NameServer start(Path folder, String address) throws IOException {
         Assumptions.assumeTrue(
                 "root".equals(System.getProperty("user.name")), "a DNS server needs root");
         CommandRun unshare = CommandRun.of("unshare", "--mount", "true");
         Assumptions.assumeTrue(unshare.exitCode() == 0, unshare.stderr());
-        long pid = ProcessHandle.current().pid();
-        InetAddress own =
-                InetAddress.ofLiteral("127.53.%d.%d".formatted(pid / 250 % 250, 1 + pid % 250));
         try {
-            return new NameServer(new DatagramSocket(PORT, own), folder);
+            return new NameServer(new DatagramSocket(PORT, InetAddress.ofLiteral(address)), folder);
         } catch (BindException e) {
             Assumptions.abort("another DNS server uses all addresses: " + e.getMessage());
             throw e;
@@ -91,7 +94,18 @@ public final class NameServer implements AutoCloseable {
 
     /** Adds a name of 127.0.0.1. */
     public NameServer nameOfLoopback(String name) {
-        return add("1.0.0.127.in-addr.arpa", POINTER, encoded(name));
+        return nameOf("127.0.0.1", name);
+    }
+
+    /** Adds a name of an IPv4 address. */
+    public NameServer nameOf(String address, String name) {
+        String reversed = String.join(".", List.of(address.split("\\.", -1)).reversed());
+        return add(reversed + ".in-addr.arpa", POINTER, encoded(name));
+    }
+
+    /** Deletes the addresses of a host. */
+    public void forget(String name) {
+        responses.remove(name);
     }
 
     /** Adds a line to the programs' hosts file. */

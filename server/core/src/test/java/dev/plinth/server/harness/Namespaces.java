@@ -36,8 +36,7 @@ public final class Namespaces implements AutoCloseable {
         CommandRun bridge = ip("link add %sbr type bridge".formatted(made.prefix));
         Assumptions.assumeTrue(bridge.exitCode() == 0, bridge.stderr());
         try {
-            ip("addr add %s/24 dev %sbr".formatted(made.address(TEST_HOST - 1), made.prefix))
-                    .succeeded();
+            ip("addr add %s/24 dev %sbr".formatted(made.ownAddress(), made.prefix)).succeeded();
             ip("link set %sbr up".formatted(made.prefix)).succeeded();
             for (int host = 0; host < count; host++) {
                 made.addHost(host);
@@ -62,6 +61,11 @@ public final class Namespaces implements AutoCloseable {
 
     public String address(int host) {
         return network + (host + 1);
+    }
+
+    /** The address at which the hosts reach the test. */
+    public String ownAddress() {
+        return address(TEST_HOST - 1);
     }
 
     /** Command prefix that runs a program on a host. */

@@ -74,6 +74,7 @@ class PeerRouterTest {
                     List.of("/plinth/members/rejoin/1", "405 POST", NOTHING),
                     List.of("/plinth/members", NOTHING, NOTHING),
                     List.of("/plinth/autopilot", NOTHING, NOTHING),
+                    List.of("/plinth/pod", NOTHING, NOTHING),
                     List.of("/", NOTHING, NOTHING));
 
     private final EventLoopGroup loops =

@@ -1,0 +1,71 @@
+package dev.plinth.server.statefulset;
+
+import dev.plinth.server.config.ConfigException;
+import dev.plinth.server.member.ClusterMember;
+import java.util.List;
+import java.util.regex.Matcher;
+import java.util.regex.Pattern;
+
+/**
+ * The names and peer URLs of a set's pods. They differ only in the ordinal.
+ *
+ * @param set the name of the StatefulSet
+ * @param own this pod's ordinal
+ * @param scheme what precedes the pod's name in its URL, such as {@code https://}
+ * @param domain what follows the name, such as {@code .db-headless.shop.svc:2380}
+ */
+record PodNames(String set, int own, String scheme, String domain) {
+    /** Stands for a member that is not a pod of the set. */
+    static final int NO_POD = -1;
+
+    private static final Pattern NAME = Pattern.compile("([a-z0-9][-a-z0-9]*)-(0|[1-9][0-9]{0,3})");
+
+    /** Derives all names from this pod's name and its advertised peer URLs. */
+    static PodNames of(String name, List<String> peerUrls) throws ConfigException {
+        Matcher parts = NAME.matcher(name);
+        if (!parts.matches()) {
+            throw new ConfigException(
+                    "--stateful-set needs the pod's name as --name, such as db-0, but it is \"%s\""
+                            .formatted(name));
+        }
+        Matcher url =
+                Pattern.compile("(https?://)" + name + "(\\.[^,]+)")
+                        .matcher(String.join(",", peerUrls));
+        if (!url.matches()) {
+            throw new ConfigException(
+                    ("--stateful-set needs one URL in --initial-advertise-peer-urls, whose host"
+                                    + " begins with \"%s.\", but it has %s")
+                            .formatted(name, peerUrls));
+        }
+        return new PodNames(
+                parts.group(1), Integer.parseInt(parts.group(2)), url.group(1), url.group(2));
+    }
+
+    String name(int ordinal) {
+        return set + "-" + ordinal;
+    }
+
+    String url(int ordinal) {
+        return scheme + name(ordinal) + domain;
+    }
+
+    /** The name of the ConfigMap with the {@link ClusterRecord}. */
+    String recordName() {
+        return set + "-cluster";
+    }
+
+    /** The pod that a member belongs to, or {@link #NO_POD}. */
+    int ordinalOf(ClusterMember member) {
+        if (member.peerUrls().size() != 1) {
+            return NO_POD;
+        }
+        String url = member.peerUrls().getFirst();
+        int begin = scheme.length() + set.length() + 1;
+        try {
+            int ordinal = Integer.parseInt(url, begin, url.length() - domain.length(), 10);
+            return ordinal >= 0 && url.equals(url(ordinal)) ? ordinal : NO_POD;
+        } catch (NumberFormatException | IndexOutOfBoundsException _) {
+            return NO_POD;
+        }
+    }
+}

@@ -1,0 +1,12 @@
+/**
+ * Lets the pods of a Kubernetes StatefulSet keep one cluster without an operator ({@code
+ * --stateful-set}). Each pod reports its {@link dev.plinth.server.statefulset.PodState} at its peer
+ * URL. No request changes the membership: the leader asks the pods and the API server, and decides.
+ *
+ * <p>All decisions are pure functions: {@code StartRules} for a pod without a member, {@code
+ * LeaderRules} for the leader, and {@code LeaderlessRules} for a member that has no leader.
+ */
+@NullMarked
+package dev.plinth.server.statefulset;
+
+import org.jspecify.annotations.NullMarked;

@@ -1,0 +1,218 @@
+package dev.plinth.server.statefulset;
+
+import static dev.plinth.server.statefulset.Release.list;
+import static dev.plinth.server.statefulset.Release.text;
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
+import com.google.gson.JsonElement;
+import com.google.gson.JsonObject;
+import dev.plinth.server.harness.Namespaces;
+import dev.plinth.server.harness.ServerProcess;
+import dev.plinth.server.kubernetes.ApiServer;
+import dev.plinth.server.kubernetes.ControlPlaneMembers;
+import dev.plinth.server.testing.TestAuthority;
+import dev.plinth.walio.peers.Peers;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.List;
+import java.util.SortedMap;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+
+/**
+ * Installs the chart on a real API server with the commands of docs/helm.md, and runs its {@link
+ * Pods} under writes. The members have only the permissions that the chart gives them.
+ */
+class ChartIT {
+    private static final String UPGRADE = "helm upgrade db server/dist/helm/plinth --reuse-values ";
+
+    @TempDir private Path dir;
+
+    private interface Story {
+        void run(Release release, Pods pods) throws Exception;
+    }
+
+    private void inKubernetes(Story story) throws Exception {
+        // Skips the test before anything starts.
+        var _ = Peers.fromConda("kube-apiserver");
+        var _ = Peers.fromConda("helm");
+        var _ = Peers.fromConda("kubectl");
+        try (Namespaces network = Namespaces.make(Pods.HOSTS);
+                ControlPlaneMembers storage = new ControlPlaneMembers(dir, 1);
+                ApiServer api =
+                        new ApiServer(
+                                List.of(),
+                                network.ownAddress(),
+                                dir,
+                                storage.awaitReady().storage())) {
+            Release release = new Release(api.awaitReady(), dir);
+            try (Pods pods = new Pods(release, network, dir)) {
+                story.run(release, pods);
+            }
+        }
+    }
+
+    @Test
+    void scalesLosesAVolumeAndRestartsWithTlsAndAuthentication() throws Exception {
+        inKubernetes((release, pods) -> {
+            Path authority = installWithEverything(release);
+            pods.follow();
+            pods.awaitReady();
+            try (ServiceClient client = new ServiceClient(pods, authority, "change-me")) {
+                assertThatThrownBy(() -> client.put(client.anonymous(pods.address(0)), "a"))
+                        .hasMessageContaining("user name is empty");
+                client.assertNothingLost();
+
+                release.run(UPGRADE + "--set replicaCount=3").succeeded();
+                SortedMap<String, Long> three = settle(pods, client);
+                release.typed("replicaCount=5", "");
+                assertThat(settle(pods, client)).hasSize(5).containsAllEntriesOf(three);
+
+                client.moveLeaderTo(4);
+                release.run("kubectl scale statefulset db-plinth --replicas=3").succeeded();
+                assertThat(settle(pods, client)).isEqualTo(three);
+
+                SortedMap<String, Long> replaced = loseFirstVolumeWhileDnsIsLate(pods, client);
+                assertThat(replaced.get("db-plinth-0")).isNotEqualTo(three.get("db-plinth-0"));
+                assertThat(replaced).containsAllEntriesOf(three.tailMap("db-plinth-1"));
+
+                release.run("kubectl rollout restart statefulset db-plinth").succeeded();
+                pods.roll();
+                assertThat(settle(pods, client)).isEqualTo(replaced);
+            }
+        });
+    }
+
+    private static SortedMap<String, Long> loseFirstVolumeWhileDnsIsLate(
+            Pods pods, ServiceClient client) throws Exception {
+        client.moveLeaderTo(0);
+        pods.loseVolume(0);
+        pods.hideNames();
+        pods.follow();
+        pods.process(0).awaitStartLine("no response from db-plinth-1, db-plinth-2");
+        pods.publishNames();
+        return settle(pods, client);
+    }
+
+    @Test
+    void staleVolumesAndLostQuorumNeverGiveASecondCluster() throws Exception {
+        inKubernetes((release, pods) -> {
+            release.run(
+                            "helm install db server/dist/helm/plinth --set backup.url=file:///backup/db,backup.existingClaim=backup")
+                    .succeeded();
+            assertThat(release.run(UPGRADE + "--set clusterDomain=other.local").stderr())
+                    .contains("cannot change after the installation");
+            try (ServiceClient client = new ServiceClient(pods, null, "")) {
+                SortedMap<String, Long> first = settle(pods, client);
+
+                release.run(UPGRADE + "--set replicaCount=2").succeeded();
+                assertThat(settle(pods, client)).isEqualTo(first.headMap("db-plinth-2"));
+                release.run(UPGRADE + "--set replicaCount=3").succeeded();
+                assertThat(settle(pods, client).get("db-plinth-2"))
+                        .isNotEqualTo(first.get("db-plinth-2"));
+                assertThat(pods.volume(2).resolve("data/member.former/snap/db")).exists();
+
+                // The survivor is only known to have what was written before its last check.
+                client.stopWriting();
+                client.assertNothingLost();
+                pods.loseVolume(0);
+                pods.loseVolume(1);
+                pods.follow();
+                pods.process(2).awaitStartLine("these pods have some: db-plinth-2");
+                release.typed("recover-from", "");
+                settle(pods, client);
+
+                restoreBackup(release, pods);
+                settle(pods, client);
+            }
+            startAnewBesideAnOldVolume(release, pods);
+        });
+    }
+
+    private void restoreBackup(Release release, Pods pods) throws IOException {
+        pods.process(2).awaitStartLine("finished a full copy");
+        release.run(UPGRADE + "--set replicaCount=0").succeeded();
+        pods.follow();
+        pods.loseVolume(0);
+        release.typed(
+                "backup restore",
+                "--from file://%s/backup/db --data-dir %s/data".formatted(dir, pods.volume(0)));
+        release.typed("cluster-id", "");
+        release.run(UPGRADE + "--set replicaCount=1").succeeded();
+    }
+
+    private static void startAnewBesideAnOldVolume(Release release, Pods pods) throws IOException {
+        pods.process(0).awaitStartLine("recorded the cluster");
+        pods.loseVolume(0);
+        pods.follow();
+        pods.process(0).awaitStartLine("no pod has a member of cluster");
+        release.typed("cluster-id", "");
+        pods.awaitReady();
+
+        release.run(UPGRADE + "--set replicaCount=2").succeeded();
+        pods.follow();
+        ServerProcess old = pods.process(1);
+        old.awaitStartLine("but ConfigMap db-plinth-cluster names cluster");
+        assertThat(old.awaitExit()).isEqualTo(1);
+    }
+
+    private static SortedMap<String, Long> settle(Pods pods, ServiceClient client)
+            throws Exception {
+        pods.follow();
+        pods.awaitReady();
+        client.assertNothingLost();
+        return client.voters();
+    }
+
+    /** Installs one pod. Returns the CA of the client port. */
+    private Path installWithEverything(Release release) throws IOException {
+        release.defineKind("cert-manager.io", "Issuer", "issuers");
+        release.defineKind("cert-manager.io", "Certificate", "certificates");
+        release.defineKind("monitoring.coreos.com", "ServiceMonitor", "servicemonitors");
+        TestAuthority clients = new TestAuthority(dir, "clients");
+        createSecret(release, "own-tls", clients, "db-plinth.default.svc.cluster.local");
+        release.typed("kubectl create secret", "");
+        Path values =
+                Files.writeString(
+                        dir.resolve("values.yaml"),
+                        """
+                        replicaCount: 1
+                        tls:
+                          client: {enabled: true, existingSecret: own-tls}
+                          peer: {enabled: true}
+                          certManager: {enabled: true}
+                        serviceMonitor: {enabled: true}
+                        podAntiAffinity: hard
+                        extraArgs: [--bcrypt-cost=4]
+                        """);
+        release.typed("helm install", "--values " + values);
+
+        // Issues what cert-manager is asked for.
+        JsonObject asked =
+                release.get(
+                        "/apis/cert-manager.io/v1/namespaces/default/certificates/db-plinth-peer");
+        createSecret(
+                release,
+                text(asked, "spec.secretName"),
+                new TestAuthority(dir, "peers"),
+                list(asked.get("spec"), "dnsNames").stream()
+                        .map(JsonElement::getAsString)
+                        .toArray(String[]::new));
+        return clients.certificate();
+    }
+
+    private static void createSecret(
+            Release release, String name, TestAuthority authority, String... hosts) {
+        TestAuthority.Identity own = authority.issue(name, name, hosts);
+        release.run(
+                        "kubectl create secret generic %s --from-file=tls.crt=%s --from-file=tls.key=%s --from-file=ca.crt=%s"
+                                .formatted(
+                                        name,
+                                        own.certificate(),
+                                        own.key(),
+                                        authority.certificate()))
+                .succeeded();
+    }
+}

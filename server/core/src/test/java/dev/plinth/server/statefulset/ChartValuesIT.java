@@ -1,0 +1,82 @@
+package dev.plinth.server.statefulset;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import dev.plinth.server.config.ConfigRules;
+import dev.plinth.server.config.FlagParser;
+import dev.plinth.server.config.FlagTable;
+import dev.plinth.server.harness.CommandRun;
+import dev.plinth.walio.peers.Peers;
+import java.util.List;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
+
+/** Runs the real helm on the chart, without a cluster. */
+class ChartValuesIT {
+    private static final String EVERYTHING =
+            "tls.client.enabled=true,tls.client.requireCertificate=true,tls.peer.enabled=true,"
+                    + "tls.certManager.enabled=true,auth.rootPassword=x,serviceMonitor.enabled=true,"
+                    + "backup.url=s3://a/b,backup.credentialsSecret=c,backup.encryptionSecret=d,"
+                    + "autoCompaction.mode=revision,autoCompaction.retention=1000000";
+
+    private static CommandRun helm(String command, String values) {
+        String chart = Release.TOP.resolve("server/dist/helm/plinth").toString();
+        return CommandRun.of(Peers.fromConda("helm").toString(), command, chart, "--set", values);
+    }
+
+    @Test
+    void passesLint() {
+        for (String values : List.of("replicaCount=3", EVERYTHING)) {
+            assertThat(helm("lint", values).succeeded().stdout()).doesNotContain("[WARNING]");
+        }
+    }
+
+    @Test
+    void serverTakesEveryFlagOfTheChart() throws Exception {
+        List<String> flags =
+                helm("template", EVERYTHING)
+                        .succeeded()
+                        .stdout()
+                        .lines()
+                        .map(line -> line.strip().replace("\"", "").replace("$(POD_NAME)", "db-0"))
+                        .filter(line -> line.startsWith("- --"))
+                        .map(line -> line.substring(2))
+                        .toList();
+        assertThat(flags)
+                .contains(
+                        "--autopilot",
+                        "--backup-url=s3://a/b",
+                        "--auto-compaction-retention=1000000");
+        var config =
+                ConfigRules.conclude(new FlagParser(FlagTable.standard()).parse(flags).values());
+        assertThat(config.flags().bool("stateful-set")).isTrue();
+    }
+
+    @Test
+    void namesTheImageOfThisRelease() {
+        String tag =
+                CommandRun.of(Release.TOP.resolve("server/dist/tag").toString())
+                        .succeeded()
+                        .stdout()
+                        .strip();
+        assertThat(helm("template", "replicaCount=3").succeeded().stdout())
+                .contains("image: \"plinth:" + tag + "\"");
+    }
+
+    @ParameterizedTest
+    @CsvSource({
+        "replicaCount=many, replicaCount",
+        "auth.rbac.create=true, rbac",
+        "tls.peer.enabled=true, needs tls.peer.existingSecret or tls.certManager.enabled",
+        "tls.client.existingSecret=a, need tls.client.enabled",
+        "tls.certManager.enabled=true, needs tls.client.enabled or tls.peer.enabled",
+        "'auth.rootPassword=a,auth.existingSecret=b', set either",
+        "backup.url=file:///backup/db, needs backup.existingClaim"
+    })
+    void unusableValuesAreNamed(String values, String message) {
+        CommandRun run = helm("template", values);
+        assertThat(run.exitCode()).isEqualTo(1);
+        assertThat(run.stderr()).contains(message);
+    }
+}

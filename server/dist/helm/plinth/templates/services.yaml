@@ -1,0 +1,31 @@
+# Gives each pod its host name. Members need it before they are ready, and while they leave.
+apiVersion: v1
+kind: Service
+metadata:
+  {{- include "plinth.metadata" (list . "-headless") | nindent 2 }}
+    app.kubernetes.io/component: members
+spec:
+  clusterIP: None
+  publishNotReadyAddresses: true
+  selector:
+    {{- include "plinth.selector" . | nindent 4 }}
+  ports:
+    - {name: client, port: 2379, targetPort: client}
+    - {name: peer, port: 2380, targetPort: peer}
+    - {name: metrics, port: 2381, targetPort: metrics}
+---
+# Leads clients to the members that are ready.
+apiVersion: v1
+kind: Service
+metadata:
+  {{- include "plinth.metadata" (list . "") | nindent 2 }}
+  {{- with .Values.service.annotations }}
+  annotations:
+    {{- toYaml . | nindent 4 }}
+  {{- end }}
+spec:
+  type: {{ .Values.service.type }}
+  selector:
+    {{- include "plinth.selector" . | nindent 4 }}
+  ports:
+    - {name: client, port: 2379, targetPort: client}

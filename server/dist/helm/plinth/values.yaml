@@ -1,0 +1,132 @@
+# docs/helm.md explains how the cluster starts, scales and recovers.
+
+# Number of members. 3 survive the loss of one, 5 of two. 0 pauses the cluster.
+replicaCount: 3
+
+image:
+  # Where you have pushed the image.
+  repository: plinth
+  # The chart's appVersion if empty.
+  tag: ""
+  pullPolicy: IfNotPresent
+imagePullSecrets: []
+
+# The name of the StatefulSet and the Service; RELEASE-plinth if empty. It is part of the members' URLs, as are
+# clusterDomain and tls.peer.enabled, so these three cannot change after the installation.
+fullnameOverride: ""
+clusterDomain: cluster.local
+
+# With a password, authentication is on before the first client is served. Later changes of it have no effect.
+auth:
+  rootPassword: ""
+  existingSecret: ""
+  existingSecretKey: root-password
+
+# Each secret has the keys tls.crt, tls.key and ca.crt. Members reload them when they change.
+tls:
+  client:
+    enabled: false
+    existingSecret: ""
+    # Clients must show a certificate from the CA in ca.crt.
+    requireCertificate: false
+  peer:
+    enabled: false
+    existingSecret: ""
+  # Issues the certificates for which there is no existingSecret.
+  certManager:
+    enabled: false
+    # For example {name: my-ca, kind: ClusterIssuer}. If empty, the chart creates one CA for clients and one for peers.
+    issuerRef: {}
+
+persistence:
+  # Room for the database, a copy of it during a defragmentation, the log, and the files of one former member.
+  size: 8Gi
+  # The cluster's default if empty.
+  storageClass: ""
+
+# Repairs damaged files, defragments, and lifts the space alarm.
+autopilot: true
+
+backup:
+  # s3://BUCKET/PREFIX, or file:///backup/FOLDER together with existingClaim. No backup if empty.
+  url: ""
+  # A secret with variables such as AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY.
+  credentialsSecret: ""
+  # A secret whose key "key" encrypts the backup.
+  encryptionSecret: ""
+  # A ReadWriteMany claim, which all pods mount at /backup.
+  existingClaim: ""
+
+# History is kept until a client compacts it, unless retention is set, for example to 1h.
+autoCompaction:
+  mode: periodic
+  retention: ""
+
+# More flags of the server, for example --quota-backend-bytes=4294967296.
+extraArgs: []
+extraEnv: []
+extraVolumes: []
+extraVolumeMounts: []
+
+resources:
+  requests:
+    cpu: 250m
+    memory: 512Mi
+  limits:
+    memory: 1Gi
+
+# The long start leaves time to wait for the other pods.
+startupProbe:
+  periodSeconds: 2
+  timeoutSeconds: 5
+  failureThreshold: 900
+livenessProbe:
+  periodSeconds: 10
+  timeoutSeconds: 10
+  failureThreshold: 6
+readinessProbe:
+  periodSeconds: 2
+  timeoutSeconds: 5
+  failureThreshold: 3
+
+podDisruptionBudget:
+  enabled: true
+  maxUnavailable: 1
+
+# soft prefers a node for each member, hard demands it, none does neither. affinity replaces it.
+podAntiAffinity: soft
+affinity: {}
+nodeSelector: {}
+tolerations: []
+topologySpreadConstraints: []
+priorityClassName: ""
+podLabels: {}
+podAnnotations: {}
+
+podSecurityContext:
+  runAsNonRoot: true
+  runAsUser: 65532
+  runAsGroup: 65532
+  fsGroup: 65532
+  fsGroupChangePolicy: OnRootMismatch
+  seccompProfile:
+    type: RuntimeDefault
+containerSecurityContext:
+  allowPrivilegeEscalation: false
+  readOnlyRootFilesystem: true
+  capabilities:
+    drop: [ALL]
+
+service:
+  type: ClusterIP
+  annotations: {}
+
+# Lets only members reach the peer port, on which users and passwords do not apply.
+networkPolicy:
+  enabled: true
+
+# Needs the Prometheus operator.
+serviceMonitor:
+  enabled: false
+  interval: 30s
+  labels: {}
