@@ -279,10 +279,15 @@ public final class StatusEndpoints {
                                     ? "alarm activated: CORRUPT"
                                     : null);
             case DISK_STALL -> result.accept(watchdog.complaint());
-            case "non_learner" ->
-                    result.accept(member.isLearner() ? "not supported for learner" : null);
+            case "non_learner" -> result.accept(isVoter() ? null : "not supported for learner");
             default -> throw new IllegalStateException(check);
         }
+    }
+
+    /** A member that joins is not in its own list of members until it has nearly caught up. */
+    private boolean isVoter() {
+        return member.members().stream().anyMatch(each -> each.id() == member.memberId())
+                && !member.isLearner();
     }
 
     /** Collects the results of the checks, and responds after the last one. */

@@ -2,6 +2,7 @@ package dev.plinth.server.api;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import dev.plinth.server.testing.FakeMember;
 import java.io.BufferedReader;
 import java.io.IOException;
 import java.io.InputStreamReader;
@@ -107,6 +108,12 @@ final class ClientPortHttpTest extends OpenClientPort {
         // Clients should use another member, as with etcd.
         assertThat(send("GET", "/readyz/linearizable_read", "").body())
                 .isEqualTo("[-]linearizable_read failed: etcdserver: request timed out\n\n");
+    }
+
+    @Test
+    void joiningMemberIsNotReadyBeforeItKnowsThatItVotes() throws Exception {
+        member.members = List.of(FakeMember.member(2, false));
+        assertThat(send("GET", "/readyz", "").body()).contains("[-]non_learner failed");
     }
 
     @Test
