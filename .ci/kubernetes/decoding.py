@@ -1,0 +1,56 @@
+"""Compares what --decode k8s prints with the JSON of the API server."""
+import base64
+import json
+from pathlib import Path
+
+KINDS_MIN = 30
+
+
+def differences(ours, theirs, path):
+    """Ours may have more fields, if they have no content."""
+    if isinstance(ours, dict) and isinstance(theirs, dict):
+        for name in ours.keys() | theirs.keys():
+            if theirs.get(name) is not None:
+                yield from differences(ours.get(name), theirs[name], f"{path}.{name}")
+            elif not is_blank(ours.get(name)):
+                yield f"{path}.{name}: only we have {ours[name]!r}"
+    elif isinstance(ours, list) and isinstance(theirs, list) and len(ours) == len(theirs):
+        for our_item, their_item in zip(ours, theirs):
+            yield from differences(our_item, their_item, f"{path}[]")
+    elif ours != theirs and not (ours is None and theirs in ("", [])):
+        yield f"{path}: {ours!r} instead of {theirs!r}"
+
+
+def is_blank(value):
+    return all(map(is_blank, value.values())) if isinstance(value, dict) else not value
+
+
+def listed(api, version, kind):
+    version = version.replace("resource.k8s.io/v1beta2", "resource.k8s.io/v1")
+    base = f"/apis/{version}" if "/" in version else f"/api/{version}"
+    # A few kinds are stored in a version that is no longer served, or are not served at all.
+    status, text = api.send("GET", base)
+    resources = [] if status == 404 else json.loads(text)["resources"]
+    names = [each["name"] for each in resources if each["kind"] == kind and "/" not in each["name"]]
+    return api.get(f"{base}/{names[0]}")["items"] if names else []
+
+
+def compare_with_api_server(node, api, variables):
+    node.type(f"kubectl --kubeconfig /etc/kubernetes/admin.conf create --validate=false"
+              f" -f {Path(__file__).resolve().with_name('objects.yaml')}")
+    stored, found, compared = {}, set(), set()
+    for pair in json.loads(node.type(variables + "plinth ctl get /registry/ --prefix --decode k8s -w json"))["kvs"]:
+        value = json.loads(base64.b64decode(pair["value"]))
+        if "fields" in value:
+            found.add(f"{value['apiVersion']} {value['kind']} has no field names")
+        value["metadata"]["resourceVersion"] = str(pair["mod_revision"])
+        stored.setdefault((value.pop("apiVersion"), value.pop("kind")), {})[str(pair["mod_revision"])] = value
+    for (version, kind), by_revision in stored.items():
+        for theirs in listed(api, version, kind):
+            # An object that has changed meanwhile has another revision.
+            if ours := by_revision.get(theirs["metadata"]["resourceVersion"]):
+                compared.add(kind)
+                found.update(differences(ours, theirs, kind))
+    assert not found, "\n".join(sorted(found))
+    assert len(compared) >= KINDS_MIN, compared
+    print(f"--decode k8s agrees with the API server on {len(compared)} kinds")
