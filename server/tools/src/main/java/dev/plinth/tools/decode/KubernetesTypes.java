@@ -11,6 +11,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Map;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
@@ -23,13 +24,18 @@ import org.jspecify.annotations.Nullable;
 final class KubernetesTypes {
     private static final Pattern API_VERSION =
             Pattern.compile("(?:([a-z]+)(?:[a-z.]*\\.k8s\\.io)?/)?v([0-9][a-z0-9]*)");
+
+    /** A version that Kubernetes 1.34 stores and the library lacks, and the one that it became. */
+    private static final Map<String, String> SAME_SCHEMA =
+            Map.of("resource.k8s.io/v1beta2", "resource.k8s.io/v1");
+
     private static final ClassLoader LIBRARY = library();
 
     private KubernetesTypes() {}
 
     /** The schema of a kind, such as Deployment in apps/v1; null if the library has none. */
     static @Nullable Descriptor find(String apiVersion, String kind) {
-        Matcher parts = API_VERSION.matcher(apiVersion);
+        Matcher parts = API_VERSION.matcher(SAME_SCHEMA.getOrDefault(apiVersion, apiVersion));
         if (!parts.matches()) {
             return null;
         }
