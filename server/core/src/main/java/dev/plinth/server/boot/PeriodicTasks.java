@@ -123,8 +123,19 @@ final class PeriodicTasks {
                 auth::revision);
         Timers timers = new Timers(clock::monotonicNanos);
         timers.until(10 * MILLI, announcer::turn);
-        timers.every(100 * MILLI, releases::turn);
-        timers.every(100 * MILLI, versions::turn);
+        Runnable keepVersion =
+                () -> {
+                    releases.turn();
+                    versions.turn();
+                };
+        // Clients have to wait for a new cluster's first version. Later ones are not urgent.
+        timers.until(
+                50 * MILLI,
+                () -> {
+                    keepVersion.run();
+                    return local.clusterVersion() != null;
+                });
+        timers.every(500 * MILLI, keepVersion);
         long downgradeCheckNanos = config.flags().nanos("downgrade-check-time");
         if (downgradeCheckNanos > 0) {
             timers.every(downgradeCheckNanos, downgrade::turn);

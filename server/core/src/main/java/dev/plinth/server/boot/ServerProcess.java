@@ -162,6 +162,7 @@ final class ServerProcess {
                                 log, environment.getOrDefault("NOTIFY_SOCKET", ""), beforeServing);
                 lifecycle.starting();
                 ServerConfig next = pod == null ? config : pod.nextStart();
+                var _ = lifecycle.serving().thenRun(WarmUp::describeMessages);
                 RunningParts parts =
                         new Bootstrap(next, new SystemClock(), log, lifecycle, pod).start();
                 WarmUp.threads().newThread(() -> Scheduling.setSlices(log)).start();

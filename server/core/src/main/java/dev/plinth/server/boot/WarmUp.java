@@ -1,5 +1,6 @@
 package dev.plinth.server.boot;
 
+import dev.plinth.api.etcdserverpb.InternalRaftRequest;
 import dev.plinth.server.gateway.HttpGateway;
 import dev.plinth.server.listener.WarmUpCalls;
 import dev.plinth.server.member.StartException;
@@ -53,6 +54,18 @@ final class WarmUp {
         WarmUp warmUp = new WarmUp(isWanted -> callScratchMember(clock, isWanted), DELAY_MAX);
         threads().newThread(warmUp::run).start();
         return warmUp;
+    }
+
+    /**
+     * Builds protobuf's descriptors in the background. That takes 50 ms, and the first write would
+     * wait for it. The start does not need them.
+     */
+    static void describeMessages() {
+        threads()
+                .newThread(() -> {
+                    var _ = InternalRaftRequest.getDescriptor();
+                })
+                .start();
     }
 
     /** Creates threads for work that only makes the member faster. */
