@@ -48,6 +48,12 @@ public final class OnlineShrink {
      */
     private static final long SLACK_PAGES = 16;
 
+    /**
+     * Small pages may leave no free run of this length before the size that the file should reach.
+     * So a page this long moves to any lower place: one large value must not keep the file large.
+     */
+    private static final long LONG_RUN_PAGES = 8;
+
     /** How full a page of merged leaves becomes; the rest is room for changes. */
     private static final double FILL_PERCENT = 0.9;
 
@@ -71,9 +77,10 @@ public final class OnlineShrink {
      * A page to move, or adjacent leaves to merge, identified by their bucket and a key in them.
      *
      * @param leaves how many leaves to merge; 0 for a page to move
+     * @param page where the page to move was found; 0 for leaves to merge
      */
     @SuppressWarnings("ArrayRecordComponent") // never compared
-    private record Candidate(List<byte[]> path, byte[] key, int leaves) {}
+    private record Candidate(List<byte[]> path, byte[] key, int leaves, long page) {}
 
     /** Creates a shrink; nothing happens before the first step. */
     public OnlineShrink(Database database) {
@@ -205,7 +212,12 @@ public final class OnlineShrink {
         return rearrangement.relocate(
                 candidate.key,
                 targetEnd,
-                pages -> database.commits().freelist().hasRunBelow(targetEnd, pages));
+                pages ->
+                        database.commits()
+                                .freelist()
+                                .hasRunBelow(
+                                        pages < LONG_RUN_PAGES ? targetEnd : candidate.page,
+                                        pages));
     }
 
     // ---------------------------------------------------------------- what to move
@@ -249,7 +261,7 @@ public final class OnlineShrink {
             boolean leaf = PageHeader.isLeaf(map, offset);
             int count = PageHeader.count(map, offset);
             if (page >= targetEnd) {
-                candidates.add(new Candidate(path, key, 0));
+                candidates.add(new Candidate(path, key, 0, page));
             }
             if (!leaf && joinsFound < searchPagesMax) {
                 joins.find(offset, (first, leaves) -> join(path, offset, first, leaves));
@@ -266,7 +278,7 @@ public final class OnlineShrink {
 
         private void join(List<byte[]> path, long branch, int first, int leaves) {
             joinsFound++;
-            candidates.add(new Candidate(path, childKey(branch, first), leaves));
+            candidates.add(new Candidate(path, childKey(branch, first), leaves, 0));
         }
 
         private byte[] childKey(long branch, int index) {

@@ -77,6 +77,24 @@ class OnlineShrinkTest {
         }
     }
 
+    /** The small pages leave no run of its length below the size that the file should reach. */
+    @Test
+    void largeValueAtTheEndDoesNotKeepTheFileLarge() {
+        long filledBytes = database.stats().sizeBytes();
+        int largeBytes = (int) (filledBytes / 8);
+        database.update(write ->
+                write.createBucketIfMissing(key(0)).put(key(0), new byte[(int) filledBytes / 2]));
+        database.update(
+                write -> write.createBucketIfMissing(key(1)).put(key(1), new byte[largeBytes]));
+        database.update(write -> write.createBucketIfMissing(key(0)).delete(key(0)));
+        long before = database.stats().sizeBytes();
+        OnlineShrink shrink = new OnlineShrink(database);
+        for (int step = 0; step < 30; step++) {
+            var _ = shrink.step(1000);
+        }
+        assertThat(database.stats().sizeBytes()).isLessThan(before / 2);
+    }
+
     @Test
     void stepDoesNotRepeatASearch() {
         OnlineShrink shrink = new OnlineShrink(database);
