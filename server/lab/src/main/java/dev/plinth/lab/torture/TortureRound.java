@@ -347,7 +347,9 @@ final class TortureRound {
             PlinthClient client =
                     member.client().with(CallOptions.DEFAULT.withDeadline(QUIET_LIMIT));
             RecordingClient caller = caller(member, client, clock);
-            if (caller.list("").isEmpty()) {
+            // An autopilot may move the leader at any time, which can fail one read.
+            if (caller.list("").isEmpty()
+                    && (!features.hasAutopilot() || caller.list("").isEmpty())) {
                 violations.add(
                         Violation.of(
                                 "every member comes back",

@@ -48,7 +48,7 @@ import org.jspecify.annotations.Nullable;
  * responses.
  */
 public final class StoreCheck {
-    /** Prefix of the keys that the client library's recipes write without recording their calls. */
+    /** Prefix of the keys that recipes, floods and checks write without recording their calls. */
     public static final String UNRECORDED = "recipe/";
 
     private static final String LINEARIZABLE = "calls are linearizable";
@@ -245,10 +245,9 @@ public final class StoreCheck {
         }
         if (event.exists()) {
             store.put(event.key(), event);
-            // 0 stands for the empty value, which only the client library's recipes write, and more
-            // than once.
+            // Unrecorded calls write the same value more than once.
             Long other =
-                    event.value() == 0
+                    event.value() == 0 || event.key().startsWith(UNRECORDED)
                             ? null
                             : revisionOfValue.putIfAbsent(event.value(), revision);
             if (other != null && other != revision) {

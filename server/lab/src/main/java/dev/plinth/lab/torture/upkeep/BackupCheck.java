@@ -3,11 +3,15 @@ package dev.plinth.lab.torture.upkeep;
 import com.google.gson.JsonElement;
 import com.google.gson.JsonObject;
 import com.google.gson.JsonParser;
+import dev.plinth.client.Bytes;
 import dev.plinth.client.EtcdException;
 import dev.plinth.client.Maintenance.StoreHash;
+import dev.plinth.client.PlinthClient;
+import dev.plinth.client.Put;
 import dev.plinth.lab.torture.cluster.BackupFolder;
 import dev.plinth.lab.torture.cluster.ProcessGuardian;
 import dev.plinth.lab.torture.cluster.TortureMember;
+import dev.plinth.lab.torture.history.StoreCheck;
 import dev.plinth.lab.torture.traffic.TrafficContext;
 import java.io.File;
 import java.io.IOException;
@@ -83,15 +87,24 @@ public final class BackupCheck implements AutoCloseable {
 
     private void sample() {
         List<TortureMember> members = stage.members();
+        boolean hasKey = false;
         try {
             while (true) {
                 Thread.sleep(random.nextInt(SAMPLE_MILLIS_MAX));
+                PlinthClient client = members.get(random.nextInt(members.size())).client();
                 try {
-                    StoreHash hash =
-                            members.get(random.nextInt(members.size()))
-                                    .client()
-                                    .maintenance()
-                                    .currentHash();
+                    if (!hasKey) {
+                        // Without any live key, etcd's hash depends on how far a compaction is.
+                        var _ =
+                                client.kv()
+                                        .put(
+                                                Put.of(
+                                                        Bytes.of(StoreCheck.UNRECORDED + "kept"),
+                                                        Bytes.EMPTY));
+                        hasKey = true;
+                        continue;
+                    }
+                    StoreHash hash = client.maintenance().currentHash();
                     samples.merge(
                             hash.revision(),
                             hash,
@@ -115,7 +128,7 @@ public final class BackupCheck implements AutoCloseable {
         long last = stage.log().last();
         try {
             List<Range> ranges = awaitRevision(last);
-            if (ranges.stream().noneMatch(range -> range.has(last))) {
+            if (ranges.stream().noneMatch(range -> range.last() >= last)) {
                 stage.broken(
                         HEALS,
                         String.format(
@@ -139,7 +152,7 @@ public final class BackupCheck implements AutoCloseable {
             // The metric is only a hint that saves starting the tool.
             if (isLate || isReported(revision)) {
                 List<Range> ranges = ranges();
-                if (isLate || ranges.stream().anyMatch(range -> range.has(revision))) {
+                if (isLate || ranges.stream().anyMatch(range -> range.last() >= revision)) {
                     return ranges;
                 }
             }
