@@ -4,6 +4,8 @@ import json
 from pathlib import Path
 
 KINDS_MIN = 30
+# The API server fills this in when it reads the object. It is not stored.
+DEFAULTED = {"PersistentVolumeClaim.status.phase: None instead of 'Pending'"}
 
 
 def differences(ours, theirs, path):
@@ -51,6 +53,6 @@ def compare_with_api_server(node, api, variables):
             if ours := by_revision.get(theirs["metadata"]["resourceVersion"]):
                 compared.add(kind)
                 found.update(differences(ours, theirs, kind))
-    assert not found, "\n".join(sorted(found))
+    assert found <= DEFAULTED, "\n".join(sorted(found - DEFAULTED))
     assert len(compared) >= KINDS_MIN, compared
     print(f"--decode k8s agrees with the API server on {len(compared)} kinds")
