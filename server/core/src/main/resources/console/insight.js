@@ -57,13 +57,13 @@ byId('du').onsubmit = async (event) => {
 };
 
 function showLoad(report) {
-  const total = report.total, both = (one) => one.receivedBytes + one.sentBytes;
+  const total = report.total;
   const rate = (count) => count / report.seconds;
   const calls = (count) => (count && rate(count) < 10 ? rate(count).toFixed(1) : grouped(Math.round(rate(count))));
   const show = (id, title, rows, label) => table(byId(id),
     [title, number('Share'), number('Calls/s'), number('Failed/s'), number('In/s'), number('Out/s'), number('Time/call'), number('Watchers')],
     rows.slice(0, LOAD_ROWS).map((one) => [label(one.name),
-      share(Math.max(one.calls / (total.calls || 1), both(one) / (both(total) || 1), one.nanos / (total.nanos || 1))),
+      share(Math.max(...['calls', 'receivedBytes', 'sentBytes', 'nanos'].map((name) => one[name] / (total[name] || 1)))),
       calls(one.calls), calls(one.failed), bytes(Math.round(rate(one.receivedBytes))), bytes(Math.round(rate(one.sentBytes))),
       one.calls ? duration(one.nanos / 1e9 / one.calls) : '–', grouped(one.watchers)]));
   const or = (words) => (name) => name || element('span', words, 'soft');

@@ -43,7 +43,7 @@ public class TopBenchmark {
     private static final int KEYS = 4096;
 
     /** The member's load. */
-    @Param({"2000", "50000", "200000"})
+    @Param({"2000", "50000", "300000"})
     public int callsPerSecond;
 
     private final CallObservers observers = new CallObservers(_ -> "");

@@ -29,13 +29,20 @@ public record TrafficRow(
         return receivedBytes + sentBytes;
     }
 
-    /** The largest of this row's shares of all calls, bytes and time: from 0 to 1. */
+    /**
+     * The largest of this row's shares of all calls, received bytes, sent bytes and time: from 0 to
+     * 1. The directions count apart, or a writer would vanish behind the watchers of its keys.
+     */
     public double shareOf(TrafficRow total) {
         return Math.max(
-                (double) calls / Math.max(1, total.calls),
+                Math.max(share(calls, total.calls), share(nanos, total.nanos)),
                 Math.max(
-                        (double) bytes() / Math.max(1, total.bytes()),
-                        (double) nanos / Math.max(1, total.nanos)));
+                        share(receivedBytes, total.receivedBytes),
+                        share(sentBytes, total.sentBytes)));
+    }
+
+    private static double share(long part, long whole) {
+        return (double) part / Math.max(1, whole);
     }
 
     /** Orders rows by {@link #shareOf}, the largest first. */

@@ -14,15 +14,20 @@ import java.util.function.UnaryOperator;
  * The load per name, in bounded memory. Not thread-safe.
  *
  * <p>When the table is full, it keeps the {@value #KEPT_PER_MEASURE} largest rows by each of calls,
- * bytes, time and watchers. A name that was dropped begins again at zero, so a figure may be too
- * low but never too high.
+ * bytes in each direction, time and watchers. A name that was dropped begins again at zero, so a
+ * figure may be too low but never too high.
  */
 final class TrafficTable {
     static final int ROWS_MAX = 2048;
     static final int KEPT_PER_MEASURE = 256;
 
     private static final List<ToLongFunction<TrafficRow>> MEASURES =
-            List.of(TrafficRow::calls, TrafficRow::bytes, TrafficRow::nanos, TrafficRow::watchers);
+            List.of(
+                    TrafficRow::calls,
+                    TrafficRow::receivedBytes,
+                    TrafficRow::sentBytes,
+                    TrafficRow::nanos,
+                    TrafficRow::watchers);
 
     private final Map<String, TrafficRow> rows = new HashMap<>();
 

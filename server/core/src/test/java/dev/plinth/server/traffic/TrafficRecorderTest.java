@@ -122,7 +122,7 @@ class TrafficRecorderTest {
                 .containsExactly("10.0.0.1", "10.0.0.2");
         assertThat(report.prefixes())
                 .extracting(TrafficRow::name, TrafficRow::calls)
-                .containsExactly(tuple("/b/", 0L), tuple("/a/", 2L), tuple("", 1L));
+                .containsExactly(tuple("/a/", 2L), tuple("/b/", 0L), tuple("", 1L));
         assertThat(report.plus(report).users().getFirst())
                 .isEqualTo(new TrafficRow("bank", 0, 0, 0, 2000, 0, 2));
     }
@@ -181,15 +181,15 @@ class TrafficRecorderTest {
         TrafficReport report = recorder.finish("m", 10);
         assertThat(report.sampled()).isTrue();
         assertThat(decoded[0]).isLessThan(12_000);
-        assertThat(report.prefixes().getFirst().calls()).isCloseTo(200_000, withinPercentage(5));
-        assertThat(report.prefixes().getLast().calls()).isEqualTo(10);
+        assertThat(report.prefixes().getLast().calls()).isCloseTo(200_000, withinPercentage(5));
+        assertThat(report.prefixes().getFirst().calls()).isEqualTo(10);
     }
 
     @Test
     void aTableStaysSmallAndKeepsTheHogOfEachKind() {
         TrafficTable table = new TrafficTable();
         for (int i = 0; i < 10 * TrafficTable.ROWS_MAX; i++) {
-            table.add("one of many " + i, new TrafficRow("", 1, 0, 100, 0, 100, 0));
+            table.add("one of many " + i, new TrafficRow("", 1, 0, 0, 100, 100, 0));
             if (i % 100 == 0) {
                 table.add("calls", new TrafficRow("", 1, 0, 0, 0, 0, 0));
                 table.add("bytes", new TrafficRow("", 0, 0, 0, 100, 0, 0));

@@ -69,7 +69,7 @@ final class InsightCommands implements Command.Action {
                         Flag.text(
                                 "sort",
                                 "share",
-                                "calls, bytes, time, watchers, or share: the largest share of the first three"),
+                                "calls, in, out, time, bytes (in and out), watchers, or share: the largest share of the first four"),
                         ClusterEndpoints.CLUSTER);
     }
 

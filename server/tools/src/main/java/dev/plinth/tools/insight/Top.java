@@ -38,6 +38,8 @@ public final class Top {
     private enum Order {
         SHARE,
         CALLS,
+        IN,
+        OUT,
         BYTES,
         TIME,
         WATCHERS;
@@ -46,6 +48,8 @@ public final class Top {
             return switch (this) {
                 case SHARE -> 0; // the order in which the rows are already
                 case CALLS -> row.calls();
+                case IN -> row.receivedBytes();
+                case OUT -> row.sentBytes();
                 case BYTES -> row.bytes();
                 case TIME -> row.nanos();
                 case WATCHERS -> row.watchers();
