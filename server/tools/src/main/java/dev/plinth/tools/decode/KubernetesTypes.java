@@ -2,15 +2,8 @@ package dev.plinth.tools.decode;
 
 import com.google.protobuf.Descriptors.Descriptor;
 import com.google.protobuf.Descriptors.FileDescriptor;
+import dev.plinth.server.libraries.LibraryFolder;
 import java.io.IOException;
-import java.net.URISyntaxException;
-import java.net.URL;
-import java.net.URLClassLoader;
-import java.nio.file.DirectoryStream;
-import java.nio.file.Files;
-import java.nio.file.Path;
-import java.util.ArrayList;
-import java.util.List;
 import java.util.Map;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
@@ -62,21 +55,10 @@ final class KubernetesTypes {
     }
 
     private static ClassLoader library() {
-        List<URL> jars = new ArrayList<>();
         try {
-            URL own = KubernetesTypes.class.getProtectionDomain().getCodeSource().getLocation();
-            Path folder = Path.of(own.toURI()).resolveSibling("../kubernetes").normalize();
-            // Tests have no such folder, and find the library on their class path.
-            if (Files.isDirectory(folder)) {
-                try (DirectoryStream<Path> files = Files.newDirectoryStream(folder, "*.jar")) {
-                    for (Path jar : files) {
-                        jars.add(jar.toUri().toURL());
-                    }
-                }
-            }
-        } catch (IOException | URISyntaxException e) {
+            return LibraryFolder.named("kubernetes").loader();
+        } catch (IOException e) {
             throw new IllegalStateException("cannot read lib/kubernetes: " + e.getMessage(), e);
         }
-        return new URLClassLoader(jars.toArray(URL[]::new), KubernetesTypes.class.getClassLoader());
     }
 }

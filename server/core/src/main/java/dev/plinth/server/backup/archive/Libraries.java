@@ -1,16 +1,8 @@
 package dev.plinth.server.backup.archive;
 
+import dev.plinth.server.libraries.LibraryFolder;
 import java.io.IOException;
-import java.net.URISyntaxException;
-import java.net.URL;
-import java.net.URLClassLoader;
-import java.nio.file.DirectoryStream;
-import java.nio.file.Files;
-import java.nio.file.Path;
 import java.security.GeneralSecurityException;
-import java.util.ArrayList;
-import java.util.List;
-import java.util.Optional;
 import java.util.ServiceLoader;
 
 /**
@@ -44,35 +36,12 @@ public interface Libraries {
 
     /** Finds the implementation on the class path, or else in the folder {@code lib/backup}. */
     static Libraries load() throws IOException {
-        ClassLoader own = Libraries.class.getClassLoader();
-        Optional<Libraries> found = ServiceLoader.load(Libraries.class, own).findFirst();
-        if (found.isPresent()) {
-            return found.get();
-        }
-        Path folder = folder();
-        List<URL> jars = new ArrayList<>();
-        if (Files.isDirectory(folder)) {
-            try (DirectoryStream<Path> files = Files.newDirectoryStream(folder, "*.jar")) {
-                for (Path jar : files) {
-                    jars.add(jar.toUri().toURL());
-                }
-            }
-        }
-        ClassLoader loader = new URLClassLoader("backup", jars.toArray(URL[]::new), own);
-        return ServiceLoader.load(Libraries.class, loader)
+        LibraryFolder folder = LibraryFolder.named("backup");
+        return ServiceLoader.load(Libraries.class, folder.loader())
                 .findFirst()
                 .orElseThrow(() ->
                         new IOException(
-                                "plinth-backup is neither on the class path nor in " + folder));
-    }
-
-    /** This class is in a jar in {@code lib/classpath}. */
-    private static Path folder() throws IOException {
-        try {
-            URL jar = Libraries.class.getProtectionDomain().getCodeSource().getLocation();
-            return Path.of(jar.toURI()).resolveSibling("../backup").normalize();
-        } catch (URISyntaxException e) {
-            throw new IOException("cannot find the folder lib/backup: " + e.getMessage(), e);
-        }
+                                "plinth-backup is neither on the class path nor in "
+                                        + folder.path()));
     }
 }
