@@ -127,7 +127,11 @@ final class GoClientCommand extends PeerMeasurement {
             }
             if (isRestarted) {
                 running.peers().forEach(PeerCluster::stop);
-                measure("just restarted", Restart.FIGURES, running.peers(), this::restart);
+                measure(
+                        withSize("just restarted"),
+                        Restart.FIGURES,
+                        running.peers(),
+                        this::restart);
             } else {
                 measureWarm(running.peers());
             }
@@ -140,11 +144,15 @@ final class GoClientCommand extends PeerMeasurement {
         for (Case each : cases) {
             warmUp(peers, each, Math.min(warmUpSeconds, seconds));
             measure(
-                    each.title,
+                    each == Case.LARGE ? each.title : withSize(each.title),
                     GoLoad.Round.FIGURES,
                     peers,
                     peer -> load.measure(peer, each, seconds));
         }
+    }
+
+    private String withSize(String title) {
+        return title + ", values of " + load.valueBytes() + " bytes";
     }
 
     private void warmUp(List<PeerCluster> peers, Case with, int forSeconds)
@@ -163,9 +171,8 @@ final class GoClientCommand extends PeerMeasurement {
         String title =
                 String.format(
                         Locale.ROOT,
-                        "Go client, %s, values of %d bytes, %s%s, %d rounds",
+                        "Go client, %s, %s%s, %d rounds",
                         what,
-                        load.valueBytes(),
                         members == 1 ? "1 member" : members + " members",
                         conditions.title(),
                         rounds);
