@@ -511,6 +511,9 @@ final class SimulatedMember implements SimulatedNetwork.Slot {
             return;
         }
         if (end == End.STOP) {
+            // A hanging sync would let time pass for loops that have stopped. Raft's is then always
+            // due, and the run would advance by nanoseconds.
+            hangNanos = 0;
             run(life, present::stop);
         }
         if (member != null) {
