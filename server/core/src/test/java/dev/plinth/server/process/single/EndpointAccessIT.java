@@ -195,7 +195,10 @@ class EndpointAccessIT {
             addFlag(route.route(), flags);
         }
         for (PeerRoute route : PeerRoute.values()) {
-            addFlag(route.route(), flags);
+            // That flag needs an API server. ChartIT has members with it.
+            if (route != PeerRoute.POD) {
+                addFlag(route.route(), flags);
+            }
         }
         full = member("full", flags);
         plain = member("plain", List.of());
@@ -425,6 +428,7 @@ class EndpointAccessIT {
                         case CONFIRMED -> "403 the member at ";
                         default ->
                                 switch (route) {
+                                    case POD -> "404 page not found";
                                     case REPAIR -> "404 this member needs no repair";
                                     case LEASES, LEASES_INTERNAL -> "404 lease not found";
                                     default -> "200 ";
