@@ -1,6 +1,7 @@
 package dev.plinth.pagestore;
 
 import dev.plinth.pagestore.error.DatabaseException;
+import dev.plinth.pagestore.file.MetaMarks;
 import dev.plinth.pagestore.file.PageFile;
 import dev.plinth.pagestore.options.Durability;
 import java.io.IOException;
@@ -161,8 +162,12 @@ final class Checkpoints {
             pageFile.syncGently();
             long metaTxid =
                     (target.txid() & 1) == (last.metaTxid & 1) ? target.txid() + 1 : target.txid();
+            MetaMarks marks =
+                    database.savesChecksums()
+                            ? new MetaMarks(pageFile.savedSums().save(target.meta()), target.mark())
+                            : MetaMarks.NONE;
             metaPage.fill((byte) 0);
-            pageFile.writeMeta(target.meta().withTxid(metaTxid), metaPage, true);
+            pageFile.writeMeta(target.meta().withTxid(metaTxid), marks, metaPage, true);
             long syncNanos = database.commits().nanos() - start;
             // The reader slot that protected this state during the checkpoint now protects it as
             // the durable one.

@@ -6,7 +6,9 @@ import dev.plinth.pagestore.check.CheckOptions;
 import dev.plinth.pagestore.check.Finding;
 import dev.plinth.pagestore.error.DatabaseException;
 import dev.plinth.pagestore.file.CommitBuffer;
+import dev.plinth.pagestore.file.MetaMarks;
 import dev.plinth.pagestore.file.PageFile;
+import dev.plinth.pagestore.file.SavedSums;
 import dev.plinth.pagestore.format.Meta;
 import dev.plinth.pagestore.freelist.ArrayFreelist;
 import dev.plinth.pagestore.freelist.BitmapFreelist;
@@ -32,6 +34,7 @@ final class CommitWriter {
     private final Options options;
     private final PageFile pageFile;
     private final MemorySegment metaPage;
+    private final boolean savesSums;
     private final ByteArena arena = new ByteArena();
     private final CommitBuffer commitBuffer;
     private final TreeCounters totals = new TreeCounters();
@@ -41,7 +44,8 @@ final class CommitWriter {
 
     record FreeCounts(long free, long pending) {}
 
-    CommitWriter(PageFile pageFile, Options options, MemorySegment metaPage) {
+    CommitWriter(PageFile pageFile, Options options, MemorySegment metaPage, boolean savesSums) {
+        this.savesSums = savesSums;
         this.options = options;
         this.pageFile = pageFile;
         this.metaPage = metaPage;
@@ -53,19 +57,32 @@ final class CommitWriter {
                 options.freelist() == FreelistKind.ARRAY
                         ? new ArrayFreelist()
                         : new BitmapFreelist();
-        loaded.load(
-                options.readOnly()
-                        ? FreePages.plausible(state.meta(), state.pages())
-                        : FreePages.of(state.meta(), state.pages()));
+        loaded.load(freePages(state));
         freelist = loaded;
         freeCounts = new FreeCounts(loaded.freeCount(), 0);
+    }
+
+    private long[] freePages(CommittedState state) {
+        SavedSums saved = pageFile.savedSums();
+        if (saved.isLoaded()) {
+            return saved.freePages(state.meta().highWaterMark());
+        }
+        if (options.readOnly()) {
+            return FreePages.plausible(state.meta(), state.pages());
+        }
+        long[] free = FreePages.of(state.meta(), state.pages());
+        if (savesSums) {
+            saved.compute(state.pages(), free);
+        }
+        return free;
     }
 
     /**
      * Writes the pages of a commit and, unless a checkpoint does that, its meta page. Returns the
      * new state.
      */
-    CommittedState write(CommittedState base, Meta meta, TreeCounters counters) throws IOException {
+    CommittedState write(CommittedState base, Meta meta, long mark, TreeCounters counters)
+            throws IOException {
         if (meta.highWaterMark() > base.meta().highWaterMark()) {
             pageFile.growTo(meta.highWaterMark());
         }
@@ -77,16 +94,19 @@ final class CommitWriter {
             pageFile.sync();
             counters.syncNanos += nanos() - start;
         }
-        CommittedState next = CommittedState.of(pageFile, meta);
+        CommittedState next = CommittedState.of(pageFile, meta, mark);
         if (options.strict()) {
             requireConsistent(next);
         }
         if (options.durability() != Durability.AT_CHECKPOINT) {
             metaPage.fill((byte) 0);
             long start = nanos();
-            pageFile.writeMeta(meta, metaPage, durableNow);
+            pageFile.writeMeta(meta, MetaMarks.NONE, metaPage, durableNow);
             counters.syncNanos += durableNow ? nanos() - start : 0;
             counters.writes++;
+        }
+        if (savesSums) {
+            pageFile.savedSums().committed(meta.txid(), commitBuffer);
         }
         return next;
     }

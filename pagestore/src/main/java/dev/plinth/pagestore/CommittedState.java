@@ -19,15 +19,17 @@ final class CommittedState {
     private final Meta meta;
     private final Pages pages;
     private final Mapping mapping;
+    private final long mark;
 
-    CommittedState(Meta meta, Pages pages, Mapping mapping) {
+    CommittedState(Meta meta, Pages pages, Mapping mapping, long mark) {
+        this.mark = mark;
         this.meta = meta;
         this.pages = pages;
         this.mapping = mapping;
     }
 
-    static CommittedState of(PageFile file, Meta meta) {
-        return new CommittedState(meta, file.pages(meta.highWaterMark()), file.mapping());
+    static CommittedState of(PageFile file, Meta meta, long mark) {
+        return new CommittedState(meta, file.pages(meta.highWaterMark()), file.mapping(), mark);
     }
 
     Meta meta() {
@@ -40,6 +42,11 @@ final class CommittedState {
 
     Mapping mapping() {
         return mapping;
+    }
+
+    /** See {@link WriteTransaction#setMark}. */
+    long mark() {
+        return mark;
     }
 
     long txid() {

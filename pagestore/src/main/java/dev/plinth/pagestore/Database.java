@@ -1,5 +1,6 @@
 package dev.plinth.pagestore;
 
+import dev.plinth.pagestore.error.DamagedPage;
 import dev.plinth.pagestore.error.DatabaseException;
 import dev.plinth.pagestore.file.PageFile;
 import dev.plinth.pagestore.format.FreelistPage;
@@ -8,6 +9,7 @@ import dev.plinth.pagestore.options.Durability;
 import dev.plinth.pagestore.options.Options;
 import dev.plinth.pagestore.tree.TreeCounters;
 import dev.plinth.walio.io.Disk;
+import dev.plinth.walio.io.SideFile;
 import java.io.IOException;
 import java.lang.foreign.Arena;
 import java.lang.foreign.MemorySegment;
@@ -43,6 +45,7 @@ import org.jspecify.annotations.Nullable;
 public final class Database implements AutoCloseable {
     private final Options options;
     private final PageFile pageFile;
+    private final boolean savesChecksums;
     private final ReaderRegistry readers = new ReaderRegistry();
 
     /** Fair, so that a loop that shrinks the file cannot lock out other writers. */
@@ -58,10 +61,11 @@ public final class Database implements AutoCloseable {
     private volatile boolean hasOldCaller;
     private volatile @Nullable Throwable failure;
 
-    Database(PageFile pageFile, Meta meta, Options options) {
+    Database(PageFile pageFile, Meta meta, Options options, boolean savesChecksums) {
+        this.savesChecksums = savesChecksums;
         this.options = options;
         this.pageFile = pageFile;
-        this.commits = new CommitWriter(pageFile, options, metaPage());
+        this.commits = new CommitWriter(pageFile, options, metaPage(), savesChecksums);
         this.checkpoints = new Checkpoints(this, readers, metaPage());
         if (!options.readOnly()) {
             pageFile.checked().ensureCapacity(meta.highWaterMark());
@@ -69,7 +73,7 @@ public final class Database implements AutoCloseable {
             // Here, a damaged state may still claim more pages than the file has.
             pageFile.checked().ensureCapacity(pageFile.fileBytes() / pageFile.pageSize());
         }
-        this.state = CommittedState.of(pageFile, meta);
+        this.state = CommittedState.of(pageFile, meta, pageFile.savedSums().callerMark());
     }
 
     private MemorySegment metaPage() {
@@ -83,7 +87,24 @@ public final class Database implements AutoCloseable {
      * @throws DatabaseException.Invalid and its siblings if the file is not a page file
      */
     public static Database open(Disk disk, Path path, Options options) {
-        return DatabaseOpening.open(disk, path, options);
+        return DatabaseOpening.open(disk, path, options, false);
+    }
+
+    /**
+     * Like {@link #open(Disk, Path, Options)}, but keeps a checksum of every page in files beside
+     * the database. If they are missing or belong to another state, this reads all pages to compute
+     * them. Otherwise it reads none.
+     *
+     * <p>However a database is opened, a page that does not have its checksum causes a {@link
+     * DatabaseException.Corrupted}.
+     *
+     * @param options for writing, with {@link Durability#AT_CHECKPOINT}
+     */
+    public static Database openWithChecksums(Disk disk, Path path, Options options) {
+        if (options.readOnly() || options.durability() != Durability.AT_CHECKPOINT) {
+            throw new IllegalArgumentException("checksums are only saved at checkpoints");
+        }
+        return DatabaseOpening.open(disk, path, options, true);
     }
 
     /**
@@ -208,7 +229,7 @@ public final class Database implements AutoCloseable {
 
     /** Steps 3 to 6 of {@link WriteTransaction#commit}. */
     void persist(WriteTransaction transaction, Meta meta) throws IOException {
-        state = commits.write(state, meta, transaction.counters());
+        state = commits.write(state, meta, transaction.mark(), transaction.counters());
     }
 
     void endWrite(TreeCounters counters) {
@@ -288,6 +309,36 @@ public final class Database implements AutoCloseable {
             throw new DatabaseException.Failed(
                     pageFile.path(), "no writes after an earlier failure", cause);
         }
+    }
+
+    // ---------------------------------------------------------------- checksums
+
+    /** Whether this was opened by {@link #openWithChecksums}. */
+    public boolean savesChecksums() {
+        return savesChecksums;
+    }
+
+    /** Sets who is told, on the reader's thread, whenever a page does not have its checksum. */
+    public void onDamage(Consumer<DamagedPage> listener) {
+        pageFile.sums().onDamage(listener);
+    }
+
+    /**
+     * Checks each page again at its next use. Call this regularly: the kernel may evict a page and
+     * read it from the device again, and does not tell.
+     */
+    public void expireChecks() {
+        pageFile.checked().clear();
+    }
+
+    /** The files {@code NAME.KIND.N} beside the database, for what the caller derives from it. */
+    public SideFile sideFile(String kind, int format) {
+        return pageFile.sideFile(kind, format);
+    }
+
+    /** The current state's {@linkplain WriteTransaction#setMark mark}. */
+    public long mark() {
+        return state.mark();
     }
 
     // ---------------------------------------------------------------- facts

@@ -14,10 +14,17 @@ final class DatabaseOpening {
     /** No real file reaches this many transactions. Larger ids could overflow. */
     private static final long TXID_MAX = Long.MAX_VALUE / 2;
 
+    /**
+     * With checksums, a start needs no page. Loading a small file still makes the first reads
+     * faster.
+     */
+    private static final long PRELOAD_BYTES_MAX = 256 << 20;
+
     private DatabaseOpening() {}
 
-    static Database open(Disk disk, Path path, Options options) {
-        PageFile pageFile = PageFile.open(disk, path, options);
+    static Database open(Disk disk, Path path, Options options, boolean savesChecksums) {
+        PageFile pageFile =
+                PageFile.open(disk, path, savesChecksums ? options.withPopulate(false) : options);
         Meta meta;
         try {
             meta = pageFile.readMetas().active(path);
@@ -27,6 +34,12 @@ final class DatabaseOpening {
             }
             if (!options.readOnly()) {
                 pageFile.makeFoundStateDurable();
+            }
+            pageFile.savedSums().load(savesChecksums);
+            boolean isWorthLoading =
+                    !pageFile.savedSums().isLoaded() || pageFile.fileBytes() <= PRELOAD_BYTES_MAX;
+            if (savesChecksums && options.populate() && !options.lockInMemory() && isWorthLoading) {
+                pageFile.preload();
             }
         } catch (IOException e) {
             pageFile.close();
@@ -39,7 +52,7 @@ final class DatabaseOpening {
         boolean isCut =
                 !options.readOnly() && Long.compareUnsigned(meta.highWaterMark(), pages) > 0;
         Meta start = isCut ? meta.withHighWaterMark(pages) : meta;
-        Database database = new Database(pageFile, start, options);
+        Database database = new Database(pageFile, start, options, savesChecksums);
         try {
             if (isCut) {
                 recoverCut(database, meta);

@@ -1,6 +1,9 @@
 package dev.plinth.pagestore;
 
+import dev.plinth.pagestore.file.PageFile;
+import dev.plinth.pagestore.file.Pages;
 import dev.plinth.pagestore.format.Meta;
+import dev.plinth.pagestore.freelist.FreePages;
 import dev.plinth.walio.io.Disk;
 import dev.plinth.walio.io.DiskFile;
 import dev.plinth.walio.io.OpenFlag;
@@ -10,6 +13,8 @@ import java.lang.foreign.MemorySegment;
 import java.nio.ByteBuffer;
 import java.nio.channels.WritableByteChannel;
 import java.nio.file.Path;
+import java.util.Arrays;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Writes one state to a separate file: two meta pages generated for it, then the file's pages
@@ -23,12 +28,17 @@ import java.nio.file.Path;
 final class HotBackup {
     private static final int CHUNK_BYTES = 1 << 20;
 
-    private final DiskFile file;
+    private final PageFile pageFile;
     private final Meta meta;
+    private final Pages pages;
 
-    HotBackup(DiskFile file, Meta meta) {
-        this.file = file;
-        this.meta = meta;
+    /** Only computed if a page is damaged. */
+    private long @Nullable [] freePages;
+
+    HotBackup(PageFile pageFile, CommittedState state) {
+        this.pageFile = pageFile;
+        this.meta = state.meta();
+        this.pages = state.pages();
     }
 
     /** Receives the copy in pieces, from the start. */
@@ -51,13 +61,34 @@ final class HotBackup {
             long end = sizeBytes();
             for (long at = 2L * pageSize; at < end; ) {
                 MemorySegment piece = chunk.asSlice(0, Math.min(chunk.byteSize(), end - at));
-                long read = file.pread(piece, at);
+                long read = pageFile.file().pread(piece, at);
                 if (read < piece.byteSize()) {
                     // The file has been truncated since. The missing pages are free in this state.
                     piece.asSlice(read).fill((byte) 0);
                 }
+                verify(at / pageSize, piece);
                 sink.write(piece);
                 at += piece.byteSize();
+            }
+        }
+    }
+
+    private void verify(long first, MemorySegment piece) throws IOException {
+        int pageSize = meta.pageSize();
+        for (long at = 0; at < piece.byteSize(); at += pageSize) {
+            long page = first + at / pageSize;
+            // The writer may just be filling a page that is free in this state.
+            if (pageFile.sums().matches(page, piece, at)
+                    || pageFile.readIntact(page, piece.asSlice(at, pageSize))) {
+                continue;
+            }
+            if (freePages == null) {
+                // If the page is in use, this walk fails at it, and can name its keys.
+                pageFile.checked().clear();
+                freePages = FreePages.of(meta, pages);
+            }
+            if (Arrays.binarySearch(freePages, page) < 0) {
+                throw pageFile.sums().damaged(page, MemorySegment.NULL);
             }
         }
     }

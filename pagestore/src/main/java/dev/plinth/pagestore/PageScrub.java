@@ -31,9 +31,9 @@ import org.jspecify.annotations.Nullable;
  * grow. The next turn continues at the key where the last one stopped, in whatever state is durable
  * then.
  *
- * <p><b>What it cannot detect:</b> the file format has no checksums, so a changed value goes
- * unnoticed unless the device reports an error. If the file system does not support direct I/O, the
- * scrub reads the page cache.
+ * <p><b>What it cannot detect:</b> in a database without checksums, a changed value goes unnoticed
+ * unless the device reports an error. If the file system does not support direct I/O, the scrub
+ * reads the page cache.
  *
  * <p>A turn reads the path from the root once, then the requested bytes, and at most 256 KiB more
  * or one page with its overflow pages. One thread.

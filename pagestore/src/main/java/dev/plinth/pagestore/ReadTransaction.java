@@ -126,6 +126,8 @@ public final class ReadTransaction extends Transaction {
      * for it, then all pages below the high water mark unchanged.
      *
      * @throws IOException if writing to the channel or reading the file fails
+     * @throws DatabaseException.Corrupted before it would write a page that does not have its
+     *     checksum
      */
     public void writeTo(WritableByteChannel channel) throws IOException {
         requireOpen();
@@ -139,7 +141,7 @@ public final class ReadTransaction extends Transaction {
     }
 
     private HotBackup backup() {
-        return new HotBackup(database.pageFile().file(), state.meta());
+        return new HotBackup(database.pageFile(), state);
     }
 
     @Override

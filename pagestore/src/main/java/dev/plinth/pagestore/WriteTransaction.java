@@ -60,6 +60,7 @@ public final class WriteTransaction extends Transaction {
     private final CommitSink sink = new CommitSink();
     private final List<Runnable> afterCommit = new ArrayList<>();
     private long highWaterMark;
+    private long mark;
     private volatile State state = State.OPEN;
     private boolean managed;
     private boolean preferLowest;
@@ -78,6 +79,7 @@ public final class WriteTransaction extends Transaction {
         super(database);
         this.base = base;
         this.txid = txid;
+        this.mark = base.mark();
         this.highWaterMark = base.meta().highWaterMark();
         this.space = new NodeSpace(base.pages(), database.commits().arena(), counters);
         this.rootTree =
@@ -126,6 +128,19 @@ public final class WriteTransaction extends Transaction {
     public void onCommit(Runnable action) {
         requireOpen();
         afterCommit.add(action);
+    }
+
+    /**
+     * Ties this and all later states to the caller's {@link Database#sideFile}. The mark is only
+     * stored together with checksums, and is lost when any other program changes the file.
+     */
+    public void setMark(long newMark) {
+        requireOpen();
+        mark = newMark;
+    }
+
+    long mark() {
+        return mark;
     }
 
     /** The transaction's activity so far. */
@@ -406,6 +421,7 @@ public final class WriteTransaction extends Transaction {
                 }
             }
             database.commits().freelist().free(txid, page, pages);
+            buffer.free(page, pages);
         }
 
         /** Undoes allocations and frees. */

@@ -1,5 +1,7 @@
 package dev.plinth.pagestore;
 
+import static org.assertj.core.api.Assertions.assertThat;
+
 import dev.plinth.pagestore.model.ModelBucket;
 import dev.plinth.pagestore.model.Replayer;
 import dev.plinth.pagestore.model.Shrinker;
@@ -111,6 +113,10 @@ class CrashTest {
     private static void verifySurvivor(
             SimulatedDisk disk, Options options, List<ModelBucket> survivors) {
         try (Database database = Database.open(disk, PATH, options)) {
+            // A new file has the transactions 0 and 1.
+            if (options.durability() == Durability.AT_CHECKPOINT && database.state().txid() > 1) {
+                assertThat(database.pageFile().savedSums().isLoaded()).as("has checksums").isTrue();
+            }
             AssertionError difference = null;
             for (ModelBucket survivor : survivors) {
                 try {

@@ -49,6 +49,14 @@ public final class CheckedPages {
         }
     }
 
+    /** Makes every page need a new check. */
+    public void clear() {
+        long[] current = words;
+        for (int i = 0; i < current.length; i++) {
+            WORD.setOpaque(current, i, 0L);
+        }
+    }
+
     /** Makes room for pages below {@code highWaterMark}. Writer-only. */
     public void ensureCapacity(long highWaterMark) {
         long[] current = words;

@@ -50,6 +50,11 @@ public final class CommitBuffer {
     /** How many of the runs contain pages of the tree; -1 means all of them. */
     private int treeRuns = -1;
 
+    /** First page and length of each run that the commit frees. */
+    private long[] freed = new long[64];
+
+    private int freedLength;
+
     private record Chunk(Arena arena, MemorySegment segment) {}
 
     /** Creates an empty buffer for pages of this size. */
@@ -90,6 +95,26 @@ public final class CommitBuffer {
             MemorySegment segment = arena.allocate(Math.max(size, bytes), ALIGNMENT);
             chunks.add(new Chunk(arena, segment));
             allocated += segment.byteSize();
+        }
+    }
+
+    /** Notes a run that the commit frees. */
+    public void free(long page, long runLength) {
+        if (freedLength == freed.length) {
+            freed = Arrays.copyOf(freed, freedLength * 2);
+        }
+        freed[freedLength++] = page;
+        freed[freedLength++] = runLength;
+    }
+
+    long[] freedRuns() {
+        return Arrays.copyOf(freed, freedLength);
+    }
+
+    /** Computes the checksums of all pages. */
+    void update(PageSums sums) {
+        for (int run = 0; run < runs; run++) {
+            sums.update(pages[run], lengths[run], chunks.get(chunkOf[run]).segment, offsets[run]);
         }
     }
 
@@ -225,6 +250,7 @@ public final class CommitBuffer {
         chunk = -1;
         used = 0;
         runs = 0;
+        freedLength = 0;
         treeRuns = -1;
     }
 

@@ -16,6 +16,7 @@ import dev.plinth.walio.io.LostPages;
 import dev.plinth.walio.io.Mapping;
 import dev.plinth.walio.io.OpenFlag;
 import dev.plinth.walio.io.PosixException;
+import dev.plinth.walio.io.SideFile;
 import java.io.IOException;
 import java.lang.foreign.Arena;
 import java.lang.foreign.MemorySegment;
@@ -66,6 +67,7 @@ public final class PageFile implements AutoCloseable {
     private static final MemorySegment ZEROS =
             Arena.global().allocate(ZEROS_BYTES, ZEROS_ALIGNMENT).asReadOnly();
 
+    private final Disk disk;
     private final Path path;
     private final DiskFile file;
     private final Options options;
@@ -73,6 +75,12 @@ public final class PageFile implements AutoCloseable {
     private final CheckedPages checked = new CheckedPages();
     private final List<Mapping> mappings = new ArrayList<>();
     private final UnsyncedRuns unsynced;
+    private final PageSums sums;
+    private final SavedSums savedSums;
+
+    /** Held while pages and their checksums change. */
+    private final Object writing = new Object();
+
     private volatile Mapping mapping;
     private volatile long fileBytes;
 
@@ -87,12 +95,16 @@ public final class PageFile implements AutoCloseable {
     /** How much of the file, from its start, is locked in memory. */
     private long lockedBytes;
 
-    private PageFile(Path path, DiskFile file, Options options, int pageSize) throws IOException {
+    private PageFile(Disk disk, Path path, DiskFile file, Options options, int pageSize)
+            throws IOException {
+        this.disk = disk;
         this.path = path;
         this.file = file;
         this.options = options;
         this.pageSize = pageSize;
         this.unsynced = new UnsyncedRuns(pageSize);
+        this.sums = new PageSums(path, pageSize);
+        this.savedSums = new SavedSums(this, sums);
         this.fileBytes = file.size();
         this.referenceMapBytes =
                 referenceMapSize(path, Math.max(fileBytes, options.initialMapBytes()));
@@ -112,7 +124,7 @@ public final class PageFile implements AutoCloseable {
                             ? locked(disk.open(path, 0, OpenFlag.READ), path, options)
                             : openForWriting(disk, path, options);
             try {
-                return opened(path, file, options);
+                return opened(disk, path, file, options);
             } catch (Throwable e) {
                 file.close();
                 throw e;
@@ -122,13 +134,14 @@ public final class PageFile implements AutoCloseable {
         }
     }
 
-    private static PageFile opened(Path path, DiskFile file, Options options) throws IOException {
+    private static PageFile opened(Disk disk, Path path, DiskFile file, Options options)
+            throws IOException {
         int pageSize = MetaPages.findPageSize(file, path, options.pageSize());
         long size = file.size();
         if (size < 2L * pageSize) {
             throw new DatabaseException.Invalid(path, "file size too small " + size);
         }
-        return new PageFile(path, file, options, pageSize);
+        return new PageFile(disk, path, file, options, pageSize);
     }
 
     private static DiskFile locked(DiskFile file, Path path, Options options) throws IOException {
@@ -257,6 +270,46 @@ public final class PageFile implements AutoCloseable {
         return checked;
     }
 
+    public PageSums sums() {
+        return sums;
+    }
+
+    public SavedSums savedSums() {
+        return savedSums;
+    }
+
+    /** The files {@code NAME.KIND.N} beside this one. */
+    public SideFile sideFile(String kind, int format) {
+        return new SideFile(disk, path.resolveSibling(path.getFileName() + "." + kind), format);
+    }
+
+    /**
+     * False once another file has replaced this one. The files beside it then belong to that one.
+     */
+    public boolean hasItsName() throws IOException {
+        return isAt(disk, path, file);
+    }
+
+    /**
+     * Reads a page, which may be free, between two commits. Returns whether it has its checksum.
+     * Any thread.
+     */
+    public boolean readIntact(long page, MemorySegment target) throws IOException {
+        synchronized (writing) {
+            file.pread(target, page * pageSize);
+            return sums.matches(page, target, 0);
+        }
+    }
+
+    /**
+     * Reads the whole file into the page cache, in order. That is faster than following the trees.
+     */
+    public void preload() throws IOException {
+        Mapping loaded = file.map(0, mapping.segment().byteSize(), true);
+        mappings.add(loaded);
+        mapping = loaded;
+    }
+
     /** Reads both meta pages from the file. */
     public MetaPages readMetas() throws IOException {
         return MetaPages.read(file, pageSize);
@@ -284,6 +337,7 @@ public final class PageFile implements AutoCloseable {
                 highWaterMark,
                 fileBytes,
                 checked,
+                sums,
                 options.verifyKeyOrder());
     }
 
@@ -432,7 +486,13 @@ public final class PageFile implements AutoCloseable {
      */
     public int write(CommitBuffer buffer) throws IOException {
         boolean syncFollows = options.durability() == Durability.EVERY_COMMIT;
-        int calls = buffer.writeTo(file, syncFollows);
+        int calls;
+        synchronized (writing) {
+            if (!sums.isEmpty()) {
+                buffer.update(sums);
+            }
+            calls = buffer.writeTo(file, syncFollows);
+        }
         long end = 0;
         for (int run = 0; run < buffer.runCount(); run++) {
             long page = buffer.page(run);
@@ -498,7 +558,8 @@ public final class PageFile implements AutoCloseable {
     }
 
     /** Writes the meta page of a state and, if requested, waits until it is durable. */
-    public void writeMeta(Meta meta, MemorySegment zeroedPage, boolean durable) throws IOException {
+    public void writeMeta(Meta meta, MetaMarks marks, MemorySegment zeroedPage, boolean durable)
+            throws IOException {
         if (meta.highWaterMark() * pageSize > fileBytes) {
             throw new IllegalStateException(
                     String.format(
@@ -510,6 +571,7 @@ public final class PageFile implements AutoCloseable {
         }
         long id = meta.pageId();
         meta.write(zeroedPage, 0, id);
+        marks.write(zeroedPage);
         if (durable) {
             DurableWrite.write(file, zeroedPage, id * pageSize);
         } else {
@@ -526,6 +588,7 @@ public final class PageFile implements AutoCloseable {
             }
             mappings.clear();
             file.close();
+            savedSums.close();
         } catch (IOException e) {
             throw new DatabaseException.Failed(path, "close", e);
         }

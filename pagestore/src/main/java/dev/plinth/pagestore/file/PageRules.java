@@ -19,6 +19,7 @@ public final class PageRules {
     private final int pageSize;
     private final long highWaterMark;
     private final long pagesInFile;
+    private final PageSums sums;
     private final boolean verifyKeyOrder;
 
     /**
@@ -27,7 +28,13 @@ public final class PageRules {
      * @param pagesInFile number of complete pages that the file has
      */
     PageRules(
-            Path file, int pageSize, long highWaterMark, long pagesInFile, boolean verifyKeyOrder) {
+            Path file,
+            int pageSize,
+            long highWaterMark,
+            long pagesInFile,
+            PageSums sums,
+            boolean verifyKeyOrder) {
+        this.sums = sums;
         this.file = file;
         this.pageSize = pageSize;
         this.highWaterMark = highWaterMark;
@@ -59,6 +66,7 @@ public final class PageRules {
     public void requireRun(MemorySegment bytes, long offset, long page) {
         long id = PageHeader.id(bytes, offset);
         if (id != page) {
+            sums.require(page, 1, bytes, offset);
             throw corrupted(
                     page,
                     "assertion failed: Page expected to be: "
@@ -68,16 +76,22 @@ public final class PageRules {
         }
         long overflow = PageHeader.overflow(bytes, offset);
         if (overflow >= readableEnd() - page) {
+            sums.require(page, 1, bytes, offset);
             throw corrupted(
                     page, overflow + " overflow pages reach beyond page " + (readableEnd() - 1));
         }
     }
 
-    /** Checks that the run at this offset is a branch or a leaf, with every element inside it. */
+    /**
+     * Checks that the run at this offset has its checksums and is a branch or a leaf, with every
+     * element inside it.
+     */
     public void requireTreePage(MemorySegment bytes, long offset, long page) {
         requireRun(bytes, offset, page);
         int flags = PageHeader.flags(bytes, offset);
-        long end = offset + (PageHeader.overflow(bytes, offset) + 1) * pageSize;
+        long length = PageHeader.overflow(bytes, offset) + 1;
+        sums.require(page, length, bytes, offset);
+        long end = offset + length * pageSize;
         if (flags == PageHeader.LEAF) {
             requireLeaf(bytes, offset, end, page);
         } else if (flags == PageHeader.BRANCH) {

@@ -9,10 +9,10 @@ import java.nio.file.Path;
  * The tree pages of one committed state, read through a mapping of the file. Immutable; any thread.
  *
  * <p>All access to a page goes through {@link #locate}. The first access validates the whole run,
- * the page with its overflow pages: its id, type and length, and that each element is inside it.
- * After that, accessors can rely on the page's counts, positions and sizes. Before that, we trust
- * nothing in the file: invalid content causes a {@link DatabaseException.Corrupted}, never an
- * access outside the mapping.
+ * the page with its overflow pages: its checksums, id, type and length, and that each element is
+ * inside it. After that, accessors can rely on the page's counts, positions and sizes. Before that,
+ * we trust nothing in the file: invalid content causes a {@link DatabaseException.Corrupted}, never
+ * an access outside the mapping.
  */
 public final class Pages {
     /**
@@ -45,6 +45,7 @@ public final class Pages {
             long highWaterMark,
             long fileBytes,
             CheckedPages checked,
+            PageSums sums,
             boolean verifyKeyOrder) {
         this.file = file;
         this.map = map;
@@ -52,7 +53,8 @@ public final class Pages {
         this.highWaterMark = highWaterMark;
         long readableEnd = Math.min(fileBytes, map.byteSize()) / pageSize;
         this.checked = checked;
-        this.rules = new PageRules(file, pageSize, highWaterMark, readableEnd, verifyKeyOrder);
+        this.rules =
+                new PageRules(file, pageSize, highWaterMark, readableEnd, sums, verifyKeyOrder);
     }
 
     public Path file() {

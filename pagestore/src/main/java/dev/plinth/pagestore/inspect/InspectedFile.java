@@ -110,9 +110,20 @@ public final class InspectedFile implements AutoCloseable {
         freePages = FreePages.forCheck(meta, pages);
     }
 
-    /** Runs the consistency check. An intact file has no findings. */
+    /**
+     * Runs the consistency check, with the checksums if the file has them. An intact file has no
+     * findings.
+     */
     public void check(CheckOptions options, Consumer<Finding> findings) {
-        new ConsistencyChecker(pages, meta, loadedFreePages(), options, findings).run();
+        long[] free = loadedFreePages();
+        // Only now, so that the other methods can show a damaged page.
+        try {
+            pageFile.savedSums().load(false);
+        } catch (IOException e) {
+            throw new DatabaseException.Failed(path(), "read", e);
+        }
+        pageFile.checked().clear();
+        new ConsistencyChecker(pages, meta, free, options, findings).run();
     }
 
     /** Calls {@code rows} for each row of the page table, in order of ids. */

@@ -1,6 +1,7 @@
 package dev.plinth.pagestore.surgery;
 
 import dev.plinth.pagestore.error.DatabaseException;
+import dev.plinth.pagestore.file.MetaMarks;
 import dev.plinth.walio.io.Disk;
 import dev.plinth.walio.io.DiskFile;
 import dev.plinth.walio.io.OpenFlag;
@@ -19,7 +20,8 @@ public final class FileCopy {
 
     /**
      * Copies a file to a path that must not exist yet. The copy is durable on return. If it fails,
-     * no part of it remains.
+     * no part of it remains. The original's checksums do not apply to it, so a repair does not
+     * count as damage.
      *
      * @throws SurgeryException if the path exists
      */
@@ -60,6 +62,7 @@ public final class FileCopy {
                 target.pwrite(buffer.asSlice(0, read), position);
                 position += read;
             }
+            MetaMarks.erase(target);
             target.fsync();
         }
     }

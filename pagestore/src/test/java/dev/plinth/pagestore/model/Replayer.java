@@ -51,7 +51,13 @@ public final class Replayer implements AutoCloseable {
         this.disk = disk;
         this.path = path;
         this.options = options;
-        this.database = Database.open(disk, path, options);
+        this.database = open(disk, path, options);
+    }
+
+    private static Database open(Disk disk, Path path, Options options) {
+        return options.durability() == Durability.AT_CHECKPOINT
+                ? Database.openWithChecksums(disk, path, options)
+                : Database.open(disk, path, options);
     }
 
     /**
@@ -115,7 +121,7 @@ public final class Replayer implements AutoCloseable {
                 }
                 becomingDurable = committed;
                 database.close();
-                database = Database.open(disk, path, options);
+                database = open(disk, path, options);
                 durable = committed;
                 becomingDurable = null;
             }

@@ -1,0 +1,66 @@
+package dev.plinth.pagestore.file;
+
+import dev.plinth.pagestore.error.DatabaseException;
+import dev.plinth.pagestore.format.Bytes;
+import dev.plinth.pagestore.format.Meta;
+import dev.plinth.pagestore.options.Options;
+import dev.plinth.walio.io.DiskFile;
+import dev.plinth.walio.io.SideFile;
+import java.io.IOException;
+import java.lang.foreign.Arena;
+import java.lang.foreign.MemorySegment;
+
+/**
+ * Ties a state to the files beside the database ({@link dev.plinth.walio.io.SideFile}). The marks
+ * follow the structure in a meta page. bbolt ignores these bytes and writes zeros there, so its
+ * first commit cuts the tie. Each mark is mixed with the structure's checksum, so a tool that only
+ * edits the structure cuts it too.
+ *
+ * @param sums the mark of the pages' checksums
+ * @param caller the mark that the database's user has set
+ */
+public record MetaMarks(long sums, long caller) {
+    public static final MetaMarks NONE = new MetaMarks(SideFile.NO_MARK, SideFile.NO_MARK);
+
+    private static final int BYTES = 2 * Long.BYTES;
+
+    /** Reads the marks of the meta page at a position. */
+    static MetaMarks read(DiskFile file, long position) throws IOException {
+        try (Arena arena = Arena.ofConfined()) {
+            MemorySegment page = arena.allocate(Meta.SIZE + BYTES, Long.BYTES);
+            file.pread(page, position);
+            return new MetaMarks(
+                    mixed(page.get(Bytes.LONG, Meta.SIZE), page),
+                    mixed(page.get(Bytes.LONG, Meta.SIZE + Long.BYTES), page));
+        }
+    }
+
+    /** Adds the marks to a page that already has its structure. */
+    void write(MemorySegment page) {
+        page.set(Bytes.LONG, Meta.SIZE, mixed(sums, page));
+        page.set(Bytes.LONG, Meta.SIZE + Long.BYTES, mixed(caller, page));
+    }
+
+    private static long mixed(long mark, MemorySegment page) {
+        return mark == SideFile.NO_MARK ? mark : mark ^ Meta.checksum(page, 0);
+    }
+
+    /** Removes the marks from the valid meta pages of a file whose pages are about to be edited. */
+    public static void erase(DiskFile file) throws IOException {
+        long pageSize;
+        try {
+            pageSize = MetaPages.findPageSize(file, file.path(), Options.defaults().pageSize());
+        } catch (DatabaseException.Invalid _) {
+            return; // no meta page is valid
+        }
+        MetaPages metas = MetaPages.read(file, pageSize);
+        try (Arena arena = Arena.ofConfined()) {
+            for (int i = 0; i < 2; i++) {
+                if (metas.validity().get(i) == Meta.Validity.OK
+                        && !read(file, i * pageSize).equals(NONE)) {
+                    file.pwrite(arena.allocate(BYTES), i * pageSize + Meta.SIZE);
+                }
+            }
+        }
+    }
+}

@@ -1,0 +1,218 @@
+package dev.plinth.pagestore.file;
+
+import dev.plinth.pagestore.format.Meta;
+import dev.plinth.walio.io.SideFile;
+import java.io.IOException;
+import java.nio.ByteBuffer;
+import java.nio.ByteOrder;
+import java.nio.IntBuffer;
+import java.util.BitSet;
+import java.util.Queue;
+import java.util.concurrent.ConcurrentLinkedQueue;
+
+/**
+ * Keeps the checksums of the durable state in {@code NAME.sums.N}. Each checkpoint appends the
+ * groups of pages that have changed, before it writes its meta page. Free pages have no checksum
+ * there, so a start finds them without reading the trees.
+ *
+ * <pre>
+ *   record:  groups of { u32 number, u32 checksum [32] }
+ * </pre>
+ *
+ * <p>The writer calls {@link #committed}. Everything else is for the thread that opens the file or
+ * makes a checkpoint.
+ */
+public final class SavedSums {
+    private static final System.Logger LOG = System.getLogger("dev.plinth.pagestore");
+    private static final int FORMAT = 1;
+    private static final int GROUP_PAGES = 32;
+    private static final int GROUP_BYTES = Integer.BYTES * (1 + GROUP_PAGES);
+    private static final int GROUPS_PER_RECORD = 1024;
+
+    /** A start reads the records one by one, so even small ones must not pile up. */
+    private static final int CHECKPOINTS_PER_FILE = 256;
+
+    /** The runs that a commit has written and freed, each as its first page and its length. */
+    private record Commit(long txid, long[] written, long[] freed) {}
+
+    private final PageFile pageFile;
+    private final PageSums sums;
+    private final SideFile file;
+    private final Queue<Commit> commits = new ConcurrentLinkedQueue<>();
+
+    /** The pages of the state that was found or saved last. */
+    private final BitSet used = new BitSet();
+
+    private MetaMarks found = MetaMarks.NONE;
+    private int checkpoints;
+
+    SavedSums(PageFile pageFile, PageSums sums) {
+        this.pageFile = pageFile;
+        this.sums = sums;
+        this.file = pageFile.sideFile("sums", FORMAT);
+    }
+
+    /** Reads the checksums of the file's active state, if it has any. */
+    public void load(boolean isWritable) throws IOException {
+        MetaPages metas = pageFile.readMetas();
+        long pages = metas.active(pageFile.path()).highWaterMark();
+        MetaMarks marks =
+                MetaMarks.read(pageFile.file(), (long) metas.activeIndex() * pageFile.pageSize());
+        if (marks.sums() == SideFile.NO_MARK
+                || Long.compareUnsigned(pages, pageFile.fileBytes() / pageFile.pageSize()) > 0) {
+            return;
+        }
+        try {
+            long[] positions = file.open(marks.sums(), isWritable);
+            for (long position : positions) {
+                take(
+                        ByteBuffer.wrap(file.read(position))
+                                .order(ByteOrder.LITTLE_ENDIAN)
+                                .asIntBuffer(),
+                        pages);
+            }
+            checkpoints = positions.length - groups(pages) / GROUPS_PER_RECORD;
+            found = marks;
+        } catch (IOException e) {
+            sums.clear();
+            used.clear();
+            file.close();
+            if (isWritable) {
+                LOG.log(
+                        System.Logger.Level.WARNING,
+                        "cannot use the saved checksums; computing new ones: error={0}",
+                        e.getMessage());
+            }
+        }
+    }
+
+    private void take(IntBuffer record, long pages) {
+        int[] group = new int[1 + GROUP_PAGES];
+        while (record.remaining() >= group.length) {
+            record.get(group);
+            long first = Integer.toUnsignedLong(group[0]) * GROUP_PAGES;
+            // Earlier states may have been longer.
+            for (int i = 0; i < GROUP_PAGES && first + i < pages; i++) {
+                sums.set(first + i, group[1 + i]);
+                used.set((int) (first + i), group[1 + i] != PageSums.NONE);
+            }
+        }
+    }
+
+    /** Whether {@link #load} has found checksums. */
+    public boolean isLoaded() {
+        return found.sums() != SideFile.NO_MARK;
+    }
+
+    /**
+     * The caller's mark in the state that was found. It only counts together with the checksums.
+     */
+    public long callerMark() {
+        return found.caller();
+    }
+
+    /** The free pages of the state that was loaded. */
+    public long[] freePages(long highWaterMark) {
+        BitSet free = new BitSet();
+        free.set(2, Math.toIntExact(highWaterMark));
+        free.andNot(used);
+        return free.stream().asLongStream().toArray();
+    }
+
+    /** Computes the checksums of a state that has none, from its pages as they are. */
+    public void compute(Pages pages, long[] freePages) {
+        used.set(2, Math.toIntExact(pages.highWaterMark()));
+        for (long page : freePages) {
+            used.clear((int) page);
+        }
+        used.stream()
+                .forEach(page -> sums.update(page, 1, pages.map(), (long) page * pages.pageSize()));
+    }
+
+    /** Call this before a commit is published. */
+    public void committed(long txid, CommitBuffer buffer) {
+        long[] written = new long[2 * buffer.runCount()];
+        for (int run = 0; run < buffer.runCount(); run++) {
+            written[2 * run] = buffer.page(run);
+            written[2 * run + 1] = buffer.runLength(run);
+        }
+        commits.add(new Commit(txid, written, buffer.freedRuns()));
+    }
+
+    /**
+     * Makes the checksums of a state durable. A reader slot must protect that state.
+     *
+     * @return the mark for its meta page
+     */
+    public long save(Meta state) throws IOException {
+        BitSet changed = new BitSet();
+        changed.set(0); // a mark needs at least one record
+        for (Commit next = commits.peek();
+                next != null && next.txid <= state.txid();
+                next = commits.peek()) {
+            change(next.written, true, changed);
+            change(next.freed, false, changed);
+            commits.remove();
+        }
+        if (!pageFile.hasItsName()) {
+            return SideFile.NO_MARK;
+        }
+        int groups = groups(state.highWaterMark());
+        try {
+            if (!file.isOpen()
+                    || ++checkpoints > CHECKPOINTS_PER_FILE
+                    || file.sizeBytes() > (2L * groups + GROUPS_PER_RECORD) * GROUP_BYTES) {
+                file.startOver();
+                checkpoints = 0;
+                changed.set(0, groups);
+            }
+            append(changed);
+            return file.seal();
+        } catch (IOException e) {
+            if (!SideFile.isOutOfSpace(e)) {
+                throw e;
+            }
+            // A defragmentation needs checkpoints to make room.
+            LOG.log(
+                    System.Logger.Level.WARNING,
+                    "cannot save the checksums; trying again at the next checkpoint: error={0}",
+                    e.getMessage());
+            file.close();
+            return SideFile.NO_MARK;
+        }
+    }
+
+    private static int groups(long pages) {
+        return Math.toIntExact(Math.ceilDiv(pages, GROUP_PAGES));
+    }
+
+    private void change(long[] runs, boolean isUsed, BitSet changedGroups) {
+        for (int i = 0; i < runs.length; i += 2) {
+            int first = (int) runs[i];
+            int end = Math.toIntExact(runs[i] + runs[i + 1]);
+            used.set(first, end, isUsed);
+            changedGroups.set(first / GROUP_PAGES, groups(end));
+        }
+    }
+
+    private void append(BitSet groups) throws IOException {
+        ByteBuffer record =
+                ByteBuffer.allocate(Math.min(groups.cardinality(), GROUPS_PER_RECORD) * GROUP_BYTES)
+                        .order(ByteOrder.LITTLE_ENDIAN);
+        for (int group = groups.nextSetBit(0); group >= 0; group = groups.nextSetBit(group + 1)) {
+            if (!record.hasRemaining()) {
+                file.append(record.array(), record.position());
+                record.clear();
+            }
+            record.putInt(group);
+            for (int page = group * GROUP_PAGES; page < (group + 1) * GROUP_PAGES; page++) {
+                record.putInt(used.get(page) ? sums.get(page) : PageSums.NONE);
+            }
+        }
+        file.append(record.array(), record.position());
+    }
+
+    void close() throws IOException {
+        file.close();
+    }
+}

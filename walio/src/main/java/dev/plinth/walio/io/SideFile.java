@@ -1,0 +1,226 @@
+package dev.plinth.walio.io;
+
+import static java.util.Objects.requireNonNull;
+
+import java.io.IOException;
+import java.lang.foreign.Arena;
+import java.lang.foreign.MemorySegment;
+import java.lang.foreign.ValueLayout;
+import java.nio.ByteOrder;
+import java.nio.file.Path;
+import java.util.stream.LongStream;
+import java.util.zip.CRC32C;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Records that are derived from a database and kept beside it, so that a start need not derive them
+ * again. One thread at a time.
+ *
+ * <p>The database stores a <em>mark</em>, a hash of all records up to some point. Records are only
+ * used if they lead to that mark. So a file that is stale, incomplete or from another database
+ * counts as missing, and so does whatever a crash has left after the mark.
+ *
+ * <p>There are two files, {@code NAME.0} and {@code NAME.1}, and a mark's lowest bit says which one
+ * it belongs to. A writer can start over in one of them while the database still refers to the
+ * other.
+ *
+ * <pre>
+ *   record:  u32 length, u32 CRC-32C, bytes
+ * </pre>
+ */
+public final class SideFile implements AutoCloseable {
+    /** The mark of a database without such records. */
+    public static final long NO_MARK = 0;
+
+    /** Maximum length of a record. */
+    public static final int RECORD_BYTES_MAX = 8 << 20;
+
+    private static final ValueLayout.OfLong HEAD =
+            ValueLayout.JAVA_LONG_UNALIGNED.withOrder(ByteOrder.LITTLE_ENDIAN);
+
+    private final Disk disk;
+    private final Path name;
+    private final long format;
+    private @Nullable DiskFile file;
+
+    /** Which of the two files is open, and which one the last mark belongs to. */
+    private int number;
+
+    private int markedNumber = 1;
+    private long size;
+    private long hash;
+
+    /**
+     * Opens nothing yet.
+     *
+     * @param name the files' path without their number
+     * @param format version of the records' content. Records of another version count as missing
+     */
+    public SideFile(Disk disk, Path name, int format) {
+        this.disk = disk;
+        this.name = name;
+        this.format = format;
+    }
+
+    /**
+     * Finds the records that lead to a mark. New records go after them.
+     *
+     * @return the position of each record
+     * @throws IOException if there are no such records
+     */
+    public long[] open(long mark, boolean isWritable) throws IOException {
+        begin((int) (mark & 1));
+        markedNumber = number;
+        file =
+                isWritable
+                        ? disk.open(path(), 0, OpenFlag.READ, OpenFlag.WRITE)
+                        : disk.open(path(), 0, OpenFlag.READ);
+        LongStream.Builder positions = LongStream.builder();
+        do {
+            positions.add(size);
+            advance(headAt(size));
+        } while (mark() != mark);
+        return positions.build().toArray();
+    }
+
+    /**
+     * Reads the record at a position.
+     *
+     * @throws IOException also if it is damaged
+     */
+    public byte[] read(long position) throws IOException {
+        long head = headAt(position);
+        try (Arena arena = Arena.ofConfined()) {
+            MemorySegment buffer = arena.allocate((int) head);
+            requireNonNull(file).pread(buffer, position + Long.BYTES);
+            byte[] record = buffer.toArray(ValueLayout.JAVA_BYTE);
+            if (headOf(record, record.length) != head) {
+                throw new IOException(
+                        path() + ": the record at offset " + position + " is damaged");
+            }
+            return record;
+        }
+    }
+
+    private long headAt(long position) throws IOException {
+        try (Arena arena = Arena.ofConfined()) {
+            MemorySegment buffer = arena.allocate(Long.BYTES);
+            requireNonNull(file).pread(buffer, position);
+            long head = buffer.get(HEAD, 0);
+            if ((int) head <= 0 || (int) head > RECORD_BYTES_MAX) {
+                throw new IOException(path() + ": does not belong to this state of the database");
+            }
+            return head;
+        }
+    }
+
+    private static long headOf(byte[] record, int length) {
+        CRC32C crc = new CRC32C();
+        crc.update(record, 0, length);
+        return crc.getValue() << 32 | length;
+    }
+
+    /** Begins an empty file. The records of the last mark stay readable. */
+    public void startOver() throws IOException {
+        begin(1 - markedNumber);
+        // A new file, because a database that has been replaced may still write to the old one.
+        remove(number);
+        file = disk.open(path(), Disk.OWNER_FILE, OpenFlag.READ, OpenFlag.WRITE, OpenFlag.CREATE);
+        disk.syncDirectory(requireNonNull(name.toAbsolutePath().getParent()));
+    }
+
+    private void begin(int newNumber) throws IOException {
+        close();
+        number = newNumber;
+        size = 0;
+        hash = format;
+    }
+
+    /** Appends the first {@code length} bytes of an array as a record, and returns its position. */
+    public long append(byte[] record, int length) throws IOException {
+        if (length <= 0 || length > RECORD_BYTES_MAX) {
+            throw new IllegalArgumentException("a record of " + length + " bytes");
+        }
+        long head = headOf(record, length);
+        long position = size;
+        try (Arena arena = Arena.ofConfined()) {
+            MemorySegment buffer = arena.allocate((long) Long.BYTES + length);
+            buffer.set(HEAD, 0, head);
+            MemorySegment.copy(record, 0, buffer, ValueLayout.JAVA_BYTE, Long.BYTES, length);
+            requireNonNull(file).pwrite(buffer, position);
+            // A sync of many megabytes at once would delay the log.
+            file.startWriteback(position, buffer.byteSize());
+        }
+        advance(head);
+        return position;
+    }
+
+    private void advance(long head) {
+        size += Long.BYTES + (int) head;
+        hash = Long.rotateLeft((hash ^ head) * 0x9E3779B97F4A7C15L, 31);
+    }
+
+    /** Makes the records durable, and returns their mark. */
+    public long seal() throws IOException {
+        requireNonNull(file).fdatasync();
+        markedNumber = number;
+        return mark();
+    }
+
+    /** The second bit keeps it apart from {@link #NO_MARK}. */
+    private long mark() {
+        return (hash & ~1L) | 2 | number;
+    }
+
+    /** Whether records can be appended. */
+    public boolean isOpen() {
+        return file != null;
+    }
+
+    /** Size of all records in the open file. */
+    public long sizeBytes() {
+        return size;
+    }
+
+    /** The file that was opened last. */
+    public Path path() {
+        return path(number);
+    }
+
+    private Path path(int fileNumber) {
+        return name.resolveSibling(name.getFileName() + "." + fileNumber);
+    }
+
+    /** Deletes the files that are not open. */
+    public void removeUnused() throws IOException {
+        remove(1 - number);
+        if (file == null) {
+            remove(number);
+        }
+    }
+
+    private void remove(int fileNumber) throws IOException {
+        if (disk.exists(path(fileNumber))) {
+            disk.unlink(path(fileNumber));
+        }
+    }
+
+    /**
+     * Whether a write has only failed for lack of space. A database can do without these records
+     * then.
+     */
+    public static boolean isOutOfSpace(IOException failure) {
+        return failure instanceof PosixException e
+                && (e.errno() == Errno.ENOSPC || e.errno() == Errno.EDQUOT);
+    }
+
+    /** Closes the open file. It can be opened again. */
+    @Override
+    public void close() throws IOException {
+        DiskFile open = file;
+        file = null;
+        if (open != null) {
+            open.close();
+        }
+    }
+}
