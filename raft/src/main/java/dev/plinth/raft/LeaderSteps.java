@@ -237,32 +237,41 @@ final class LeaderSteps {
         if (progress.isPaused()) {
             return false;
         }
-        RaftLog log = raft.log;
-        long prev = progress.next() - 1;
+        // Allow empty appends even if the window is full. Otherwise we would never notice that
+        // messages were lost.
+        boolean hasRoom =
+                progress.state() != ReplicationState.REPLICATE || !progress.isWindowFull();
+        long prevTerm;
+        List<Entry> entries;
         try {
-            long prevTerm = log.term(prev);
-            List<Entry> entries = List.of();
-            // Allow empty appends even if the window is full. Otherwise we would never notice that
-            // messages were lost.
-            if (progress.state() != ReplicationState.REPLICATE || !progress.isWindowFull()) {
-                entries = entriesFor(progress, sendIfEmpty);
-            }
-            if (entries.isEmpty() && !sendIfEmpty) {
-                return false;
-            }
-            raft.send(
-                    Message.of(MessageType.APP)
-                            .to(to)
-                            .index(prev)
-                            .logTerm(prevTerm)
-                            .entries(entries)
-                            .commit(log.committed()));
-            progress.sentEntries(entries.size(), EntryList.payloadSize(entries));
-            progress.sentCommit(log.committed());
-            return true;
+            prevTerm = raft.log.term(progress.next() - 1);
+            entries = hasRoom ? entriesFor(progress, sendIfEmpty) : List.of();
         } catch (StorageException e) {
-            return maybeSendSnapshot(to, progress);
+            RaftStorage.OlderEntries older =
+                    progress.isRecentActive()
+                            ? raft.config
+                                    .storage()
+                                    .olderEntries(to, progress.next(), raft.config.messageSizeMax())
+                            : null;
+            if (older == null) {
+                return maybeSendSnapshot(to, progress);
+            }
+            prevTerm = older.previousTerm();
+            entries = hasRoom ? older.entries() : List.of();
         }
+        if (entries.isEmpty() && !sendIfEmpty) {
+            return false;
+        }
+        raft.send(
+                Message.of(MessageType.APP)
+                        .to(to)
+                        .index(progress.next() - 1)
+                        .logTerm(prevTerm)
+                        .entries(entries)
+                        .commit(raft.log.committed()));
+        progress.sentEntries(entries.size(), EntryList.payloadSize(entries));
+        progress.sentCommit(raft.log.committed());
+        return true;
     }
 
     /**

@@ -1,6 +1,7 @@
 package dev.plinth.raft;
 
 import java.util.List;
+import org.jspecify.annotations.Nullable;
 
 /**
  * The stored part of a node's log. The node calls this on its own thread. With asynchronous storage
@@ -44,4 +45,23 @@ public interface RaftStorage {
      * @throws StorageException if none is available at the moment
      */
     Snapshot snapshot() throws StorageException;
+
+    /**
+     * Entries from before {@link #firstIndex}.
+     *
+     * @param previousTerm term of the entry before the requested ones
+     * @param entries empty if they are still being read
+     */
+    record OlderEntries(long previousTerm, List<Entry> entries) {}
+
+    /**
+     * Lets a leader send compacted entries instead of a snapshot. This must not wait for a disk:
+     * the leader asks again after the follower's next response.
+     *
+     * @param follower who needs the entries from {@code lo} on
+     * @return null if they are gone
+     */
+    default @Nullable OlderEntries olderEntries(long follower, long lo, long sizeMax) {
+        return null;
+    }
 }

@@ -112,6 +112,16 @@ public final class RecordScanner implements AutoCloseable {
         return false;
     }
 
+    /**
+     * Continues in the first file where an earlier scanner had this {@link #nextOffset} and {@link
+     * #chainValue}.
+     */
+    void resume(long recordOffset, int crcBefore) {
+        nextOffset = recordOffset;
+        chain.seed(crcBefore);
+        chainValue = crcBefore;
+    }
+
     private void read(long word) throws IOException {
         long recordBytes = Frame.recordBytes(word);
         int padBytes = Frame.padBytes(word);

@@ -25,10 +25,12 @@ import dev.plinth.server.call.SlowCalls;
 import dev.plinth.server.call.StoreMemory;
 import dev.plinth.server.cluster.MemberVersion;
 import dev.plinth.server.config.CompatVersion;
+import dev.plinth.server.config.FlagValues;
 import dev.plinth.server.config.ServerConfig;
 import dev.plinth.server.consensus.Consensus;
 import dev.plinth.server.consensus.SnapshotInstaller;
 import dev.plinth.server.consensus.SnapshotKeeper;
+import dev.plinth.server.consensus.TieredStorage;
 import dev.plinth.server.member.StartException;
 import dev.plinth.server.metrics.ClusterVersionMetric;
 import dev.plinth.server.metrics.MemoryMetrics;
@@ -44,6 +46,7 @@ import dev.plinth.server.storage.SnapFiles;
 import dev.plinth.server.storage.StateReplacement;
 import dev.plinth.server.storage.StorageVersionKeeper;
 import dev.plinth.server.storage.WalFiles;
+import dev.plinth.walio.LogCursor;
 import dev.plinth.walio.io.Clock;
 import java.lang.management.ManagementFactory;
 import java.util.concurrent.Executor;
@@ -159,6 +162,11 @@ record MemberCore(
                         removal);
         Consensus consensus =
                 consensus(engine, around, parts, hooks, heapBytes / HEAP_PARTS, random);
+        if (catchesUpFromDisk(config.flags())) {
+            consensus.catchUpFrom(
+                    new TieredStorage.Files(
+                            index -> new LogCursor(around.disk(), dir.wal(), index), transfers));
+        }
         // Since 3.6, etcd shows the root role with permission for everything.
         MemberVersion version = engine.version();
         BooleanSupplier isRootRightShown = () -> version.current() != CompatVersion.V3_5;
@@ -179,6 +187,16 @@ record MemberCore(
         consensus.applyWith(applier::apply);
         PinnedStates states = new PinnedStates(backend, consensus.applyLoop()::viewAt);
         return new MemberCore(consensus, applier, auth, quota, recorder, received, states);
+    }
+
+    /**
+     * Whoever limits the entries for slow followers expects a snapshot beyond that, as from etcd.
+     */
+    private static boolean catchesUpFromDisk(FlagValues flags) {
+        return flags.isGiven("catch-up-from-disk")
+                ? flags.bool("catch-up-from-disk")
+                : !flags.isGiven("snapshot-catchup-entries")
+                        && !flags.isGiven("snapshot-catchup-bytes");
     }
 
     /** Collects what the services for clients need. */

@@ -383,6 +383,11 @@ public final class FlagTable {
                 "0",
                 "Bytes of log entries to keep in memory for slow followers; 0 means an eighth of"
                         + " the heap.");
+        bool(
+                "catch-up-from-disk",
+                "true",
+                "Send a slow follower entries from the log's files, as long as they have them. Off by"
+                        + " default if --snapshot-catchup-entries or --snapshot-catchup-bytes is set.");
         uint64(
                 "snapshot-send-rate",
                 "33554432",

@@ -153,6 +153,7 @@ public final class Consensus implements AutoCloseable {
     private final RaftLoop raft;
     private final SnapshotKeeper snapshots;
     private final MemoryStorage storage;
+    private final TieredStorage tiers;
     private final ConsensusMember member;
     private final Departure departure;
     private final boolean isSoleVoter;
@@ -178,10 +179,11 @@ public final class Consensus implements AutoCloseable {
         Membership membership = parts.membership();
         long localId = membership.localId();
         storage = storage(recovered, membership.view(), parts.backend());
+        tiers = new TieredStorage(storage, clock, log);
         applied.start(parts.backend().consistentIndex());
         RawNode node =
                 new RawNode(
-                        RaftConfig.of(localId, storage, surroundings.random())
+                        RaftConfig.of(localId, tiers, surroundings.random())
                                 .electionTicks(settings.electionTicks())
                                 .heartbeatTicks(1)
                                 .applied(applied.get())
@@ -250,7 +252,7 @@ public final class Consensus implements AutoCloseable {
         snapshots =
                 new SnapshotKeeper(
                         settings.snapshots(),
-                        storage,
+                        tiers,
                         wal,
                         apply,
                         snapshotOrder,
@@ -269,6 +271,11 @@ public final class Consensus implements AutoCloseable {
                         raft,
                         departure);
         listen(hooks);
+    }
+
+    /** Lets slow followers catch up from the log's files. */
+    public void catchUpFrom(TieredStorage.Files files) {
+        tiers.use(files);
     }
 
     /** Number of this member's proposals that wait for a result. Any thread. */

@@ -82,6 +82,7 @@ public final class SnapshotKeeper {
     }
 
     private final Settings settings;
+    private final TieredStorage tiers;
     private final MemoryStorage storage;
     private final WalWriter wal;
     private final ApplyLoop apply;
@@ -102,14 +103,15 @@ public final class SnapshotKeeper {
 
     SnapshotKeeper(
             Settings settings,
-            MemoryStorage storage,
+            TieredStorage tiers,
             WalWriter wal,
             ApplyLoop apply,
             SnapshotOrder order,
             Supplier<SortedMap<Long, ProgressStatus>> progress,
             Log log) {
         this.settings = settings;
-        this.storage = storage;
+        this.tiers = tiers;
+        this.storage = tiers.memory();
         this.wal = wal;
         this.apply = apply;
         this.order = order;
@@ -241,7 +243,7 @@ public final class SnapshotKeeper {
             ClusterView view = apply.viewAt(appliedIndex);
             // The snapshot's data is created when it is sent, from the state at that time.
             storage.createSnapshot(appliedIndex, view.confState(), null);
-            storage.compact(compactIndex);
+            tiers.compact(compactIndex);
         } catch (StorageException e) {
             throw new IllegalStateException("log in memory: " + e.getMessage(), e);
         }

@@ -122,6 +122,7 @@ final class ServerSimulation {
                 "--snapshot-count=" + options.snapshotCount(),
                 "--snapshot-catchup-entries=" + options.catchUpEntries(),
                 "--snapshot-catchup-bytes=" + options.catchUpBytes(),
+                "--catch-up-from-disk=" + options.catchesUpFromDisk(),
                 "--compaction-batch-limit=" + options.compactionBatch(),
                 "--wal-write-path=" + options.writePath());
     }

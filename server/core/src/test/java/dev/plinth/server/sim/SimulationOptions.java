@@ -34,6 +34,7 @@ import java.util.random.RandomGeneratorFactory;
  * @param longKeyBytes length of the prefix that two of the keys have in common; 0 if all are short
  * @param removesLeaders whether the operator removes one leader after the other, until a single
  *     voter is left. The last removal is the risky one, and is rare otherwise
+ * @param catchesUpFromDisk whether slow followers get entries from the log's files
  */
 record SimulationOptions(
         long seed,
@@ -62,7 +63,8 @@ record SimulationOptions(
         Faults faults,
         boolean renewsLikeEtcd,
         int longKeyBytes,
-        boolean removesLeaders) {
+        boolean removesLeaders,
+        boolean catchesUpFromDisk) {
     static final long MICRO = 1_000L;
     static final long MILLI = 1_000_000L;
     static final long SECOND = 1_000_000_000L;
@@ -123,7 +125,8 @@ record SimulationOptions(
                         !isCalm && random.nextInt(2) == 0),
                 random.nextBoolean(),
                 random.nextInt(6) == 0 ? 1 << (8 + random.nextInt(7)) : 0,
-                random.nextInt(8) == 0);
+                random.nextInt(8) == 0,
+                random.nextInt(3) == 0);
     }
 
     private static Limits limits(RandomGenerator random) {
