@@ -1,6 +1,10 @@
 package dev.plinth.lab.compare;
 
 import dev.plinth.tools.cluster.MemberProcess;
+import dev.plinth.walio.io.Disk;
+import dev.plinth.walio.io.DiskFile;
+import dev.plinth.walio.io.LinuxDisk;
+import dev.plinth.walio.io.OpenFlag;
 import io.grpc.netty.NettyChannelBuilder;
 import io.netty.handler.ssl.SslContext;
 import java.io.IOException;
@@ -9,6 +13,7 @@ import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
 import java.util.Locale;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -103,6 +108,27 @@ final class PeerProcess extends MemberProcess {
      */
     long restart() throws IOException, InterruptedException {
         stop();
+        return timedStart();
+    }
+
+    /**
+     * Removes the files of the stopped server from the page cache, as a restart of the machine
+     * does.
+     */
+    void dropCache() throws IOException {
+        Disk disk = new LinuxDisk();
+        try (Stream<Path> paths = Files.walk(dataDir())) {
+            for (Path path : paths.filter(Files::isRegularFile).toList()) {
+                try (DiskFile file = disk.open(path, 0, OpenFlag.READ)) {
+                    file.fdatasync(); // dirty pages would stay
+                    file.dropCache(0, file.size());
+                }
+            }
+        }
+    }
+
+    /** Starts the stopped server, and returns the nanoseconds until it is ready. */
+    long timedStart() throws IOException, InterruptedException {
         long start = System.nanoTime();
         startAgain();
         awaitReady(List.of(this));

@@ -11,6 +11,8 @@ import dev.plinth.tools.cli.Flag;
 import dev.plinth.tools.cli.ParsedFlags;
 import dev.plinth.tools.text.Console;
 import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
 import java.util.Locale;
@@ -27,6 +29,9 @@ final class ScaleCommand extends PeerMeasurement {
 
     /** More than any server needs for a key and its revision, with half-empty pages. */
     private static final long BYTES_PER_KEY = 512;
+
+    /** What a pair takes in the file besides its value. */
+    private static final long STORED_KEY_BYTES = 80;
 
     /** Room for the puts of the rounds. */
     private static final long SPARE_BYTES = 4L << 30;
@@ -57,6 +62,9 @@ final class ScaleCommand extends PeerMeasurement {
     private final Duration round;
     private final Duration warmUp;
     private final int restarts;
+    private final int kills;
+    private final boolean isCold;
+    private final boolean isHot;
 
     private ScaleCommand(Console console, ParsedFlags flags) throws CommandFailure {
         super(console);
@@ -72,6 +80,9 @@ final class ScaleCommand extends PeerMeasurement {
         round = Duration.ofNanos(flags.nanos("round"));
         warmUp = Duration.ofNanos(flags.nanos("warm-up-time"));
         restarts = flags.count("restarts", 0);
+        kills = flags.count("kills", 0);
+        isCold = flags.isOn("empty-cache");
+        isHot = flags.isOn("hot");
     }
 
     static Command command(Console console) {
@@ -99,13 +110,24 @@ final class ScaleCommand extends PeerMeasurement {
                         "warm-up-time",
                         "5s",
                         "Length of each server's warm-up for gets, and for puts"),
-                Flag.count("restarts", 1, "Number of timed restarts"));
+                Flag.count("restarts", 1, "Number of timed restarts"),
+                Flag.count(
+                        "kills",
+                        0,
+                        "Number of timed restarts after kill -9 at the end of a round of puts"),
+                Flag.bool(
+                        "empty-cache",
+                        "Remove a server's files from the page cache before it restarts"),
+                Flag.bool(
+                        "hot",
+                        "Use only --few-keys of the many keys, as a large database with a hot part does"));
         return runs(command, console, ScaleCommand::new);
     }
 
     @Override
     void run() throws IOException, InterruptedException {
         try (Contest.Running large = contest.start(1)) {
+            requireSpace(large);
             try (Contest.Running small = contest.start(1)) {
                 for (PeerCluster peer : large.peers()) {
                     load(small.peer(peer.name()), few);
@@ -115,17 +137,43 @@ final class ScaleCommand extends PeerMeasurement {
                 compare(Workload.GET, small, large);
                 compare(Workload.PUT, small, large);
             }
-            if (restarts > 0) {
-                print(
-                        String.format(
-                                Locale.ROOT,
-                                "restart with %,d keys, values of %d bytes, %d rounds",
-                                many.keySpace(),
-                                many.value().size(),
-                                restarts),
-                        Restart.FIGURES,
-                        inRounds("restart", restarts, large.peers(), this::restart));
-            }
+            timeStarts("restart", restarts, false, large);
+            timeStarts("restart after kill -9", kills, true, large);
+        }
+    }
+
+    /** Fails now rather than after a long load. */
+    private void requireSpace(Contest.Running running) throws IOException {
+        long keys = (long) many.keySpace() + few.keySpace();
+        // Pages are about four fifths full.
+        long needed =
+                running.peers().size() * keys * (many.value().size() + STORED_KEY_BYTES) * 5 / 4;
+        Path folder = running.peers().getFirst().members().getFirst().dataDir();
+        long free = Files.getFileStore(folder).getUsableSpace();
+        if (needed > free) {
+            throw new IOException(
+                    String.format(
+                            Locale.ROOT,
+                            "the keys need %,d MiB, but %s has only %,d MiB free",
+                            needed >> 20,
+                            folder,
+                            free >> 20));
+        }
+    }
+
+    private void timeStarts(String title, int count, boolean isKilled, Contest.Running running)
+            throws IOException, InterruptedException {
+        if (count > 0) {
+            print(
+                    String.format(
+                            Locale.ROOT,
+                            "%s with %,d keys, values of %d bytes, %d rounds",
+                            title,
+                            many.keySpace(),
+                            many.value().size(),
+                            count),
+                    Restart.FIGURES,
+                    inRounds(title, count, running.peers(), peer -> restart(peer, isKilled)));
         }
     }
 
@@ -163,7 +211,8 @@ final class ScaleCommand extends PeerMeasurement {
 
     private Rates rates(Workload workload, PeerCluster small, PeerCluster large, Duration each)
             throws IOException, InterruptedException {
-        return new Rates(rate(workload, small, few, each), rate(workload, large, many, each));
+        return new Rates(
+                rate(workload, small, few, each), rate(workload, large, isHot ? few : many, each));
     }
 
     private double rate(Workload workload, PeerCluster peer, Workload.Requests keys, Duration time)
@@ -180,9 +229,19 @@ final class ScaleCommand extends PeerMeasurement {
         }
     }
 
-    private Restart restart(PeerCluster peer) throws IOException, InterruptedException {
+    private Restart restart(PeerCluster peer, boolean isKilled)
+            throws IOException, InterruptedException {
         PeerProcess member = peer.members().getFirst();
-        long ready = member.restart();
+        if (isKilled) {
+            var _ = rate(Workload.PUT, peer, isHot ? few : many, warmUp);
+            member.kill();
+        } else {
+            member.stop();
+        }
+        if (isCold) {
+            member.dropCache();
+        }
+        long ready = member.timedStart();
         try (ClosedLoop loop = new ClosedLoop(member.endpoint(), 1)) {
             long read = loop.run(Workload.GET, many, 1, 1).elapsedNanos();
             return new Restart(ready / 1e9, (ready + read) / 1e9, Resident.of(member));

@@ -78,7 +78,7 @@ public class MemberProcess {
         return memberName;
     }
 
-    protected final Path dataDir() {
+    public final Path dataDir() {
         return dataDir;
     }
 
