@@ -32,6 +32,8 @@ import org.jspecify.annotations.Nullable;
  * entries that it sees. The last step also records in the same transaction that the compaction is
  * finished. After a crash in between, the database only says that it was accepted, and the next
  * start resumes it.
+ *
+ * <p>The same thread saves the index, because {@link SavedIndex} and a compaction must take turns.
  */
 public final class Compactor {
     private static final int LEAVES_PER_STEP = 8;
@@ -91,6 +93,10 @@ public final class Compactor {
     private final ByteView value = new ByteView();
     private long notBeforeNanos;
     private boolean isPausing;
+
+    /** Null while the store is being replaced or closed. */
+    private @Nullable SavedIndex saved;
+
     private final LongAdder deletedEntries = new LongAdder();
     private volatile Runnable wakeUp = () -> {};
 
@@ -147,14 +153,52 @@ public final class Compactor {
     }
 
     /**
-     * Forgets all jobs, because the store is being closed or replaced. Waits for a running step.
+     * Forgets all jobs and saves nothing any more. Call this before the store, its file or its
+     * leases are replaced. Waits for a running step.
      */
-    synchronized void clear() {
+    public synchronized void clear() {
         synchronized (jobs) {
             jobs.forEach(job -> job.done.cancel(false));
             jobs.clear();
         }
         isPausing = false;
+        if (saved != null) {
+            saved.close();
+            saved = null;
+        }
+    }
+
+    /** Call this when the store has a new state. */
+    synchronized void use(Restored restored) {
+        saved = restored.saved();
+        restored.published().backend().indexSupport().onGrowth(() -> wakeUp.run());
+        wakeUp.run();
+    }
+
+    /** Does one step of saving the index, if one is due. {@link #doWork} includes this. */
+    public synchronized boolean saveIndexStep() {
+        if (saved == null || isInIndex() || !saved.hasWork()) {
+            return false;
+        }
+        saved.step(store);
+        return true;
+    }
+
+    /** Saves the index if that shortens the next start. Call this after the last entry. */
+    public synchronized void saveIndexForStart() {
+        if (saved != null && !isInIndex() && saved.isWorthSavingAtStop()) {
+            boolean isDone = false;
+            while (!isDone) {
+                isDone = saved.step(store);
+            }
+        }
+    }
+
+    private boolean isInIndex() {
+        synchronized (jobs) {
+            Job job = jobs.peek();
+            return job != null && job.hasBegun && job.nextKey != null;
+        }
     }
 
     /**
@@ -174,6 +218,9 @@ public final class Compactor {
             newestRevision = jobs.isEmpty() ? -1 : jobs.getLast().revision;
         }
         held.endOverdue(newestRevision, nowNanos);
+        if (saveIndexStep()) {
+            return 1;
+        }
         if (job == null || (isPausing && nowNanos - notBeforeNanos < 0)) {
             return 0;
         }
@@ -218,6 +265,7 @@ public final class Compactor {
 
     private void startScan(Job job, Backend backend) {
         job.nextRevision = new byte[RevisionKey.PUT_BYTES];
+        Objects.requireNonNull(saved).compacted();
         // The data to delete must be in the page store, and so must the record that this compaction
         // was accepted.
         backend.flush();

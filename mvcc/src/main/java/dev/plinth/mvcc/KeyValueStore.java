@@ -69,15 +69,16 @@ public final class KeyValueStore implements PreviousPairs, AutoCloseable {
     }
 
     /**
-     * Opens the store. Reads the whole {@code key} bucket, rebuilds the index, attaches keys to
-     * their leases, counts usage for quotas, and resumes an interrupted compaction. The lessor must
-     * already be recovered from the same backend.
+     * Opens the store. Loads or rebuilds the index, attaches keys to their leases, counts usage for
+     * quotas, and resumes an interrupted compaction. The lessor must already be recovered from the
+     * same backend.
      *
      * @throws StoreCorruptedException if the database contains something that etcd never writes
      */
     public static KeyValueStore open(Backend backend, Lessor lessor, StoreOptions options) {
         Restored restored = Restored.from(backend, lessor, options.restoreBytesMax());
         KeyValueStore store = new KeyValueStore(restored, lessor, options);
+        store.compactor.use(restored);
         store.countNamespaces();
         store.resumeCompaction(restored);
         return store;
@@ -342,6 +343,7 @@ public final class KeyValueStore implements PreviousPairs, AutoCloseable {
         }
         closeReplaced();
         watchHub.restored(published.revision());
+        compactor.use(restored);
         resumeCompaction(restored);
     }
 

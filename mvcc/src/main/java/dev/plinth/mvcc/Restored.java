@@ -20,27 +20,39 @@ import java.util.Objects;
 import java.util.TreeMap;
 
 /**
- * The store's state as read from a database. A single pass over the key bucket builds the index.
+ * The store's state as read from a database. A single pass over the key bucket builds the index, or
+ * brings the saved one up to date.
  *
  * @param compactRevision revision of the last accepted compaction; -1 if there was none. History
  *     below it may be incomplete, whether or not the compaction finished
  * @param finishedCompactRevision revision of the last finished compaction; -1 if there was none
  */
-record Restored(Published published, long compactRevision, long finishedCompactRevision) {
+record Restored(
+        Published published, SavedIndex saved, long compactRevision, long finishedCompactRevision) {
+    /** How often a replay lets the index reuse the nodes that it has replaced. */
+    private static final int REVISIONS_PER_PUBLICATION = 1000;
+
+    private interface Revisions {
+        void add(KeyValueView pair, long main, int sub, boolean tombstone);
+    }
 
     static Restored from(Backend backend, Lessor lessor, int bytesMax) {
         long finished = compactionMark(backend, MetaKeys.finishedCompactRevision());
         long accepted =
                 Math.max(finished, compactionMark(backend, MetaKeys.scheduledCompactRevision()));
-        KeyIndex index = new KeyIndex(backend.epochs());
         Map<byte[], Long> leases = new TreeMap<>(Arrays::compareUnsigned);
+        SavedIndex saved = new SavedIndex(backend);
+        KeyIndex loaded = saved.load(leases);
+        KeyIndex index = loaded != null ? loaded : new KeyIndex(backend.epochs());
         long last;
-        try (ReadTransaction read = backend.flushedRead();
-                IndexLoader loader = new IndexLoader(index, bytesMax)) {
-            last = readRevisions(read, loader, leases);
-            loader.finish();
+        try {
+            last =
+                    loaded != null
+                            ? replay(backend, index, saved.revision(), leases)
+                            : build(backend, index, bytesMax, leases);
         } catch (RuntimeException e) {
             index.close();
+            saved.close();
             throw e;
         }
         leases.forEach((key, lease) -> lessor.attachRestored(lease, key));
@@ -48,9 +60,55 @@ record Restored(Published published, long compactRevision, long finishedCompactR
         // crash. The compaction's revision then makes sure that the store's revision does not go
         // backwards.
         long current = Math.max(Math.max(1, last), accepted);
+        return new Restored(
+                new Published(backend, index, publish(backend, index), current),
+                saved,
+                accepted,
+                finished);
+    }
+
+    private static int publish(Backend backend, KeyIndex index) {
         int root = index.publish();
         index.published(backend.epochs().advance());
-        return new Restored(new Published(backend, index, root, current), accepted, finished);
+        return root;
+    }
+
+    private static long build(
+            Backend backend, KeyIndex index, int bytesMax, Map<byte[], Long> leases) {
+        try (ReadTransaction read = backend.flushedRead();
+                IndexLoader loader = new IndexLoader(index, bytesMax)) {
+            Revisions collector =
+                    (pair, main, sub, tombstone) ->
+                            loader.add(
+                                    pair.segment(),
+                                    pair.keyOffset(),
+                                    pair.keyLength(),
+                                    main,
+                                    sub,
+                                    tombstone,
+                                    pair.create(),
+                                    pair.version());
+            long last = readRevisions(backend, read, 0, collector, leases);
+            loader.finish();
+            return last;
+        }
+    }
+
+    private static long replay(
+            Backend backend, KeyIndex index, long savedRevision, Map<byte[], Long> leases) {
+        long[] count = {0};
+        Revisions replayer =
+                (pair, main, sub, tombstone) -> {
+                    // Also before the first one, so that the next save can tell changed nodes from
+                    // loaded ones.
+                    if (count[0]++ % REVISIONS_PER_PUBLICATION == 0) {
+                        publish(backend, index);
+                    }
+                    index.replay(pair.key(), main, sub, tombstone, pair.create(), pair.version());
+                };
+        try (ReadTransaction read = backend.flushedRead()) {
+            return readRevisions(backend, read, savedRevision, replayer, leases);
+        }
     }
 
     private static long compactionMark(Backend backend, byte[] name) {
@@ -58,16 +116,24 @@ record Restored(Published published, long compactRevision, long finishedCompactR
         return value == null ? -1 : RevisionKey.mainOf(value);
     }
 
-    /** Returns the main revision of the last entry; 0 if there is none. */
+    /**
+     * Reads the entries after a revision, or all for 0. Returns the revision that it has reached.
+     */
     private static long readRevisions(
-            ReadTransaction read, IndexLoader loader, Map<byte[], Long> leases) {
+            Backend backend,
+            ReadTransaction read,
+            long after,
+            Revisions receiver,
+            Map<byte[], Long> leases) {
         Bucket bucket = Objects.requireNonNull(read.bucket(SchemaBucket.KEY.nameBytes()));
         Cursor cursor = bucket.cursor();
         ByteView key = new ByteView();
         ByteView value = new ByteView();
         KeyValueView pair = new KeyValueView();
-        long last = 0;
-        for (boolean more = cursor.first(); more; more = cursor.next()) {
+        long last = after;
+        boolean more =
+                after == 0 ? cursor.first() : cursor.seek(RevisionKey.encode(after + 1, 0, false));
+        for (; more; more = cursor.next()) {
             cursor.key(key);
             cursor.value(value);
             RevisionKey.check(key.segment(), key.offset(), key.length());
@@ -86,15 +152,8 @@ record Restored(Published published, long compactRevision, long finishedCompactR
                                 last,
                                 sub));
             }
-            loader.add(
-                    pair.segment(),
-                    pair.keyOffset(),
-                    pair.keyLength(),
-                    last,
-                    sub,
-                    tombstone,
-                    pair.create(),
-                    pair.version());
+            receiver.add(pair, last, sub, tombstone);
+            backend.indexSupport().count(1, value.length());
             if (tombstone || pair.lease() == 0) {
                 if (!leases.isEmpty()) {
                     leases.remove(pair.key());

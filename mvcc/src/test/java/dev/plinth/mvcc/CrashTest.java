@@ -56,8 +56,8 @@ class CrashTest {
         private long nowNanos;
 
         Member(Disk disk) {
-            Database database = Database.open(disk, FILE, databaseOptions());
-            backend = Backend.open(database, BackendOptions.DEFAULT);
+            Database database = Database.openWithChecksums(disk, FILE, databaseOptions());
+            backend = Backend.open(database, TestMember.checkpointsAfter(8 << 10));
             backend.onCheckpoint(index -> announced = index);
             Lessor lessor = Lessor.recover(backend, LessorOptions.DEFAULT);
             store = KeyValueStore.open(backend, lessor, StoreOptions.DEFAULT);
@@ -107,7 +107,11 @@ class CrashTest {
                 case 0 -> backend.flush();
                 case 1 -> backend.forceCommit();
                 case 2 -> assertThat(backend.defragment()).isTrue();
-                case 3 -> store.compactor().doWork(Long.MAX_VALUE / 2);
+                case 3, 7, 8 -> {
+                    for (int steps = random.nextInt(4); steps >= 0; steps--) {
+                        store.compactor().doWork(nowNanos);
+                    }
+                }
                 case 4, 5 -> backend.committer().doFlushes(nowNanos);
                 // There may be applied entries that are not flushed yet.
                 case 6 -> backend.committer().doCheckpoints(nowNanos);
@@ -173,7 +177,7 @@ class CrashTest {
                     .as("power lost at call %d of a rewrite", call)
                     .isEqualTo(after.getLast());
             member.close();
-            assertThat(found.list(DIRECTORY)).containsExactly("db");
+            assertThat(found.list(DIRECTORY)).contains("db").doesNotContain("db.tmp");
         }
     }
 

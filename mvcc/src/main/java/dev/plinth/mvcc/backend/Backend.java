@@ -63,6 +63,7 @@ public final class Backend implements AutoCloseable {
     private final Database database;
     private final OnlineDefragmentation defragmentation;
     private final Generations generations;
+    private final IndexSupport indexSupport;
     private volatile long consistentIndex;
     private volatile long consistentTerm;
 
@@ -92,6 +93,7 @@ public final class Backend implements AutoCloseable {
                 new OnlineDefragmentation(
                         this, new OnlineShrink(database, OnlineDefragmentation.CUT_BYTES_MAX));
         this.committer = new Committer(this, options);
+        this.indexSupport = new IndexSupport(this, database, options);
     }
 
     /**
@@ -355,6 +357,11 @@ public final class Backend implements AutoCloseable {
     /** The write buffer of bucket {@code key}. For the store. */
     public RevisionBuffer revisions() {
         return revisions;
+    }
+
+    /** For the store. */
+    public IndexSupport indexSupport() {
+        return indexSupport;
     }
 
     /** Tracks the readers of this backend and its index. For the store. */

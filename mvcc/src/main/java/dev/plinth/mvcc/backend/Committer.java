@@ -18,10 +18,14 @@ public final class Committer {
     /** Other threads flush too, and wake nobody for the checkpoint that follows. */
     private static final long PAUSE_NANOS_MAX = 500_000_000;
 
+    /** The kernel hardly evicts a page within a second of its last use. */
+    private static final long RECHECK_NANOS = 1_000_000_000;
+
     private final Backend backend;
     private final BackendOptions options;
     private long firstPendingNanos;
     private boolean isPending;
+    private long checkPeriod;
     private final AtomicLong flushedBytes = new AtomicLong();
     private long lastCheckpointNanos;
     private boolean hasCheckpointTime;
@@ -81,6 +85,10 @@ public final class Committer {
 
     /** Does a flush if one is due. Returns the number of flushed operations. */
     public int doFlushes(long nowNanos) {
+        if (nowNanos / RECHECK_NANOS != checkPeriod) {
+            checkPeriod = nowNanos / RECHECK_NANOS;
+            backend.flusher().expireChecks();
+        }
         int operations = backend.pendingOperations();
         if (operations == 0) {
             return 0;

@@ -1,5 +1,6 @@
 package dev.plinth.mvcc.backend;
 
+import dev.plinth.mvcc.buffer.RevisionSegment;
 import dev.plinth.pagestore.Database;
 import dev.plinth.pagestore.ReadTransaction;
 import dev.plinth.pagestore.WriteTransaction;
@@ -86,6 +87,9 @@ final class Flusher {
         buckets.flushed();
         backend.revisions().drop(batch.segments.length);
         unfinished = null;
+        for (RevisionSegment segment : batch.segments) {
+            backend.indexSupport().count(segment.entriesUpTo(Long.MAX_VALUE - 1), segment.bytes());
+        }
         // Never 0, which would mean that nothing was flushed.
         return Math.max(batch.operations, 1);
     }
@@ -117,6 +121,13 @@ final class Flusher {
             return done;
         } finally {
             flushLock.unlock();
+        }
+    }
+
+    /** See {@link Database#expireChecks}. Any thread. */
+    void expireChecks() {
+        if (database.savesChecksums()) {
+            database.expireChecks();
         }
     }
 

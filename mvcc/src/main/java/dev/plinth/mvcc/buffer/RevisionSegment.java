@@ -126,7 +126,7 @@ public final class RevisionSegment {
         return entry - entryOfMain[index] + (index == 0 ? firstSub : 0);
     }
 
-    int bytes() {
+    public int bytes() {
         return offsets[entries];
     }
 }

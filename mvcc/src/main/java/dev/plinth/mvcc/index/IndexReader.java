@@ -43,6 +43,12 @@ public final class IndexReader {
         return seekKey(root, key) && aliveAt(atRevision, out);
     }
 
+    /** Whether the key's newest revision is this one or a later one. */
+    boolean reaches(int root, byte[] key, long main, int sub) {
+        return seekKey(root, key)
+                && (cursor.main > main || (cursor.main == main && cursor.sub >= sub));
+    }
+
     /** Whether the index contains the key, live or deleted. */
     boolean isKnown(int root, byte[] key) {
         return seekKey(root, key);

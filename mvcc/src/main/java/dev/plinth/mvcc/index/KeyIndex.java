@@ -81,6 +81,16 @@ public final class KeyIndex implements AutoCloseable {
         return new IndexReader(memory);
     }
 
+    /** Creates a writer for one piece of a published root. Any thread. */
+    public PieceWriter newPieceWriter(int publishedRoot) {
+        return new PieceWriter(memory, publishedRoot);
+    }
+
+    /** Creates a loader for this index, which must be empty. */
+    public PieceLoader newPieceLoader() {
+        return new PieceLoader(this, nodes);
+    }
+
     /** The writer's root, including unpublished changes. */
     public int root() {
         return root;
@@ -122,6 +132,14 @@ public final class KeyIndex implements AutoCloseable {
         change.create = create;
         change.version = version;
         apply(key, main, sub, tombstone);
+    }
+
+    /** Like {@link #restore}, but ignores a revision that the index has already. */
+    public void replay(
+            byte[] key, long main, int sub, boolean tombstone, long create, long version) {
+        if (!reader.reaches(root, key, main, sub)) {
+            restore(key, main, sub, tombstone, create, version);
+        }
     }
 
     /**

@@ -326,6 +326,16 @@ public final class Lessor {
         }
     }
 
+    /** Whether any key is attached to a lease. */
+    public boolean hasKeys() {
+        lock.lock();
+        try {
+            return !leaseOfKey.isEmpty();
+        } finally {
+            lock.unlock();
+        }
+    }
+
     /** The lease that a key is attached to; 0 if there is none. */
     public long leaseOf(byte[] key) {
         lock.lock();

@@ -154,7 +154,7 @@ public final class SnapshotDirectory {
         for (String name : disk.list(directory)) {
             if (name.endsWith(SNAP)) {
                 names.add(name);
-            } else if (!name.equals("db")) {
+            } else if (!name.matches("db(\\.(sums|index)\\.[01])?")) {
                 LOG.log(
                         System.Logger.Level.WARNING,
                         "found unexpected non-snap file; skipping: path={0}",

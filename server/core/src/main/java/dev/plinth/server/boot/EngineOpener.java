@@ -28,6 +28,8 @@ import dev.plinth.server.storage.ForcedCluster;
 import dev.plinth.server.storage.FoundLog;
 import dev.plinth.server.storage.LogChecks;
 import dev.plinth.server.storage.LostLog;
+import dev.plinth.server.storage.MarkFile;
+import dev.plinth.server.storage.PageDamage;
 import dev.plinth.server.storage.ReceivedSnapshots;
 import dev.plinth.server.storage.V2Check;
 import dev.plinth.server.storage.WalFiles;
@@ -81,7 +83,9 @@ final class EngineOpener {
     Engine open(DataDir dir, @Nullable ClusterPlan plan, RunningParts parts) throws StartException {
         boolean isRestart = plan == null;
         boolean hadDatabase = dir.hasDatabase();
-        BackendOpener opener = new BackendOpener(config, options, disk, clock, log);
+        PageDamage damage =
+                new PageDamage(config.repairsItself() ? MarkFile.ofDamage(disk, dir) : null, log);
+        BackendOpener opener = new BackendOpener(config, options, disk, clock, damage, log);
         BackendSlot slot = new BackendSlot(openBackend(opener, dir));
         parts.onClose("database", slot);
         if (isRestart) {

@@ -93,6 +93,7 @@ final class Loops {
         parts.onClose(
                 "last checkpoint",
                 () -> {
+                    engine.store().compactor().saveIndexForStart();
                     // The checkpoint may cause a snapshot, which must be noted in the log. The log
                     // writer's thread has ended, so this one can do that.
                     engine.backend().get().forceCommit();

@@ -69,6 +69,7 @@ final class ScrubSetup {
                         new ScrubMetrics(metrics),
                         new FoundDamage(local, isReached, mark, startAgain, log),
                         log);
+        scrub.follow(engine.opener().damage());
         parts.onClose("scrub's files", scrub);
         loops.startOne("scrub", scrub);
     }

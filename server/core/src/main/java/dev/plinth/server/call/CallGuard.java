@@ -1,5 +1,6 @@
 package dev.plinth.server.call;
 
+import dev.plinth.pagestore.error.DatabaseException;
 import dev.plinth.server.error.EtcdError;
 import dev.plinth.server.member.LocalMember;
 import dev.plinth.server.member.RefusedException;
@@ -108,6 +109,10 @@ public final class CallGuard {
 
     /** Logs an internal error of a call, and returns the status for its client. */
     public static Status unexpected(ServerCall<?, ?> call, Throwable fault) {
+        if (fault instanceof DatabaseException.Corrupted) {
+            // The log has a line for the page already, however many calls fail.
+            return Status.DATA_LOSS.withDescription(fault.getMessage());
+        }
         String method = call.getMethodDescriptor().getFullMethodName();
         LOG.log(Level.ERROR, "request failed: " + method, fault);
         return Status.UNKNOWN.withDescription(String.valueOf(fault.getMessage()));

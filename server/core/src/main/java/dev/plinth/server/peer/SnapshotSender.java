@@ -1,5 +1,6 @@
 package dev.plinth.server.peer;
 
+import dev.plinth.pagestore.error.DatabaseException;
 import dev.plinth.raft.Message;
 import dev.plinth.server.cluster.MemberIds;
 import dev.plinth.server.member.SnapshotSource.PinnedSnapshot;
@@ -99,7 +100,7 @@ final class SnapshotSender {
                     "took-ms",
                     (surroundings.nanoClock().getAsLong() - start) / 1_000_000);
             return true;
-        } catch (IOException e) {
+        } catch (IOException | DatabaseException.Corrupted e) {
             metrics.sendFailed();
             status.deactivate("post snapshot", String.valueOf(e.getMessage()));
             surroundings.receiver().unreachable(memberId);

@@ -7,6 +7,7 @@ import dev.plinth.server.agent.Agent;
 import dev.plinth.server.config.GoDuration;
 import dev.plinth.server.observe.Log;
 import dev.plinth.server.storage.DamageException;
+import dev.plinth.server.storage.PageDamage;
 import dev.plinth.walio.LogScrub;
 import dev.plinth.walio.WriteAheadLog;
 import dev.plinth.walio.io.Clock;
@@ -38,6 +39,7 @@ public final class Scrub implements Agent, AutoCloseable {
     private final FoundDamage found;
     private final Log messages;
 
+    private Supplier<@Nullable String> readersNews = () -> null;
     private @Nullable PageScrub pages;
     private @Nullable Backend scrubbed;
     private boolean isRunning;
@@ -86,6 +88,11 @@ public final class Scrub implements Agent, AutoCloseable {
         this.dueNanos = clock.monotonicNanos() + schedule.firstNanos();
     }
 
+    /** Also acts on damage that other readers find. Call this before the thread starts. */
+    public void follow(PageDamage damage) {
+        readersNews = damage::takeNews;
+    }
+
     @Override
     public String name() {
         return "scrub";
@@ -93,6 +100,10 @@ public final class Scrub implements Agent, AutoCloseable {
 
     @Override
     public int doWork() {
+        String news = readersNews.get();
+        if (news != null) {
+            report(news);
+        }
         found.turn();
         long now = clock.monotonicNanos();
         if (now - dueNanos < 0) {
@@ -176,11 +187,16 @@ public final class Scrub implements Agent, AutoCloseable {
         end();
         dueNanos = clock.monotonicNanos() + schedule.intervalNanos();
         if (isDamage(failure)) {
-            metrics.damage();
-            found.found(String.valueOf(failure.getMessage()));
+            var _ = readersNews.get(); // the scrub is a reader too
+            report(String.valueOf(failure.getMessage()));
         } else {
             messages.warn("scrub ended early", "error", String.valueOf(failure.getMessage()));
         }
+    }
+
+    private void report(String damage) {
+        metrics.damage();
+        found.found(damage);
     }
 
     private static boolean isDamage(Exception failure) {

@@ -20,10 +20,17 @@ public final class BackendOpener {
     private final EngineOptions options;
     private final Disk disk;
     private final Clock clock;
+    private final PageDamage damage;
     private final Log log;
 
     public BackendOpener(
-            ServerConfig config, EngineOptions options, Disk disk, Clock clock, Log log) {
+            ServerConfig config,
+            EngineOptions options,
+            Disk disk,
+            Clock clock,
+            PageDamage damage,
+            Log log) {
+        this.damage = damage;
         this.config = config;
         this.options = options;
         this.disk = disk;
@@ -39,7 +46,7 @@ public final class BackendOpener {
     public Backend open(Path file) {
         long start = clock.monotonicNanos();
         Database database =
-                Database.open(
+                Database.openWithChecksums(
                         disk,
                         file,
                         options.database()
@@ -49,6 +56,7 @@ public final class BackendOpener {
                                                 .withNotice(
                                                         LOCK_NOTICE_NANOS,
                                                         () -> tellLocked(file))));
+        database.onDamage(damage::found);
         Backend backend;
         try {
             backend = Backend.open(database, backendOptions());
@@ -68,6 +76,11 @@ public final class BackendOpener {
                 "took",
                 GoDuration.format(clock.monotonicNanos() - start));
         return backend;
+    }
+
+    /** Knows the damaged pages of all files that this has opened. */
+    public PageDamage damage() {
+        return damage;
     }
 
     private BackendOptions backendOptions() {

@@ -59,6 +59,7 @@ public final class StateReplacement implements SnapshotInstaller {
     public Backend install(Snapshot snapshot) {
         log.info("applying snapshot", "incoming-leader-snapshot-index", snapshot.index());
         Backend old = slot.get();
+        readers.store().compactor().clear();
         // Its last checkpoints no longer say which log entries the member needs.
         old.onCheckpoint(_ -> {});
         try {

@@ -80,6 +80,9 @@ public final class CompactionTimer implements Agent {
     /** Runs a step if one is due. */
     @Override
     public int doWork() {
+        if (store.compactor().saveIndexStep()) {
+            return 1;
+        }
         long nowNanos = clock.monotonicNanos();
         boolean isIndexNext = store.compactor().isIndexNext();
         int done = store.compactor().doWork(nowNanos);

@@ -6,6 +6,7 @@ import dev.plinth.mvcc.backend.Backend;
 import dev.plinth.mvcc.backend.SchemaBucket;
 import dev.plinth.server.storage.BackendOpener;
 import dev.plinth.server.storage.EngineOptions;
+import dev.plinth.server.storage.PageDamage;
 import dev.plinth.server.testing.CapturedLog;
 import dev.plinth.walio.io.LinuxDisk;
 import dev.plinth.walio.io.SystemClock;
@@ -31,6 +32,7 @@ class DatabaseFlagsTest {
                         EngineOptions.SERVER,
                         new LinuxDisk(),
                         new SystemClock(),
+                        new PageDamage(null, log.log()),
                         log.log())
                 .open(dir.resolve("db"));
     }

@@ -496,6 +496,7 @@ public final class WholeMember {
     public void stop() {
         consensus.close();
         raft.stop();
+        store().compactor().saveIndexForStart();
         backend().forceCommit();
         var _ = agent(Loop.WAL).doWork();
         parts.close();

@@ -152,6 +152,14 @@ enum PlantedBug {
     BACKLOG_UNBOUNDED(
             in("dev.plinth.server.consensus.Backlog", "appended", atStart(CodeBuilder::return_))),
 
+    /** A compaction deletes revisions that a start needs to bring the saved index up to date. */
+    COMPACTION_OVERTAKES_SAVED_INDEX(
+            in("dev.plinth.mvcc.Compactor", "startScan", withoutCallOf("compacted"))),
+
+    /** A save of the index keeps pieces that have changed. */
+    SAVED_INDEX_KEEPS_OLD_PIECES(
+            in("dev.plinth.mvcc.index.PieceWriter", "isUnchanged", returningTrue())),
+
     /** A removed leader disconnects and exits before the others know of the removal. */
     REMOVED_LEADER_LEAVES_AT_ONCE(
             in(

@@ -55,6 +55,7 @@ final class StateReplacementTest {
                             BackendOptions.DEFAULT),
                     disk,
                     clock,
+                    new PageDamage(null, log.log()),
                     log.log());
 
     private static void applyEntry(Backend backend, long index) {

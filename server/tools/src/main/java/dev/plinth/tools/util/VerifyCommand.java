@@ -1,7 +1,11 @@
 package dev.plinth.tools.util;
 
 import dev.plinth.mvcc.backend.Backend;
+import dev.plinth.mvcc.backend.DamagedKeys;
 import dev.plinth.mvcc.error.StoreCorruptedException;
+import dev.plinth.pagestore.Database;
+import dev.plinth.pagestore.ReadTransaction;
+import dev.plinth.pagestore.check.CheckOptions;
 import dev.plinth.pagestore.error.DatabaseException;
 import dev.plinth.tools.cli.Command;
 import dev.plinth.tools.cli.Flag;
@@ -12,7 +16,9 @@ import dev.plinth.walio.Replay;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.LinkedHashSet;
 import java.util.Locale;
+import java.util.Set;
 
 /**
  * {@code verify}: checks that a member's log and database are consistent with each other. etcd runs
@@ -28,7 +34,7 @@ final class VerifyCommand {
     Command command() {
         return new Command(
                         "verify",
-                        "Checks that the log and the database of a stopped member are consistent")
+                        "Checks that the log and the database of a stopped member are consistent, and the checksums of all pages")
                 .flags(
                         Flag.text("data-dir", "", "Required. The member's data directory.")
                                 .required(),
@@ -63,6 +69,7 @@ final class VerifyCommand {
         LogState state = log.state().orElse(null);
         long commit = state == null ? 0 : state.commit();
         long logTerm = state == null ? 0 : state.term();
+        requireIntactPages(database, flags);
         try (Backend backend = context.openBackend(database, flags)) {
             long index = backend.consistentIndex();
             long term = backend.consistentTerm();
@@ -82,6 +89,23 @@ final class VerifyCommand {
             require(index >= snapshot, "ConsistentIndex", index, ">=", "snapshot.index", snapshot);
         } catch (DatabaseException | StoreCorruptedException e) {
             throw ToolFailure.error(String.valueOf(e.getMessage()));
+        }
+    }
+
+    private void requireIntactPages(Path file, ParsedFlags flags) throws ToolFailure {
+        Set<String> lines = new LinkedHashSet<>();
+        try (Database database = context.openReadOnly(file, flags);
+                ReadTransaction read = database.beginRead()) {
+            database.onDamage(page ->
+                    lines.add(
+                            page.error().getMessage()
+                                    + "; affected keys: "
+                                    + DamagedKeys.of(page)));
+            // Damage that no checksum shows is reported when the file is opened for writing.
+            read.check(CheckOptions.wholeFile(), _ -> {});
+        }
+        if (!lines.isEmpty()) {
+            throw ToolFailure.error(String.join("\n", lines));
         }
     }
 

@@ -1,0 +1,284 @@
+package dev.plinth.mvcc;
+
+import dev.plinth.mvcc.backend.Backend;
+import dev.plinth.mvcc.backend.IndexSupport;
+import dev.plinth.mvcc.index.KeyIndex;
+import dev.plinth.mvcc.index.PieceLoader;
+import dev.plinth.mvcc.index.PieceWriter;
+import dev.plinth.mvcc.lease.Lessor;
+import dev.plinth.walio.io.SideFile;
+import java.io.IOException;
+import java.io.UncheckedIOException;
+import java.util.ArrayList;
+import java.util.Arrays;
+import java.util.List;
+import java.util.Map;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Keeps the key index and the leases' keys in {@code db.index.N}, so that a start only reads the
+ * revisions since the last save. One thread at a time.
+ *
+ * <p>A save goes through the keys in steps, and appends the pieces that have changed. Each step
+ * reads the newest index like any reader, so writes never wait for it. The pieces are therefore of
+ * different ages. Three rules make them fit the database:
+ *
+ * <ul>
+ *   <li>A start replays all revisions since the save began, and skips those that a piece has.
+ *   <li>The database gets the save's mark after all revisions that any piece has.
+ *   <li>A compaction changes the index only between two saves, and deletes revisions only after the
+ *       second. So a start finds all that it must replay.
+ * </ul>
+ */
+final class SavedIndex implements AutoCloseable {
+    private static final System.Logger LOG = System.getLogger("dev.plinth.mvcc");
+    private static final byte[] LOWEST = {};
+
+    /** With the usual unit of 64 MiB, a piece has 128 KiB. */
+    private static final int PIECES_PER_UNIT = 512;
+
+    /** A start replays at most about this many units, or as much as the index has. */
+    private static final int UNITS_MAX = 4;
+
+    private final Backend backend;
+    private final IndexSupport support;
+    private final SideFile file;
+    private final int pieceBytes;
+    private SavedPieces saved = SavedPieces.NONE;
+
+    /** {@link IndexSupport#replayCost} when the last save began. */
+    private long savedCost;
+
+    private boolean isOutdated;
+    private @Nullable Save running;
+
+    SavedIndex(Backend backend) {
+        this.backend = backend;
+        this.support = backend.indexSupport();
+        this.file = support.file(PieceWriter.FORMAT);
+        this.pieceBytes = Math.clamp(support.unitBytes() / PIECES_PER_UNIT, 1, 1 << 20);
+    }
+
+    /**
+     * Reads the saved index and its leases. Returns null if the database has none that is intact.
+     */
+    @Nullable KeyIndex load(Map<byte[], Long> leases) {
+        if (!support.isAvailable()) {
+            return null;
+        }
+        KeyIndex index = null;
+        try {
+            if (support.mark() == SideFile.NO_MARK) {
+                file.removeUnused();
+                return null;
+            }
+            long[] positions = file.open(support.mark(), true);
+            index = new KeyIndex(backend.epochs());
+            PieceLoader loader = index.newPieceLoader();
+            SavedPieces found =
+                    SavedPieces.decode(file.read(positions[positions.length - 1]), loader.stamp());
+            for (SavedPieces.Piece piece : found.pieces()) {
+                if (piece.bytes() > 0) {
+                    loader.add(file.read(piece.position()), leases);
+                }
+            }
+            loader.finish();
+            saved = found;
+            return index;
+        } catch (IOException | RuntimeException e) {
+            LOG.log(
+                    System.Logger.Level.WARNING,
+                    "cannot use the saved index; reading all keys: error={0}",
+                    e.getMessage());
+            if (index != null) {
+                index.close();
+            }
+            leases.clear();
+            close();
+            return null;
+        }
+    }
+
+    /** The last revision that all of the saved index has. */
+    long revision() {
+        return saved.revision();
+    }
+
+    /** Call this when a compaction has gone through the index. */
+    void compacted() {
+        isOutdated = support.mark() != SideFile.NO_MARK;
+    }
+
+    /**
+     * Whether a save is running or due. A large index is saved less often, because that costs more.
+     */
+    boolean hasWork() {
+        long unit = support.unitBytes();
+        long savedBytes = saved.bytes();
+        long dueCost = Math.max(savedBytes, Math.clamp(2 * savedBytes, unit, UNITS_MAX * unit));
+        return running != null
+                || isOutdated
+                || (support.isAvailable() && support.replayCost() - savedCost >= dueCost);
+    }
+
+    /** Whether a last save would make the next start noticeably shorter. */
+    boolean isWorthSavingAtStop() {
+        return hasWork()
+                || (file.isOpen() && support.replayCost() - savedCost >= support.unitBytes() / 2);
+    }
+
+    /**
+     * Begins or continues a save. Returns whether it has ended.
+     *
+     * @throws UncheckedIOException if the disk has failed; the member must stop
+     */
+    boolean step(KeyValueStore store) {
+        try {
+            try {
+                if (running == null) {
+                    savedCost = support.replayCost();
+                    isOutdated = false;
+                    running = new Save(store.currentRevision());
+                }
+                running.step(store);
+            } catch (IOException e) {
+                if (!SideFile.isOutOfSpace(e) && !(e instanceof TooLongException)) {
+                    throw e;
+                }
+                giveUp(e);
+            }
+        } catch (IOException e) {
+            throw new UncheckedIOException("cannot save the index: " + e.getMessage(), e);
+        }
+        return running == null;
+    }
+
+    private void giveUp(IOException cause) throws IOException {
+        LOG.log(
+                System.Logger.Level.WARNING,
+                "cannot save the index; a start will read all keys: error={0}",
+                cause.getMessage());
+        running = null;
+        saved = SavedPieces.NONE;
+        file.close();
+        file.removeUnused();
+        support.setMark(SideFile.NO_MARK);
+    }
+
+    private static final class TooLongException extends IOException {
+        TooLongException() {
+            super("some keys have too many revisions; compact the history");
+        }
+    }
+
+    private long append(byte[] record, int length) throws IOException {
+        if (length > SideFile.RECORD_BYTES_MAX) {
+            throw new TooLongException();
+        }
+        return length == 0 ? 0 : file.append(record, length);
+    }
+
+    /** One pass through all keys. */
+    private final class Save {
+        private final long revision;
+        private final List<SavedPieces.Piece> old;
+        private final List<SavedPieces.Piece> done = new ArrayList<>();
+
+        /** Where to continue; null at the end. */
+        private byte @Nullable [] next = LOWEST;
+
+        /** The old piece that contains {@link #next}. */
+        private int at;
+
+        Save(long revision) throws IOException {
+            this.revision = revision;
+            boolean isAppending =
+                    saved.hasAllRanges()
+                            && file.sizeBytes() < 2 * saved.bytes() + support.unitBytes() / 8;
+            old = isAppending ? saved.pieces() : List.of();
+            if (!isAppending) {
+                file.startOver();
+            }
+        }
+
+        void step(KeyValueStore store) throws IOException {
+            byte[] low = next;
+            if (low == null) {
+                finish();
+                return;
+            }
+            PieceWriter writer;
+            long stamp;
+            int ticket = backend.epochs().pin();
+            try {
+                Published pinned = store.published();
+                writer = pinned.index().newPieceWriter(pinned.root());
+                stamp = writer.stamp();
+                if (isUnchanged(at, writer) && Arrays.equals(low, old.get(at).low())) {
+                    done.add(old.get(at));
+                    next = lowOf(++at);
+                    return;
+                }
+                // A changed neighbour joins in. Otherwise each piece that grows would leave a
+                // splinter.
+                byte[] high = lowOf(isUnchanged(at + 1, writer) ? at + 1 : at + 2);
+                Lessor lessor = store.lessor();
+                byte[] rest =
+                        writer.write(
+                                low,
+                                high,
+                                pieceBytes,
+                                SideFile.RECORD_BYTES_MAX,
+                                lessor.hasKeys() ? lessor::leaseOf : null);
+                next = rest == null ? high : rest;
+            } finally {
+                backend.epochs().unpin(ticket);
+            }
+            long position = append(writer.array(), writer.length());
+            done.add(
+                    new SavedPieces.Piece(
+                            low.length > SavedPieces.KEY_BYTES_MAX ? LOWEST : low,
+                            position,
+                            writer.length(),
+                            writer.keys(),
+                            stamp));
+            while (next != null
+                    && at + 1 < old.size()
+                    && Arrays.compareUnsigned(old.get(at + 1).low(), next) <= 0) {
+                at++;
+            }
+        }
+
+        private boolean isUnchanged(int i, PieceWriter writer) {
+            return i < old.size()
+                    && writer.isUnchanged(
+                            old.get(i).low(), lowOf(i + 1), old.get(i).stamp(), old.get(i).keys());
+        }
+
+        private byte @Nullable [] lowOf(int i) {
+            return i < old.size() ? old.get(i).low() : null;
+        }
+
+        private void finish() throws IOException {
+            saved = new SavedPieces(revision, done);
+            byte[] list = saved.encode();
+            append(list, list.length);
+            support.setMark(file.seal());
+            if (old.isEmpty()) {
+                // The durable state refers to the other file until then.
+                backend.forceCommit();
+                file.removeUnused();
+            }
+            running = null;
+        }
+    }
+
+    @Override
+    public void close() {
+        try {
+            file.close();
+        } catch (IOException e) {
+            throw new UncheckedIOException(e);
+        }
+    }
+}

@@ -1,0 +1,71 @@
+package dev.plinth.mvcc;
+
+import java.nio.ByteBuffer;
+import java.nio.ByteOrder;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Objects;
+
+/**
+ * The list of the pieces that make up a saved index. It is the last record of each save.
+ *
+ * <pre>
+ *   u64 revision, then for each piece: u64 position, u32 bytes, u32 keys, u32 length of its lowest key, that key
+ * </pre>
+ *
+ * @param revision each piece has all changes up to this one, and may have later ones
+ */
+record SavedPieces(long revision, List<Piece> pieces, long bytes) {
+    static final SavedPieces NONE = new SavedPieces(0, List.of());
+
+    /** Lowest keys stay on the heap, so longer ones are left out. */
+    static final int KEY_BYTES_MAX = 512;
+
+    private static final int FIXED_BYTES = Long.BYTES + 3 * Integer.BYTES;
+
+    /**
+     * A range of keys, which ends where the next one begins.
+     *
+     * @param low its lowest key; empty for the first piece, and if it is too long
+     * @param bytes size of its record; 0 if it has no keys, and so no record
+     * @param stamp the index's stamp when it was written or loaded
+     */
+    record Piece(byte[] low, long position, int bytes, int keys, long stamp) {}
+
+    SavedPieces(long revision, List<Piece> pieces) {
+        this(revision, pieces, pieces.stream().mapToLong(Piece::bytes).sum());
+    }
+
+    /** Whether the next save can tell which pieces have changed. */
+    boolean hasAllRanges() {
+        return !pieces.isEmpty() && pieces.stream().skip(1).allMatch(piece -> piece.low.length > 0);
+    }
+
+    byte[] encode() {
+        int size = pieces.stream().mapToInt(piece -> FIXED_BYTES + piece.low.length).sum();
+        ByteBuffer out =
+                ByteBuffer.allocate(Long.BYTES + size)
+                        .order(ByteOrder.LITTLE_ENDIAN)
+                        .putLong(revision);
+        for (Piece piece : pieces) {
+            out.putLong(piece.position).putInt(piece.bytes).putInt(piece.keys);
+            out.putInt(piece.low.length).put(piece.low);
+        }
+        return out.array();
+    }
+
+    static SavedPieces decode(byte[] record, long stamp) {
+        ByteBuffer in = ByteBuffer.wrap(record).order(ByteOrder.LITTLE_ENDIAN);
+        long revision = in.getLong();
+        List<Piece> pieces = new ArrayList<>();
+        while (in.hasRemaining()) {
+            long position = in.getLong();
+            int bytes = in.getInt();
+            int keys = in.getInt();
+            byte[] low = new byte[Objects.checkIndex(in.getInt(), KEY_BYTES_MAX + 1)];
+            in.get(low);
+            pieces.add(new Piece(low, position, bytes, keys, stamp));
+        }
+        return new SavedPieces(revision, pieces);
+    }
+}

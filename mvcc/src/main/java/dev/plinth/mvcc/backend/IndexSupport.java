@@ -1,0 +1,70 @@
+package dev.plinth.mvcc.backend;
+
+import dev.plinth.pagestore.Database;
+import dev.plinth.walio.io.SideFile;
+import java.util.concurrent.atomic.AtomicLong;
+
+/** What the store needs from its backend to keep the key index in a file. */
+public final class IndexSupport {
+    /** Adding a revision to the index takes about as long as reading this many bytes. */
+    private static final int REVISION_BYTES = 400;
+
+    private final Backend backend;
+    private final Database database;
+    private final long unitBytes;
+    private final AtomicLong replayCost = new AtomicLong();
+    private volatile Runnable wakeUp = () -> {};
+
+    IndexSupport(Backend backend, Database database, BackendOptions options) {
+        this.backend = backend;
+        this.database = database;
+        this.unitBytes =
+                Math.min(options.checkpointBytes(), BackendOptions.DEFAULT.checkpointBytes());
+    }
+
+    /** Whether the database can tell that a saved index is its own. */
+    public boolean isAvailable() {
+        return database.savesChecksums();
+    }
+
+    /** The files for the index. */
+    public SideFile file(int format) {
+        return database.sideFile("index", format);
+    }
+
+    /** The mark of the saved index that belongs to the database. */
+    public long mark() {
+        return isAvailable() ? database.mark() : SideFile.NO_MARK;
+    }
+
+    /** Sets the mark. Each state that has it also has all entries applied so far. */
+    public void setMark(long mark) {
+        backend.flush();
+        backend.rewriteRevisions(write -> write.setMark(mark));
+    }
+
+    /** The size from which the others follow: the bytes between two checkpoints. */
+    public long unitBytes() {
+        return unitBytes;
+    }
+
+    /** The work to index all revisions that were read at the start or flushed since, in bytes. */
+    public long replayCost() {
+        return replayCost.get();
+    }
+
+    /** Adds to {@link #replayCost}. */
+    public void count(long revisions, long bytes) {
+        long cost = revisions * REVISION_BYTES + bytes;
+        long before = replayCost.getAndAdd(cost);
+        long step = Math.max(1, unitBytes / 8);
+        if (before / step != (before + cost) / step) {
+            wakeUp.run();
+        }
+    }
+
+    /** Sets a callback that runs, on any thread, when {@link #replayCost} has grown noticeably. */
+    public void onGrowth(Runnable callback) {
+        wakeUp = callback;
+    }
+}
