@@ -64,7 +64,9 @@ record Findings(Severity level, List<Shared> findings) {
                 List<String> names =
                         finding.level() == Severity.OK
                                 ? List.of()
-                                : Objects.requireNonNull(all.get(finding));
+                                : Objects.requireNonNull(all.get(finding)).stream()
+                                        .sorted()
+                                        .toList();
                 shown.add(
                         new Shared(
                                 finding.level(),
