@@ -82,7 +82,8 @@ class ClusterCommandIT {
 
         List<ProcessHandle> last = processes();
         assertThat(cluster("down").succeeded().stdout()).contains("stopped 3 of 3 members");
-        assertThat(last).noneMatch(ProcessHandle::isAlive);
+        // A process that has ended counts as alive until it is collected, but has no program.
+        assertThat(last).allMatch(process -> process.info().command().isEmpty());
         assertThat(cluster("down").succeeded().stdout()).contains("stopped 0 of 3 members");
         cluster("up", "3", port).succeeded();
         assertThat(CommandRun.of(etcdctl, "--endpoints=" + endpoints, "get", "k").stdout())
