@@ -17,6 +17,7 @@ import java.nio.file.Path;
 import java.util.List;
 import java.util.Map;
 import java.util.regex.Pattern;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
@@ -62,6 +63,7 @@ class ProxyCommandsIT {
     }
 
     @Test
+    @Tag("gate")
     void aProxyShowsItsNamespaceAloneAndSecuresItsClients() throws Exception {
         String client = address();
         String front = address();

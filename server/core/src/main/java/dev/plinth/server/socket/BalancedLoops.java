@@ -21,10 +21,11 @@ final class BalancedLoops extends MultiThreadIoEventLoopGroup {
     /** Guarded by this object's lock. */
     private final int[] connections;
 
+    /** A count of 0 stands for Netty's default. */
     BalancedLoops(int count, ThreadFactory threads, IoHandlerFactory handlers) {
         super(count, threads, handlers);
         forEach(loop -> loops.add((EventLoop) loop));
-        connections = new int[count];
+        connections = new int[loops.size()];
     }
 
     @Override

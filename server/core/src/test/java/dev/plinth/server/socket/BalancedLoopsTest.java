@@ -3,6 +3,7 @@ package dev.plinth.server.socket;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.netty.channel.Channel;
+import io.netty.channel.ReflectiveChannelFactory;
 import io.netty.channel.nio.NioIoHandler;
 import io.netty.channel.socket.nio.NioSocketChannel;
 import java.util.List;
@@ -24,6 +25,15 @@ class BalancedLoopsTest {
             assertThat(connect(loops).eventLoop().equals(first)).isTrue();
         } finally {
             loops.shutdownGracefully(0, 1, TimeUnit.SECONDS).syncUninterruptibly();
+        }
+    }
+
+    @Test
+    void defaultNumberOfLoopsTakesConnections() {
+        try (SocketLoops sockets = SocketLoops.open(0)) {
+            Channel channel = new ReflectiveChannelFactory<>(sockets.socketChannel()).newChannel();
+            assertThat(sockets.group().register(channel).awaitUninterruptibly().isSuccess())
+                    .isTrue();
         }
     }
 
