@@ -23,8 +23,10 @@ import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.Deque;
 import java.util.List;
+import java.util.concurrent.BlockingQueue;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CountDownLatch;
+import java.util.concurrent.LinkedBlockingQueue;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.Function;
@@ -439,6 +441,29 @@ class CallsTest {
             }
             token.complete("");
             puts.forEach(CompletableFuture::join);
+            assertThat(List.copyOf(server.arrivals)).isEqualTo(made);
+        }
+    }
+
+    @Test
+    void callsThatWaitForTheConnectionAreSentInOrder() throws InterruptedException {
+        BlockingQueue<Runnable> tasks = new LinkedBlockingQueue<>();
+        try (FakeServer server = new FakeServer();
+                PlinthClient client =
+                        PlinthClient.builder(server.endpoint()).executor(tasks::add).build()) {
+            List<String> made = new ArrayList<>();
+            List<CompletableFuture<PutResult>> puts = new ArrayList<>();
+            for (int i = 0; i < 10; i++) {
+                made.add("call " + i);
+                Kv kv = client.with(CallOptions.DEFAULT.withMetadata("token", made.getLast())).kv();
+                puts.add(kv.async().put(KEY, VALUE));
+            }
+            // An executor may run its tasks in any order, so the calls must not need it to start.
+            assertThat(server.arrived.tryAcquire(made.size(), 20, TimeUnit.SECONDS)).isTrue();
+            assertThat(puts).noneMatch(CompletableFuture::isDone);
+            while (!puts.stream().allMatch(CompletableFuture::isDone)) {
+                tasks.take().run();
+            }
             assertThat(List.copyOf(server.arrivals)).isEqualTo(made);
         }
     }

@@ -60,6 +60,9 @@ final class FakeServer implements AutoCloseable {
     /** The tokens that calls carry, in the order on the wire. Handlers run in any order. */
     final List<String> arrivals = new CopyOnWriteArrayList<>();
 
+    /** Gets a permit for each of those. */
+    final Semaphore arrived = new Semaphore(0);
+
     final List<RangeRequest> ranges = new CopyOnWriteArrayList<>();
     final List<PutRequest> puts = new CopyOnWriteArrayList<>();
     final List<TxnRequest> txns = new CopyOnWriteArrayList<>();
@@ -144,6 +147,7 @@ final class FakeServer implements AutoCloseable {
             String token = headers.get(TOKEN);
             if (token != null) {
                 arrivals.add(token);
+                arrived.release();
             }
             return new ServerStreamTracer() {};
         }

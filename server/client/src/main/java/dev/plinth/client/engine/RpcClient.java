@@ -10,6 +10,7 @@ import io.grpc.Channel;
 import io.grpc.ClientCall;
 import io.grpc.ClientInterceptors;
 import io.grpc.ClientStreamTracer;
+import io.grpc.ConnectivityState;
 import io.grpc.Deadline;
 import io.grpc.Metadata;
 import io.grpc.MethodDescriptor;
@@ -21,6 +22,7 @@ import java.security.GeneralSecurityException;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
+import java.util.concurrent.Executor;
 import java.util.concurrent.Future;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
@@ -334,6 +336,12 @@ public final class RpcClient implements AutoCloseable {
         private void send(String token) {
             attempts++;
             SendTracer tracer = new SendTracer();
+            // gRPC starts a call that has waited for the connection on the call's executor, whose
+            // threads would mix up the order.
+            Executor callbacks =
+                    connection.channel().getState(false) == ConnectivityState.READY
+                            ? null
+                            : settings.callbacks();
             ClientCall<Q, A> call =
                     connection
                             .channel()
@@ -343,9 +351,10 @@ public final class RpcClient implements AutoCloseable {
                                             .withWaitForReady()
                                             .withDeadline(deadline)
                                             .withMaxOutboundMessageSize(settings.sendBytesMax())
+                                            .withExecutor(callbacks == null ? null : Runnable::run)
                                             .withStreamTracerFactory(tracer));
             current = call;
-            call.start(new Listener(token, tracer), headers.withToken(token));
+            call.start(new Listener(token, tracer, callbacks), headers.withToken(token));
             call.sendMessage(request);
             call.halfClose();
             // If a server wrongly sent two messages and we had requested one, the call would never
@@ -406,9 +415,14 @@ public final class RpcClient implements AutoCloseable {
         private final class Listener extends ClientCall.Listener<A> {
             private final String token;
             private final SendTracer tracer;
+
+            /** Where to go for the end of the call; null if gRPC has done that. */
+            private final @Nullable Executor callbacks;
+
             private @Nullable A response;
 
-            Listener(String token, SendTracer tracer) {
+            Listener(String token, SendTracer tracer, @Nullable Executor callbacks) {
+                this.callbacks = callbacks;
                 this.token = token;
                 this.tracer = tracer;
             }
@@ -420,6 +434,14 @@ public final class RpcClient implements AutoCloseable {
 
             @Override
             public void onClose(Status status, Metadata trailers) {
+                if (callbacks == null) {
+                    closed(status);
+                } else {
+                    callbacks.execute(() -> closed(status));
+                }
+            }
+
+            private void closed(Status status) {
                 A got = response;
                 if (status.isOk() && got != null) {
                     read(got);
