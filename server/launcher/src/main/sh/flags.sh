@@ -183,7 +183,8 @@ collector_flags() {
 #                     system afterwards. MALLOC_ARENA_MAX, set below, limits it.
 #   FreqInlineSize    The optimizing compiler copies only short methods into their callers. By default, it compiles
 #                     most of a put's path again for each method on it, which takes twice as long and 20 MB more.
-#   C1MaxInlineSize   The same for the quick compiler, whose work is the largest part of a start.
+#   C1MaxInlineSize   On one core or less, the same for the quick compiler, whose work is the largest part of a start.
+#                     Otherwise it copies more, because most methods run its code for minutes.
 #   ProfileInterpreter
 #                     The interpreter is faster if it collects no profiles. The AOT cache or compiled code provides them.
 #   NotifyFreqLog     How many calls or turns of a loop (as a power of two) pass until the JVM checks whether a method
@@ -200,7 +201,8 @@ server_flags() {
   later=$((millicores <= 1000))
   defaults -XX:Tier0InvokeNotifyFreqLog=$((8 + later)) -XX:Tier0BackedgeNotifyFreqLog=16 \
     -XX:Tier2InvokeNotifyFreqLog=$((15 + later)) -XX:Tier2BackedgeNotifyFreqLog=$((17 + later)) \
-    -XX:FreqInlineSize=50 -XX:C1MaxInlineSize=10 -XX:-ProfileInterpreter \
+    -XX:FreqInlineSize=50 -XX:C1MaxInlineSize=$((later ? 10 : 35)) -XX:C1InlineStackLimit=$((later ? 5 : 20)) \
+    -XX:-ProfileInterpreter \
     -XX:+UseCompactObjectHeaders -XX:+ExitOnOutOfMemoryError \
     -XX:TrimNativeHeapInterval=5000 -XX:-UsePerfData --sun-misc-unsafe-memory-access=allow
 }
