@@ -124,7 +124,9 @@ final class SavedIndex implements AutoCloseable {
     /** Whether a last save would make the next start noticeably shorter. */
     boolean isWorthSavingAtStop() {
         return hasWork()
-                || (file.isOpen() && support.replayCost() - savedCost >= support.unitBytes() / 2);
+                || (support.isAvailable()
+                        && support.replayCost() - savedCost
+                                >= Math.max(support.unitBytes() / 16, saved.bytes() / 8));
     }
 
     /**
