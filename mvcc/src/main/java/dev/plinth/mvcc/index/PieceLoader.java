@@ -53,7 +53,12 @@ public final class PieceLoader {
         long o = IndexMemory.offset(ref);
         // Without the first four bytes, which contain the size of each block.
         MemorySegment.copy(
-                piece.array(), piece.position() + 4, s, IndexMemory.BYTE, o + 4, length - 4);
+                piece.array(),
+                piece.arrayOffset() + piece.position() + 4,
+                s,
+                IndexMemory.BYTE,
+                o + 4,
+                length - 4);
         piece.position(piece.position() + length);
         IndexNode.stamp(s, o, nodes.stamp());
         builder.addLeaf(separatorBefore(IndexNode.keyOf(s, o, 0)), ref);
@@ -89,8 +94,8 @@ public final class PieceLoader {
 
     private static byte[] take(ByteBuffer piece) {
         int length = piece.getInt();
-        int from = piece.position();
-        piece.position(from + length);
+        int from = piece.arrayOffset() + piece.position();
+piece.position(piece.position() + length);
         return Arrays.copyOfRange(piece.array(), from, from + length);
     }
 

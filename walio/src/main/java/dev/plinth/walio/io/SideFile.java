@@ -91,7 +91,8 @@ public final class SideFile implements AutoCloseable {
     public byte[] read(long position) throws IOException {
         long head = headAt(position);
         try (Arena arena = Arena.ofConfined()) {
-            MemorySegment buffer = arena.allocate((int) head);
+            int length = (int) head;
+            MemorySegment buffer = arena.allocate(length);
             requireNonNull(file).pread(buffer, position + Long.BYTES);
             byte[] record = buffer.toArray(ValueLayout.JAVA_BYTE);
             if (headOf(record, record.length) != head) {

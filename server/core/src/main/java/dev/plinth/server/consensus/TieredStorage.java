@@ -17,6 +17,7 @@ import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.NavigableMap;
 import java.util.Objects;
 import java.util.TreeMap;
 import java.util.concurrent.Executor;
@@ -95,7 +96,7 @@ public final class TieredStorage implements RaftStorage {
         readings.values().removeIf(reading -> now - reading.usedNanos > IDLE_NANOS_MAX);
     }
 
-    private static long termOf(TreeMap<Long, Long> terms, long index) {
+    private static long termOf(NavigableMap<Long, Long> terms, long index) {
         return Objects.requireNonNull(terms.floorEntry(index)).getValue();
     }
 
@@ -179,7 +180,7 @@ public final class TieredStorage implements RaftStorage {
             }
         }
 
-        private void read(long last, TreeMap<Long, Long> known) {
+        private void read(long last, NavigableMap<Long, Long> known) {
             List<Entry> found = new ArrayList<>();
             try {
                 for (LogEntry entry :
