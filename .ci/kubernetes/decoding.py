@@ -4,8 +4,10 @@ import json
 from pathlib import Path
 
 KINDS_MIN = 30
-# The API server fills this in when it reads the object. It is not stored.
-DEFAULTED = {"PersistentVolumeClaim.status.phase: None instead of 'Pending'"}
+# The API server fills these in when it reads the object. They are not stored.
+DEFAULTED = {"PersistentVolumeClaim.status.phase: None instead of 'Pending'",
+             "StatefulSet.spec.volumeClaimTemplates[].apiVersion: None instead of 'v1'",
+             "StatefulSet.spec.volumeClaimTemplates[].kind: None instead of 'PersistentVolumeClaim'"}
 
 
 def differences(ours, theirs, path):
