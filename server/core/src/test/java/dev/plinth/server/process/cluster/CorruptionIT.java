@@ -136,8 +136,10 @@ class CorruptionIT {
         return CommandRun.of(command.toArray(String[]::new));
     }
 
-    /** The pages have no checksum, so a faulty disk could do the same. */
+    /** Without its checksums, the member takes the file as it is, like one that etcd has had. */
     private static void change(Path database) throws IOException {
+        Files.deleteIfExists(database.resolveSibling("db.sums.0"));
+        Files.deleteIfExists(database.resolveSibling("db.sums.1"));
         byte[] bytes = Files.readAllBytes(database);
         String text = new String(bytes, StandardCharsets.ISO_8859_1);
         assertThat(text).contains(TRUE_VALUE);
