@@ -3,9 +3,10 @@ package dev.plinth.lab.compare;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.google.protobuf.ByteString;
+import dev.plinth.lab.load.ClosedLoop;
+import dev.plinth.lab.load.Workload;
 import dev.plinth.server.harness.ClusterNode;
-import dev.plinth.server.harness.CommandRun;
-import dev.plinth.walio.peers.Launcher;
+import java.io.IOException;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.stream.Stream;
@@ -21,7 +22,7 @@ class CatchUpFromDiskIT {
 
     @ParameterizedTest
     @ValueSource(booleans = {false, true})
-    void followerNeedsNoSnapshot(boolean isEtcd) {
+    void followerNeedsNoSnapshot(boolean isEtcd) throws IOException, InterruptedException {
         try (ClusterNode away =
                         isEtcd ? ClusterNode.etcd("away", dir) : ClusterNode.plinth("away", dir);
                 ClusterNode first = ClusterNode.plinth("first", dir);
@@ -32,16 +33,11 @@ class CatchUpFromDiskIT {
             away.process().stop();
             first.putPatiently(ByteString.copyFromUtf8("elected"), ByteString.EMPTY);
             ClusterNode leader = first.isLeader() ? first : second;
-            CommandRun.of(
-                            Launcher.program().toString(),
-                            "bench",
-                            "put",
-                            "--endpoints=" + leader.endpoint(),
-                            "--total=" + MISSED,
-                            "--clients=200",
-                            "--key-space-size=1000",
-                            "--val-size=256")
-                    .succeeded();
+            try (ClosedLoop loop = new ClosedLoop(leader.endpoint(), 4)) {
+                var _ =
+                        loop.run(Workload.PUT, Workload.Requests.of(1000, 256), 200, MISSED)
+                                .requireNoFailure();
+            }
 
             away.startAgain().process().awaitReady();
 
