@@ -523,6 +523,10 @@ final class SimulatedMember implements SimulatedNetwork.Slot {
 
     private void ended(End end) {
         WholeMember present = member;
+        if (present != null) {
+            // A checkpoint may have what a turn has applied, although that turn never ends.
+            recordApplied(present.member().appliedIndex());
+        }
         member = null;
         life++;
         network[0].disconnect(index);
@@ -683,6 +687,15 @@ final class SimulatedMember implements SimulatedNetwork.Slot {
         }
     }
 
+    private void recordApplied(long applied) {
+        while (seenApplied < applied) {
+            Entry entry = record.entry(++seenApplied);
+            if (entry != null) {
+                committed.applied(index, entry);
+            }
+        }
+    }
+
     private void lookAtApplied() {
         WholeMember present = member;
         if (present == null) {
@@ -694,14 +707,9 @@ final class SimulatedMember implements SimulatedNetwork.Slot {
         }
         long applied = present.member().appliedIndex();
         committed.quorums().applied(applied, present.view());
-        while (seenApplied < applied) {
-            Entry entry = record.entry(++seenApplied);
-            if (entry != null) {
-                committed.applied(index, entry);
-            }
-            if (seenApplied == applied) {
-                committed.reached(index, applied, present.store().currentRevision());
-            }
+        if (seenApplied < applied) {
+            recordApplied(applied);
+            committed.reached(index, applied, present.store().currentRevision());
         }
         if (!afterTurn.isEmpty()) {
             List<Runnable> told = List.copyOf(afterTurn);
