@@ -95,7 +95,7 @@ public final class PieceLoader {
     private static byte[] take(ByteBuffer piece) {
         int length = piece.getInt();
         int from = piece.arrayOffset() + piece.position();
-piece.position(piece.position() + length);
+        piece.position(piece.position() + length);
         return Arrays.copyOfRange(piece.array(), from, from + length);
     }
 
