@@ -35,6 +35,9 @@ final class SegmentAllocator implements AutoCloseable {
     private static final System.Logger LOG = System.getLogger("dev.plinth.walio");
     private static final int PIECE_BYTES = 256 * 1024;
 
+    /** A device that zeroes a range itself only changes its tables. */
+    private static final int DEVICE_PIECE_BYTES = 4 << 20;
+
     /** How long a piece waits for a running commit before it goes ahead anyway. */
     private static final long YIELD_NANOS_MAX = TimeUnit.MILLISECONDS.toNanos(2);
 
@@ -45,9 +48,11 @@ final class SegmentAllocator implements AutoCloseable {
     private static final class Draft {
         final Path path;
         final SegmentFile file;
+        final boolean isRecycled;
         long zeroedTo;
 
-        Draft(Path path, SegmentFile file) {
+        Draft(Path path, SegmentFile file, boolean isRecycled) {
+            this.isRecycled = isRecycled;
             this.path = path;
             this.file = file;
         }
@@ -85,6 +90,10 @@ final class SegmentAllocator implements AutoCloseable {
     private boolean isOutOfSpace;
     private boolean isClosed;
     private int published;
+
+    /** Whether the device has zeroed the last piece. */
+    private boolean doesDeviceZero;
+
     private @Nullable Thread thread;
 
     SegmentAllocator(
@@ -238,7 +247,7 @@ final class SegmentAllocator implements AutoCloseable {
                 writer.ftruncate(options.segmentBytes());
             }
             reserve(writer);
-            return new Draft(name, file);
+            return new Draft(name, file, reused != null);
         } catch (IOException | RuntimeException e) {
             file.close();
             disk.unlink(name);
@@ -261,9 +270,28 @@ final class SegmentAllocator implements AutoCloseable {
         if (!hurried && options.backgroundFiller()) {
             yieldToCommits();
         }
-        long length = Math.min(PIECE_BYTES, options.segmentBytes() - current.zeroedTo);
-        current.file.writer().pwrite(zeros.asSlice(0, length), current.zeroedTo);
+        DiskFile writer = current.file.writer();
+        long rest = options.segmentBytes() - current.zeroedTo;
+        long length = Math.min(DEVICE_PIECE_BYTES, rest);
+        if (!zeroOnDevice(current, length)) {
+            length = Math.min(PIECE_BYTES, rest);
+            writer.pwrite(zeros.asSlice(0, length), current.zeroedTo);
+        }
         current.zeroedTo += length;
+    }
+
+    /** Returns false if we must write the zeros ourselves. Each new file tries it again. */
+    private boolean zeroOnDevice(Draft current, long length) throws IOException {
+        if (!doesDeviceZero && (current.isRecycled || current.zeroedTo > 0)) {
+            return false;
+        }
+        DiskFile writer = current.file.writer();
+        if (current.isRecycled) {
+            // Old records must not survive if a file system skips blocks that count as written.
+            writer.fallocate(AllocateMode.ZERO_RANGE, current.zeroedTo, length);
+        }
+        doesDeviceZero = writer.writeZeroes(current.zeroedTo, length);
+        return doesDeviceZero;
     }
 
     /**

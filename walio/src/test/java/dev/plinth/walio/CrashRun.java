@@ -152,6 +152,9 @@ final class CrashRun {
     }
 
     private void planFaults() {
+        if (crashes % 4 == 3) {
+            disk.faults().offerWriteZeroes();
+        }
         DiskFaults faults = disk.faults();
         faults.losePowerAtCall(random.nextInt(1 + random.nextInt(120)));
         if (random.nextInt(3) == 0) {

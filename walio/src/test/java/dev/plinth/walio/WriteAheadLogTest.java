@@ -372,6 +372,26 @@ class WriteAheadLogTest {
     }
 
     @Test
+    void aDeviceThatZeroesRangesGetsNoZerosToWrite() throws IOException {
+        disk.faults().offerWriteZeroes();
+        WalOptions large =
+                WalOptions.defaults().withBackgroundFiller(false).withSegmentBytes(8 << 20);
+        Path folder = Path.of("/zeroes");
+        disk.makeDurableDirectory(folder);
+        // Writing one segment would take 32 calls.
+        disk.faults().fail(CallKind.WRITE, 20, Errno.EIO);
+        try (WriteAheadLog log =
+                WriteAheadLog.create(
+                        disk,
+                        new TestClock(),
+                        folder.resolve("wal"),
+                        new byte[1],
+                        large.withWritePath(WritePath.BUFFERED_DSYNC))) {
+            assertThat(log.segments()).hasSize(1);
+        }
+    }
+
+    @Test
     void releasedSegmentsArePurgedAndRecycled() throws IOException {
         long most = 0;
         try (WriteAheadLog log = create()) {

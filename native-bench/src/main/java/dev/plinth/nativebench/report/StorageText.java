@@ -52,6 +52,13 @@ public final class StorageText {
                     }
                 });
         facts.device().ifPresent(device -> addDevice(rows, device, 0));
+        facts.device()
+                .ifPresent(device ->
+                        rows.put(
+                                "write zeroes",
+                                device.writeZeroes()
+                                        ? "kernel and device have FALLOC_FL_WRITE_ZEROES"
+                                        : "no FALLOC_FL_WRITE_ZEROES; the log writes its zeros itself"));
         rows.put(
                 "space",
                 (facts.space().availableBytes() >> 20)
@@ -200,6 +207,7 @@ public final class StorageText {
         json.name("name").value(device.name());
         json.name("writeCache").value(device.cache().name().toLowerCase(Locale.ROOT));
         json.name("forceUnitAccess").value(device.forceUnitAccess());
+        json.name("writeZeroes").value(device.writeZeroes());
         json.name("rotational").value(device.rotational());
         json.name("logicalBlockBytes").value(device.logicalBlockBytes());
         json.name("physicalBlockBytes").value(device.physicalBlockBytes());

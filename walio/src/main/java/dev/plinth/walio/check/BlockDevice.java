@@ -24,6 +24,7 @@ import java.util.Optional;
  * @param alignmentOffsetBytes how far its start is from the start of a physical block
  * @param thin whether it reports that it allocates space on first write
  * @param lower the devices directly below it
+ * @param writeZeroes whether kernel and device support {@code FALLOC_FL_WRITE_ZEROES}
  */
 public record BlockDevice(
         String name,
@@ -41,7 +42,47 @@ public record BlockDevice(
         boolean loopDirect,
         int alignmentOffsetBytes,
         boolean thin,
-        List<BlockDevice> lower) {
+        List<BlockDevice> lower,
+        boolean writeZeroes) {
+
+    /** A device that cannot zero a range itself. */
+    public BlockDevice(
+            String name,
+            String disk,
+            String sysPath,
+            WriteCache cache,
+            boolean forceUnitAccess,
+            boolean rotational,
+            int logicalBlockBytes,
+            int physicalBlockBytes,
+            String scheduler,
+            String model,
+            String mapperUuid,
+            Optional<String> backingFile,
+            boolean loopDirect,
+            int alignmentOffsetBytes,
+            boolean thin,
+            List<BlockDevice> lower) {
+        this(
+                name,
+                disk,
+                sysPath,
+                cache,
+                forceUnitAccess,
+                rotational,
+                logicalBlockBytes,
+                physicalBlockBytes,
+                scheduler,
+                model,
+                mapperUuid,
+                backingFile,
+                loopDirect,
+                alignmentOffsetBytes,
+                thin,
+                lower,
+                false);
+    }
+
     /** What the kernel knows about a device's write cache. */
     public enum WriteCache {
         /** A power loss empties the cache, so the kernel sends flushes. */

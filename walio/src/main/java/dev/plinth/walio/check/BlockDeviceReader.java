@@ -61,7 +61,8 @@ final class BlockDeviceReader {
                 flag(disk + "/loop/dio"),
                 number(folder + "/alignment_offset"),
                 isThin(disk),
-                depth < DEPTH_MAX ? lower(disk, depth) : List.of());
+                depth < DEPTH_MAX ? lower(disk, depth) : List.of(),
+                line(queue + "write_zeroes_unmap_max_bytes").matches("[1-9]\\d*"));
     }
 
     private List<BlockDevice> lower(String disk, int depth) {

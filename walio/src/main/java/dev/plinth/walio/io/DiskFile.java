@@ -76,6 +76,18 @@ public interface DiskFile extends AutoCloseable {
      */
     void fallocate(AllocateMode mode, long position, long length) throws IOException;
 
+    /**
+     * Lets the device zero a range without a transfer of data: {@code FALLOC_FL_WRITE_ZEROES}. The
+     * range then counts as written, so overwriting it changes no metadata. Durable after the next
+     * sync.
+     *
+     * @return false, and nothing has changed, if the kernel, the file system or the device cannot
+     *     do that
+     */
+    default boolean writeZeroes(long position, long length) throws IOException {
+        return false;
+    }
+
     /** Sets the file's size. New space reads as zeros. Durable after the next sync. */
     void ftruncate(long size) throws IOException;
 

@@ -44,6 +44,7 @@ final class LinuxCalls {
     static final short F_WRLCK = 1;
     static final short F_UNLCK = 2;
     static final int POSIX_FADV_DONTNEED = 4;
+    static final int FALLOC_FL_WRITE_ZEROES = 0x80;
 
     /** {@code SYNC_FILE_RANGE_WRITE}: start writing dirty pages. */
     static final int SYNC_RANGE_START = 2;
@@ -73,6 +74,8 @@ final class LinuxCalls {
     private static final CFunction MMAP = CFunction.named("mmap");
     private static final CFunction MUNMAP = CFunction.named("munmap");
     private static final CFunction MADVISE = CFunction.named("madvise");
+    private static final CFunction MINCORE = CFunction.named("mincore");
+    private static final CFunction GETPAGESIZE = CFunction.named("getpagesize");
     private static final CFunction MLOCK = CFunction.named("mlock");
     private static final CFunction MUNLOCK = CFunction.named("munlock");
     private static final CFunction MKDIR = CFunction.named("mkdir");
@@ -185,6 +188,14 @@ final class LinuxCalls {
 
     static int madvise(long address, long length, int advice) {
         return (int) MADVISE.call(address, length, advice, 0);
+    }
+
+    static int mincore(long address, long length, MemorySegment result) {
+        return (int) MINCORE.callWith(result, address, length, result.address(), 0);
+    }
+
+    static int getpagesize() {
+        return (int) GETPAGESIZE.call(0, 0, 0, 0);
     }
 
     static int mlock(long address, long length) {

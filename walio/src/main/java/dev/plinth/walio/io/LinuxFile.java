@@ -256,6 +256,19 @@ final class LinuxFile implements DiskFile {
     }
 
     @Override
+    public boolean writeZeroes(long position, long length) throws IOException {
+        while (LinuxCalls.fallocate(fd(), LinuxCalls.FALLOC_FL_WRITE_ZEROES, position, length)
+                < 0) {
+            int errno = LinuxCalls.errno();
+            if (LinuxCalls.isRefusal(errno) || errno == Errno.EINVAL.number()) {
+                return false;
+            }
+            failUnlessInterrupted("fallocate", length, position);
+        }
+        return true;
+    }
+
+    @Override
     public void ftruncate(long size) throws IOException {
         while (LinuxCalls.ftruncate(fd(), size) < 0) {
             LinuxDisk.failUnlessInterrupted("ftruncate", path);

@@ -3,13 +3,16 @@ package dev.plinth.walio.io;
 import java.io.IOException;
 import java.lang.foreign.Arena;
 import java.lang.foreign.MemorySegment;
+import java.lang.foreign.ValueLayout;
 import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.List;
 import java.util.Objects;
 import java.util.concurrent.atomic.AtomicBoolean;
 
 /** A mapping made by {@code mmap(2)}. Closing its arena unmaps it. Any thread. */
 final class LinuxMapping implements Mapping {
-    private static final long PAGE = 4096;
+    private static final long PAGE = LinuxCalls.getpagesize();
 
     private final Path path;
     private final Arena arena = Arena.ofShared();
@@ -40,6 +43,33 @@ final class LinuxMapping implements Mapping {
                 && !LinuxCalls.isRefusal(LinuxCalls.errno())) {
             throw new PosixException("madvise", path, LinuxCalls.errno());
         }
+    }
+
+    @Override
+    public List<Range> uncached(long offset, long length) {
+        long start = pageStart(offset, length);
+        long bytes = offset + length - start;
+        List<Range> ranges = new ArrayList<>();
+        try (Arena call = Arena.ofConfined()) {
+            MemorySegment cached = call.allocate(Math.ceilDiv(bytes, PAGE));
+            if (LinuxCalls.mincore(address + start, bytes, cached) < 0) {
+                return ranges;
+            }
+            long first = 0;
+            for (long page = 0; page <= cached.byteSize(); page++) {
+                if (page == cached.byteSize()
+                        || (cached.get(ValueLayout.JAVA_BYTE, page) & 1) != 0) {
+                    if (first < page) {
+                        ranges.add(
+                                new Range(
+                                        start + first * PAGE,
+                                        Math.min(page * PAGE, bytes) - first * PAGE));
+                    }
+                    first = page + 1;
+                }
+            }
+        }
+        return ranges;
     }
 
     @Override

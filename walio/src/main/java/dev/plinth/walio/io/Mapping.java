@@ -3,6 +3,7 @@ package dev.plinth.walio.io;
 import java.io.IOException;
 import java.lang.foreign.Arena;
 import java.lang.foreign.MemorySegment;
+import java.util.List;
 
 /**
  * A read-only shared view of a file, valid until {@link #close}. Any thread may read it.
@@ -25,6 +26,17 @@ public interface Mapping extends AutoCloseable {
 
     /** {@code madvise} for a part of the mapping. The start is rounded down to a page boundary. */
     void advise(Advice advice, long offset, long length) throws IOException;
+
+    /** A part of a mapping. */
+    record Range(long offset, long length) {}
+
+    /**
+     * {@code mincore}: the parts of a range that are not in the page cache. Empty if that is
+     * unknown.
+     */
+    default List<Range> uncached(long offset, long length) {
+        return List.of();
+    }
 
     /** {@code mlock}: keeps a part of the mapping in memory. */
     void lockInMemory(long offset, long length) throws IOException;

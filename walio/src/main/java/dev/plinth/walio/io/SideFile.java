@@ -188,6 +188,11 @@ public final class SideFile implements AutoCloseable {
         return path(number);
     }
 
+    /** The file with the records of a mark. */
+    public Path pathOf(long mark) {
+        return path((int) (mark & 1));
+    }
+
     private Path path(int fileNumber) {
         return name.resolveSibling(name.getFileName() + "." + fileNumber);
     }

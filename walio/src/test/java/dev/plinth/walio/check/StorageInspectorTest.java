@@ -47,6 +47,15 @@ class StorageInspectorTest {
         assertThat(found(inspect(system))).isEmpty();
     }
 
+    @ParameterizedTest
+    @CsvSource({"0,false", "2199023255040,true"})
+    void saysWhetherTheDeviceZeroesRanges(String bytes, boolean expected) throws IOException {
+        FakeSystem system =
+                new FakeSystem().file(NVME + "/queue/write_zeroes_unmap_max_bytes", bytes + "\n");
+        assertThat(inspect(system).facts().device().orElseThrow().writeZeroes())
+                .isEqualTo(expected);
+    }
+
     record Setup(String name, String expected, UnaryOperator<FakeSystem> change) {
         @Override
         public String toString() {

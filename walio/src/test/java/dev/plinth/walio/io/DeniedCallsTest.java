@@ -31,6 +31,7 @@ class DeniedCallsTest {
                 "SYNC_FILE_RANGE",
                 "FADVISE",
                 "MADVISE",
+                "MINCORE",
                 "MUNLOCK",
                 "SETPRIORITY",
                 "SCHED_SETATTR",
@@ -104,6 +105,7 @@ class DeniedCallsTest {
             assertThat(disk.list(place)).contains("file");
             try (Mapping mapping = file.map(0, 4, false)) {
                 mapping.advise(Advice.RANDOM, 0, 4);
+                assertThat(mapping.uncached(0, 4)).hasSizeLessThan(2);
                 mapping.lockInMemory(0, 4);
                 mapping.unlock(0, 4);
                 assertThat(mapping.segment().get(JAVA_BYTE, 3)).isEqualTo((byte) 'd');

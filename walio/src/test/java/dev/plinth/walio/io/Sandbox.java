@@ -43,6 +43,7 @@ public final class Sandbox {
         SYNC_FILE_RANGE(277, 84),
         FADVISE(221, 223),
         MADVISE(28, 233),
+        MINCORE(27, 232),
         MUNLOCK(150, 229),
         SETPRIORITY(141, 140),
         SCHED_SETATTR(314, 274),

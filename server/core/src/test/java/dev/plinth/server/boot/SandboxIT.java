@@ -27,9 +27,9 @@ class SandboxIT {
         long version = 0;
         for (Errno errno : List.of(Errno.ENOSYS, Errno.EPERM)) {
             Sandbox sandbox = new Sandbox();
-            // Without madvise, which the JVM itself calls.
+            // Without madvise and mincore, which the JVM itself calls.
             EnumSet.range(Call.SYNC_FILE_RANGE, Call.FSTATFS).stream()
-                    .filter(call -> call != Call.MADVISE)
+                    .filter(call -> call != Call.MADVISE && call != Call.MINCORE)
                     .forEach(call -> sandbox.deny(call, errno));
             long before = version;
             version = sandbox.run(() -> writeAndCheckpoint(dir.resolve("data")));

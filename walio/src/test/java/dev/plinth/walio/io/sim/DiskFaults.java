@@ -46,6 +46,7 @@ public final class DiskFaults {
     private boolean directAlignmentTold = true;
     private boolean durableWriteRefused;
     private boolean allocateRefused;
+    private boolean writesZeroes;
     private long capacityBytes = Long.MAX_VALUE;
     private IntUnaryOperator failedSyncRule = versions -> 0;
 
@@ -118,6 +119,11 @@ public final class DiskFaults {
         allocateRefused = true;
     }
 
+    /** The device can zero a range itself. */
+    public synchronized void offerWriteZeroes() {
+        writesZeroes = true;
+    }
+
     /**
      * Decides what reaches the device when a sync fails; by default, nothing. The rest is lost in
      * the next power loss. Until then every process, even a restarted one, still reads it from the
@@ -158,6 +164,10 @@ public final class DiskFaults {
 
     synchronized boolean isDurableWriteRefused() {
         return durableWriteRefused;
+    }
+
+    synchronized boolean writesZeroes() {
+        return writesZeroes;
     }
 
     synchronized boolean isAllocateRefused() {

@@ -165,6 +165,15 @@ final class SimulatedFile implements DiskFile {
     }
 
     @Override
+    public boolean writeZeroes(long position, long length) throws IOException {
+        if (!disk.faults().writesZeroes()) {
+            return false;
+        }
+        fallocate(AllocateMode.ZERO_RANGE, position, length);
+        return true;
+    }
+
+    @Override
     public void ftruncate(long size) throws IOException {
         begin(CallKind.TRUNCATE, "ftruncate");
         require(writable, "ftruncate", Errno.EBADF);
