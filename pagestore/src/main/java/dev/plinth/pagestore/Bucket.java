@@ -126,7 +126,7 @@ public final class Bucket {
     /** Creates a cursor for the calling thread. It has no position yet. */
     public Cursor cursor() {
         transaction.requireOpen();
-        return new Cursor(this);
+        return new Cursor(this, null);
     }
 
     /** The nested bucket with this name, or null if there is none. */

@@ -3,6 +3,7 @@ package dev.plinth.pagestore;
 import dev.plinth.pagestore.error.DatabaseException;
 import dev.plinth.pagestore.file.MetaMarks;
 import dev.plinth.pagestore.file.PageFile;
+import dev.plinth.pagestore.file.Trailer;
 import dev.plinth.pagestore.options.Durability;
 import java.io.IOException;
 import java.lang.foreign.MemorySegment;
@@ -107,6 +108,28 @@ final class Checkpoints {
             readers.set(slot, current.state.txid());
         }
         return database.started(current.state, slot, false);
+    }
+
+    TransferCopy beginTransfer(String kind) {
+        checkpointing.lock();
+        try {
+            ReadTransaction read = beginDurableRead();
+            try {
+                MetaMarks marks =
+                        database.savesChecksums()
+                                ? new MetaMarks(
+                                        pageFile.savedSums().lastMark(), read.state().mark())
+                                : MetaMarks.NONE;
+                // A checkpoint that has failed may have saved the checksums of another state.
+                database.requireSound();
+                return new TransferCopy(read, new Trailer(pageFile, marks, kind));
+            } catch (RuntimeException | Error e) {
+                read.close();
+                throw e;
+            }
+        } finally {
+            checkpointing.unlock();
+        }
     }
 
     Checkpoint checkpoint() {

@@ -1,9 +1,11 @@
 package dev.plinth.pagestore;
 
 import dev.plinth.pagestore.error.DatabaseException;
+import dev.plinth.pagestore.file.ScanWindow;
 import dev.plinth.pagestore.tree.TreeCursor;
 import java.lang.foreign.MemorySegment;
 import java.lang.foreign.ValueLayout;
+import org.jspecify.annotations.Nullable;
 
 /**
  * A position in a bucket that moves in key order. Belongs to one thread. Moving it allocates
@@ -20,9 +22,9 @@ public final class Cursor {
     private final Bucket bucket;
     private final TreeCursor cursor;
 
-    Cursor(Bucket bucket) {
+    Cursor(Bucket bucket, @Nullable ScanWindow window) {
         this.bucket = bucket;
-        this.cursor = new TreeCursor(bucket.tree());
+        this.cursor = new TreeCursor(bucket.tree(), window);
     }
 
     /** Moves to the first element. Returns false if the bucket is empty. */

@@ -18,6 +18,7 @@ import java.util.concurrent.Semaphore;
 import java.util.concurrent.atomic.LongAdder;
 import java.util.function.Consumer;
 import java.util.function.Function;
+import java.util.function.LongSupplier;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -311,6 +312,18 @@ public final class Database implements AutoCloseable {
         }
     }
 
+    /**
+     * Sets the size up to which the file can stay in the page cache. Beyond it, a reader only loads
+     * the pages that it needs, and a {@link Scan} or a copy frees the pages that it has loaded.
+     *
+     * @param bytes is asked once, when the file is larger than 64 MiB
+     */
+    public void limitCache(LongSupplier bytes) {
+        if (!options.lockInMemory()) {
+            pageFile.cache().limit(bytes);
+        }
+    }
+
     // ---------------------------------------------------------------- checksums
 
     /** Whether this was opened by {@link #openWithChecksums}. */
@@ -334,6 +347,15 @@ public final class Database implements AutoCloseable {
     /** The files {@code NAME.KIND.N} beside the database, for what the caller derives from it. */
     public SideFile sideFile(String kind, int format) {
         return pageFile.sideFile(kind, format);
+    }
+
+    /**
+     * Pins the durable state, to copy it together with its checksums and the caller's records.
+     *
+     * @param kind of the {@linkplain #sideFile side file} that the state's mark belongs to
+     */
+    public TransferCopy beginTransfer(String kind) {
+        return checkpoints.beginTransfer(kind);
     }
 
     /** The current state's {@linkplain WriteTransaction#setMark mark}. */

@@ -2,6 +2,8 @@ package dev.plinth.pagestore;
 
 import dev.plinth.pagestore.file.PageFile;
 import dev.plinth.pagestore.file.Pages;
+import dev.plinth.pagestore.file.ScanWindow;
+import dev.plinth.pagestore.file.Trailer;
 import dev.plinth.pagestore.format.Meta;
 import dev.plinth.pagestore.freelist.FreePages;
 import dev.plinth.walio.io.Disk;
@@ -31,17 +33,19 @@ final class HotBackup {
     private final PageFile pageFile;
     private final Meta meta;
     private final Pages pages;
+    private final @Nullable Trailer trailer;
 
     /** Only computed if a page is damaged. */
     private long @Nullable [] freePages;
 
-    HotBackup(PageFile pageFile, CommittedState state) {
+    HotBackup(PageFile pageFile, CommittedState state, @Nullable Trailer trailer) {
+        this.trailer = trailer;
         this.pageFile = pageFile;
         this.meta = state.meta();
         this.pages = state.pages();
     }
 
-    /** Receives the copy in pieces, from the start. */
+    /** Receives the copy in pieces, in order. */
     @FunctionalInterface
     interface Sink {
         void write(MemorySegment piece) throws IOException;
@@ -51,26 +55,39 @@ final class HotBackup {
         return meta.highWaterMark() * meta.pageSize();
     }
 
-    void writeTo(Sink sink) throws IOException {
+    private void copy(long offset, Sink sink) throws IOException {
         int pageSize = meta.pageSize();
-        try (Arena arena = Arena.ofConfined()) {
-            MemorySegment chunk = arena.allocate(Math.max(CHUNK_BYTES, 2L * pageSize), 4096);
-            meta.write(chunk, 0, 0);
-            meta.withTxid(meta.txid() - 1).write(chunk, pageSize, 1);
-            sink.write(chunk.asSlice(0, 2L * pageSize));
-            long end = sizeBytes();
-            for (long at = 2L * pageSize; at < end; ) {
-                MemorySegment piece = chunk.asSlice(0, Math.min(chunk.byteSize(), end - at));
-                long read = pageFile.file().pread(piece, at);
-                if (read < piece.byteSize()) {
-                    // The file has been truncated since. The missing pages are free in this state.
-                    piece.asSlice(read).fill((byte) 0);
-                }
-                verify(at / pageSize, piece);
-                sink.write(piece);
+        long end = sizeBytes() + (trailer == null ? 0 : trailer.sizeBytes());
+        try (Arena arena = Arena.ofConfined();
+                ScanWindow window = new ScanWindow(pageFile.cache())) {
+            MemorySegment chunk = arena.allocate(Math.max(CHUNK_BYTES, pageSize), 4096);
+            for (long at = offset - offset % pageSize; at < end; ) {
+                MemorySegment piece = read(at, chunk, window);
+                sink.write(piece.asSlice(Math.max(0, offset - at)));
                 at += piece.byteSize();
             }
         }
+    }
+
+    /** Puts the next pages of the copy into a buffer, and returns them. */
+    private MemorySegment read(long at, MemorySegment chunk, ScanWindow window) throws IOException {
+        long page = at / meta.pageSize();
+        if (page < 2) {
+            meta.withTxid(meta.txid() - page).write(chunk, 0, page);
+            if (trailer != null) {
+                trailer.marks().write(chunk);
+            }
+            return chunk.asSlice(0, meta.pageSize());
+        }
+        if (trailer != null && at >= sizeBytes()) {
+            return chunk.asSlice(0, trailer.read(chunk, at - sizeBytes()));
+        }
+        MemorySegment piece = chunk.asSlice(0, Math.min(chunk.byteSize(), sizeBytes() - at));
+        window.need(at, piece.byteSize());
+        // If the file has been truncated since, the missing pages are free in this state.
+        piece.asSlice(pageFile.file().pread(piece, at)).fill((byte) 0);
+        verify(page, piece);
+        return piece;
     }
 
     private void verify(long first, MemorySegment piece) throws IOException {
@@ -103,20 +120,24 @@ final class HotBackup {
                         OpenFlag.CREATE,
                         OpenFlag.TRUNCATE)) {
             long[] position = {0};
-            writeTo(piece -> {
-                copy.pwrite(piece, position[0]);
-                position[0] += piece.byteSize();
-            });
+            copy(
+                    0,
+                    piece -> {
+                        copy.pwrite(piece, position[0]);
+                        position[0] += piece.byteSize();
+                    });
             copy.fsync();
         }
     }
 
-    void writeTo(WritableByteChannel channel) throws IOException {
-        writeTo(piece -> {
-            ByteBuffer rest = piece.asByteBuffer();
-            while (rest.hasRemaining()) {
-                channel.write(rest);
-            }
-        });
+    void writeTo(WritableByteChannel channel, long offset) throws IOException {
+        copy(
+                offset,
+                piece -> {
+                    ByteBuffer rest = piece.asByteBuffer();
+                    while (rest.hasRemaining()) {
+                        channel.write(rest);
+                    }
+                });
     }
 }

@@ -131,7 +131,7 @@ public final class ReadTransaction extends Transaction {
      */
     public void writeTo(WritableByteChannel channel) throws IOException {
         requireOpen();
-        backup().writeTo(channel);
+        backup().writeTo(channel, 0);
     }
 
     /** Writes this version to a file, replacing its content. Durable on return. */
@@ -141,7 +141,7 @@ public final class ReadTransaction extends Transaction {
     }
 
     private HotBackup backup() {
-        return new HotBackup(database.pageFile(), state);
+        return new HotBackup(database.pageFile(), state, null);
     }
 
     @Override

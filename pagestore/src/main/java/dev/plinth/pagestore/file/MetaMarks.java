@@ -36,7 +36,7 @@ public record MetaMarks(long sums, long caller) {
     }
 
     /** Adds the marks to a page that already has its structure. */
-    void write(MemorySegment page) {
+    public void write(MemorySegment page) {
         page.set(Bytes.LONG, Meta.SIZE, mixed(sums, page));
         page.set(Bytes.LONG, Meta.SIZE + Long.BYTES, mixed(caller, page));
     }

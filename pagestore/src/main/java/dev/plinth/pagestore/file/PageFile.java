@@ -74,6 +74,7 @@ public final class PageFile implements AutoCloseable {
     private final int pageSize;
     private final CheckedPages checked = new CheckedPages();
     private final List<Mapping> mappings = new ArrayList<>();
+    private final PageCache cache = new PageCache(this);
     private final UnsyncedRuns unsynced;
     private final PageSums sums;
     private final SavedSums savedSums;
@@ -250,6 +251,10 @@ public final class PageFile implements AutoCloseable {
         }
     }
 
+    Disk disk() {
+        return disk;
+    }
+
     public Path path() {
         return path;
     }
@@ -268,6 +273,10 @@ public final class PageFile implements AutoCloseable {
 
     public CheckedPages checked() {
         return checked;
+    }
+
+    public PageCache cache() {
+        return cache;
     }
 
     public PageSums sums() {
@@ -338,6 +347,7 @@ public final class PageFile implements AutoCloseable {
                 fileBytes,
                 checked,
                 sums,
+                cache,
                 options.verifyKeyOrder());
     }
 
@@ -375,6 +385,7 @@ public final class PageFile implements AutoCloseable {
     public void growTo(long highWaterMark) throws IOException {
         long wanted = (highWaterMark + 1) * pageSize;
         checked.ensureCapacity(highWaterMark);
+        cache.fileGrew();
         if (wanted > fileBytes && options.syncGrowth()) {
             long size =
                     referenceMapBytes <= options.allocationStepBytes()

@@ -32,6 +32,7 @@ public final class Pages {
     private final long highWaterMark;
     private final CheckedPages checked;
     private final PageRules rules;
+    private final PageCache cache;
 
     /**
      * Creates a view of the pages below a high water mark.
@@ -46,6 +47,7 @@ public final class Pages {
             long fileBytes,
             CheckedPages checked,
             PageSums sums,
+            PageCache cache,
             boolean verifyKeyOrder) {
         this.file = file;
         this.map = map;
@@ -53,6 +55,7 @@ public final class Pages {
         this.highWaterMark = highWaterMark;
         long readableEnd = Math.min(fileBytes, map.byteSize()) / pageSize;
         this.checked = checked;
+        this.cache = cache;
         this.rules =
                 new PageRules(file, pageSize, highWaterMark, readableEnd, sums, verifyKeyOrder);
     }
@@ -92,6 +95,10 @@ public final class Pages {
         return page * pageSize;
     }
 
+    boolean isChecked(long page) {
+        return checked.contains(page);
+    }
+
     /** Number of pages in the run at an offset that {@link #locate} returned. */
     public long runLength(long offset) {
         return PageHeader.overflow(map, offset) + 1;
@@ -99,6 +106,10 @@ public final class Pages {
 
     private void validateTreePage(long page) {
         rules.requireReadable(page);
+        if (cache.isTooSmall()) {
+            cache.fetch(page * pageSize, pageSize);
+            cache.fetch((page + 1) * pageSize, (runLength(validateRun(page)) - 1) * pageSize);
+        }
         rules.requireTreePage(map, page * pageSize, page);
     }
 

@@ -24,6 +24,7 @@ import java.util.concurrent.ConcurrentLinkedQueue;
  */
 public final class SavedSums {
     private static final System.Logger LOG = System.getLogger("dev.plinth.pagestore");
+    static final String KIND = "sums";
     private static final int FORMAT = 1;
     private static final int GROUP_PAGES = 32;
     private static final int GROUP_BYTES = Integer.BYTES * (1 + GROUP_PAGES);
@@ -44,12 +45,13 @@ public final class SavedSums {
     private final BitSet used = new BitSet();
 
     private MetaMarks found = MetaMarks.NONE;
+    private long lastMark = SideFile.NO_MARK;
     private int checkpoints;
 
     SavedSums(PageFile pageFile, PageSums sums) {
         this.pageFile = pageFile;
         this.sums = sums;
-        this.file = pageFile.sideFile("sums", FORMAT);
+        this.file = pageFile.sideFile(KIND, FORMAT);
     }
 
     /** Reads the checksums of the file's active state, if it has any. */
@@ -63,6 +65,9 @@ public final class SavedSums {
             return;
         }
         try {
+            if (isWritable) {
+                Trailer.unpack(pageFile, pages * pageFile.pageSize(), marks);
+            }
             long[] positions = file.open(marks.sums(), isWritable);
             for (long position : positions) {
                 take(
@@ -73,6 +78,7 @@ public final class SavedSums {
             }
             checkpoints = positions.length - groups(pages) / GROUPS_PER_RECORD;
             found = marks;
+            lastMark = marks.sums();
         } catch (IOException e) {
             sums.clear();
             used.clear();
@@ -97,6 +103,11 @@ public final class SavedSums {
                 used.set((int) (first + i), group[1 + i] != PageSums.NONE);
             }
         }
+    }
+
+    /** The mark of the state that was found or saved last. */
+    public long lastMark() {
+        return lastMark;
     }
 
     /** Whether {@link #load} has found checksums. */
@@ -145,6 +156,7 @@ public final class SavedSums {
      * @return the mark for its meta page
      */
     public long save(Meta state) throws IOException {
+        lastMark = SideFile.NO_MARK;
         BitSet changed = new BitSet();
         changed.set(0); // a mark needs at least one record
         for (Commit next = commits.peek();
@@ -167,7 +179,8 @@ public final class SavedSums {
                 changed.set(0, groups);
             }
             append(changed);
-            return file.seal();
+            lastMark = file.seal();
+            return lastMark;
         } catch (IOException e) {
             if (!SideFile.isOutOfSpace(e)) {
                 throw e;

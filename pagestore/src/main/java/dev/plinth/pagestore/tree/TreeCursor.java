@@ -1,6 +1,7 @@
 package dev.plinth.pagestore.tree;
 
 import dev.plinth.pagestore.file.Pages;
+import dev.plinth.pagestore.file.ScanWindow;
 import dev.plinth.pagestore.format.BranchPage;
 import dev.plinth.pagestore.format.Bytes;
 import dev.plinth.pagestore.format.LeafPage;
@@ -25,6 +26,7 @@ public final class TreeCursor {
     private final BucketTree tree;
     private final Pages pages;
     private final MemorySegment map;
+    private final @Nullable ScanWindow window;
 
     private @Nullable PageNode[] nodes = new @Nullable PageNode[6];
     private long[] offsets = new long[6];
@@ -57,6 +59,12 @@ public final class TreeCursor {
 
     /** Creates a cursor without a position. */
     public TreeCursor(BucketTree tree) {
+        this(tree, null);
+    }
+
+    /** Creates a cursor that reads its pages through a window, unless that is null. */
+    public TreeCursor(BucketTree tree, @Nullable ScanWindow window) {
+        this.window = window;
         this.tree = tree;
         this.pages = tree.pages;
         this.map = tree.pages.map();
@@ -254,11 +262,15 @@ public final class TreeCursor {
         PageNode node = nodes[top];
         if (node == null) {
             long element = BranchPage.element(offsets[top], indexes[top]);
-            push(null, pages.locate(BranchPage.child(map, element)));
+            push(null, locate(BranchPage.child(map, element)));
             return;
         }
         PageNode child = node.childNode(indexes[top]);
-        push(child, child != null ? 0 : pages.locate(node.child(indexes[top])));
+        push(child, child != null ? 0 : locate(node.child(indexes[top])));
+    }
+
+    private long locate(long page) {
+        return window == null ? pages.locate(page) : window.locate(pages, page);
     }
 
     private void descendFirst() {

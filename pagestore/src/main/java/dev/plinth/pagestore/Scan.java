@@ -1,0 +1,36 @@
+package dev.plinth.pagestore;
+
+import dev.plinth.pagestore.file.ScanWindow;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * One pass through a large part of a database, in any number of transactions. If the database
+ * {@linkplain Database#limitCache does not fit into the memory}, its cursors read ahead, and do not
+ * evict the pages that other readers use. One thread at a time.
+ */
+public final class Scan implements AutoCloseable {
+    private @Nullable ScanWindow window;
+
+    /** Creates a scan. All its cursors must belong to one database. */
+    public Scan() {}
+
+    /** Like {@link Bucket#cursor}. */
+    public Cursor cursor(Bucket bucket) {
+        bucket.transaction().requireOpen();
+        if (window == null) {
+            window = new ScanWindow(bucket.transaction().database().pageFile().cache());
+        }
+        return new Cursor(bucket, window);
+    }
+
+    /**
+     * Frees the last pages that only this scan has needed. That is optional, and the database must
+     * still be open.
+     */
+    @Override
+    public void close() {
+        if (window != null) {
+            window.close();
+        }
+    }
+}

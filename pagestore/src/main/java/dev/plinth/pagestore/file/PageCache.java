@@ -1,0 +1,83 @@
+package dev.plinth.pagestore.file;
+
+import dev.plinth.walio.io.Advice;
+import dev.plinth.walio.io.Mapping;
+import java.io.IOException;
+import java.util.List;
+import java.util.function.LongSupplier;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Tells the kernel what to read and what to forget, once the file is too large to stay in memory.
+ * Any thread.
+ *
+ * <p>On a page fault, the kernel reads 128 KiB or more around the page. That warms the cache up
+ * quickly if the file fits, but evicts useful pages if it does not. So we ask for exactly the pages
+ * that we need before we touch them. {@code MADV_RANDOM} would also stop the read-ahead, but newer
+ * kernels then no longer notice which pages are in use.
+ */
+public final class PageCache {
+    /** Asking for the size of the memory takes a while, so a smaller file does not. */
+    private static final long SMALL_FILE_BYTES = 64 << 20;
+
+    /** The kernel may ignore the rest of a longer request. */
+    private static final long REQUEST_BYTES_MAX = 128 << 10;
+
+    private final PageFile pageFile;
+    private @Nullable LongSupplier unaskedLimit;
+    private volatile long limitBytes = Long.MAX_VALUE;
+
+    PageCache(PageFile pageFile) {
+        this.pageFile = pageFile;
+    }
+
+    /** Sets the size up to which the file fits into the memory. */
+    public synchronized void limit(LongSupplier bytes) {
+        unaskedLimit = bytes;
+        fileGrew();
+    }
+
+    synchronized void fileGrew() {
+        if (unaskedLimit != null && pageFile.fileBytes() > SMALL_FILE_BYTES) {
+            limitBytes = unaskedLimit.getAsLong();
+            unaskedLimit = null;
+        }
+    }
+
+    boolean isTooSmall() {
+        return pageFile.fileBytes() > limitBytes;
+    }
+
+    /** The parts between two offsets that would have to be read from the device. */
+    List<Mapping.Range> missing(long from, long to) {
+        Mapping mapping = pageFile.mapping();
+        long start = Math.max(0, from);
+        long end = Math.min(to, Math.min(pageFile.fileBytes(), mapping.segment().byteSize()));
+        return start < end ? mapping.uncached(start, end - start) : List.of();
+    }
+
+    /** Starts to read a range, and nothing around it. */
+    void fetch(long offset, long length) {
+        try {
+            for (long done = 0; done < length; done += REQUEST_BYTES_MAX) {
+                pageFile.mapping()
+                        .advise(
+                                Advice.WILL_NEED,
+                                offset + done,
+                                Math.min(REQUEST_BYTES_MAX, length - done));
+            }
+        } catch (IOException _) {
+            // The access that follows reads the range, or reports why it cannot.
+        }
+    }
+
+    /** Frees the memory of a range. The kernel keeps pages that are not on the device yet. */
+    void drop(Mapping.Range range) {
+        try {
+            pageFile.mapping().advise(Advice.DONT_NEED, range.offset(), range.length());
+            pageFile.file().dropCache(range.offset(), range.length());
+        } catch (IOException _) {
+            // The kernel evicts the pages when it needs their memory.
+        }
+    }
+}

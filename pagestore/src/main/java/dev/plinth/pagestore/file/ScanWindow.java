@@ -1,0 +1,97 @@
+package dev.plinth.pagestore.file;
+
+import dev.plinth.walio.io.Mapping;
+import java.util.ArrayDeque;
+import java.util.Queue;
+
+/**
+ * The pages that one scan has brought into a {@link PageCache} that is too small. It reads ahead as
+ * long as the scan goes through the file in order, forwards or backwards, and drops the pages
+ * behind it. Pages that were in the cache before stay there. One thread at a time.
+ */
+public final class ScanWindow implements AutoCloseable {
+    private static final long AHEAD_BYTES_MAX = 2 << 20;
+
+    /** A transaction needs the pages that it has changed once more, for its commit. */
+    private static final long KEPT_BYTES_MAX = 16 << 20;
+
+    /** A longer jump ends a sequence. */
+    private static final long GAP_BYTES_MAX = 256 << 10;
+
+    private final PageCache cache;
+    private final Queue<Mapping.Range> kept = new ArrayDeque<>();
+    private long keptBytes;
+
+    // The range that the scan has needed last.
+    private long lastStart;
+    private long lastEnd;
+
+    // What we have read for the current sequence, and how much of it the scan has needed.
+    private long low;
+    private long high;
+    private long neededBytes;
+
+    public ScanWindow(PageCache cache) {
+        this.cache = cache;
+    }
+
+    /** Like {@link Pages#locate}. */
+    public long locate(Pages pages, long page) {
+        if (cache.isTooSmall() && !pages.isChecked(page)) {
+            pages.rules().requireReadable(page);
+            long offset = page * pages.pageSize();
+            need(offset, pages.pageSize());
+            long overflow = pages.runLength(pages.validateRun(page)) - 1;
+            need(offset + pages.pageSize(), overflow * pages.pageSize());
+        }
+        return pages.locate(page);
+    }
+
+    /** Call this before the scan reads a range of the file. */
+    public void need(long start, long length) {
+        if (length == 0 || !cache.isTooSmall()) {
+            return;
+        }
+        long end = start + length;
+        if (start > lastEnd + GAP_BYTES_MAX || end < lastStart - GAP_BYTES_MAX) {
+            lastStart = start;
+            low = start;
+            high = start;
+            neededBytes = 0;
+        }
+        long ahead = Math.min(AHEAD_BYTES_MAX, neededBytes);
+        if (start < lastStart && start - ahead / 2 < low) {
+            read(start - ahead, low);
+            low = start - ahead;
+        } else if (start >= lastStart && end + ahead / 2 > high) {
+            read(high, end + ahead);
+            high = end + ahead;
+        }
+        neededBytes += length;
+        lastStart = start;
+        lastEnd = end;
+    }
+
+    private void read(long from, long to) {
+        keepAtMost(KEPT_BYTES_MAX);
+        for (Mapping.Range range : cache.missing(from, to)) {
+            cache.fetch(range.offset(), range.length());
+            kept.add(range);
+            keptBytes += range.length();
+        }
+    }
+
+    private void keepAtMost(long bytes) {
+        while (keptBytes > bytes) {
+            Mapping.Range oldest = kept.remove();
+            keptBytes -= oldest.length();
+            cache.drop(oldest);
+        }
+    }
+
+    /** Drops the rest. The file must still be open. */
+    @Override
+    public void close() {
+        keepAtMost(0);
+    }
+}
