@@ -13,6 +13,7 @@ import dev.plinth.mvcc.index.NewestRevisions;
 import dev.plinth.pagestore.Bucket;
 import dev.plinth.pagestore.ByteView;
 import dev.plinth.pagestore.Cursor;
+import dev.plinth.pagestore.Scan;
 import dev.plinth.pagestore.WriteTransaction;
 import java.util.ArrayDeque;
 import java.util.Objects;
@@ -44,6 +45,9 @@ public final class Compactor {
      */
     private static final int ENTRIES_PER_STEP_MAX = 250;
 
+    /** The same for large values, which a step hashes and may have to move. */
+    private static final int BYTES_PER_STEP_MAX = 1 << 20;
+
     private static final class Job {
         private final long revision;
 
@@ -55,6 +59,7 @@ public final class Compactor {
 
         private final CompletableFuture<Void> done = new CompletableFuture<>();
         private final Crc32c crc = new Crc32c();
+        private final Scan scan = new Scan();
 
         /** Where to continue in the index; null once it is done. */
         private byte @Nullable [] nextKey = new byte[0];
@@ -304,10 +309,11 @@ public final class Compactor {
     private boolean scanBatch(Job job, WriteTransaction write, Published pinned) {
         Bucket bucket = Objects.requireNonNull(write.bucket(SchemaBucket.KEY.nameBytes()));
         IndexReader index = pinned.index().newReader();
-        Cursor cursor = bucket.cursor();
+        Cursor cursor = job.scan.cursor(bucket);
         byte[] from = Objects.requireNonNull(job.nextRevision);
         boolean more = cursor.seek(from);
-        for (int i = 0; i < batchLimit; i++) {
+        long bytes = 0;
+        for (int i = 0; i < batchLimit && bytes < BYTES_PER_STEP_MAX; i++) {
             if (!more) {
                 return true;
             }
@@ -322,6 +328,7 @@ public final class Compactor {
             pair.wrap(value.segment(), value.offset(), value.length());
             boolean known = index.contains(pinned.root(), pair.key(), main, sub, job.newest);
             hash(job, main, known);
+            bytes += value.length();
             job.nextRevision = RevisionKey.encode(main, sub + 1, false);
             if (!known) {
                 cursor.delete();
@@ -350,6 +357,7 @@ public final class Compactor {
     }
 
     private void finish(Job job) {
+        job.scan.close();
         if (job.keepHash) {
             store.keepCompactionHash(job.revision, job.previous, job.crc.value());
         }

@@ -15,6 +15,7 @@ import dev.plinth.pagestore.Bucket;
 import dev.plinth.pagestore.ByteView;
 import dev.plinth.pagestore.Cursor;
 import dev.plinth.pagestore.ReadTransaction;
+import dev.plinth.pagestore.Scan;
 import java.util.Objects;
 import org.jspecify.annotations.Nullable;
 
@@ -66,16 +67,17 @@ final class KvHasher {
     }
 
     private long scan(long at, long compacted) {
-        Scan scan = new Scan(at, compacted);
+        Hashing hashing = new Hashing(at, compacted);
         if (at < 0) {
             // No entry is that old.
-            return scan.crc.value();
+            return hashing.crc.value();
         }
         Published published = store.published();
         Epochs epochs = published.backend().epochs();
-        try (ReadTransaction read = published.backend().flushedRead()) {
+        try (ReadTransaction read = published.backend().flushedRead();
+                Scan scan = new Scan()) {
             Bucket bucket = Objects.requireNonNull(read.bucket(SchemaBucket.KEY.nameBytes()));
-            Cursor cursor = bucket.cursor();
+            Cursor cursor = scan.cursor(bucket);
             boolean more = cursor.first();
             while (more) {
                 int ticket = epochs.pin();
@@ -84,17 +86,17 @@ final class KvHasher {
                     if (!KeyValueStore.isSame(pinned.backend(), published.backend())) {
                         return REPLACED;
                     }
-                    more = scan.some(cursor, pinned);
+                    more = hashing.some(cursor, pinned);
                 } finally {
                     epochs.unpin(ticket);
                 }
             }
         }
-        return scan.crc.value();
+        return hashing.crc.value();
     }
 
     /** One scan of the key bucket, for a hash at {@code at}. */
-    private static final class Scan {
+    private static final class Hashing {
         private final long at;
         private final long compacted;
         private final Crc32c crc = new Crc32c();
@@ -105,7 +107,7 @@ final class KvHasher {
         /** Which old entries count. Set with the first entries, as it needs the index. */
         private @Nullable NewestRevisions newest;
 
-        Scan(long at, long compacted) {
+        Hashing(long at, long compacted) {
             this.at = at;
             this.compacted = compacted;
             crc.update("key".getBytes(US_ASCII)); // the bucket's name, as in etcd

@@ -13,6 +13,7 @@ import dev.plinth.pagestore.Bucket;
 import dev.plinth.pagestore.ByteView;
 import dev.plinth.pagestore.Cursor;
 import dev.plinth.pagestore.ReadTransaction;
+import dev.plinth.pagestore.Scan;
 import java.util.Arrays;
 import java.util.Locale;
 import java.util.Map;
@@ -126,7 +127,8 @@ record Restored(
             Revisions receiver,
             Map<byte[], Long> leases) {
         Bucket bucket = Objects.requireNonNull(read.bucket(SchemaBucket.KEY.nameBytes()));
-        Cursor cursor = bucket.cursor();
+        // Not closed: clients will need the newest revisions first.
+        Cursor cursor = new Scan().cursor(bucket);
         ByteView key = new ByteView();
         ByteView value = new ByteView();
         KeyValueView pair = new KeyValueView();

@@ -12,6 +12,7 @@ import dev.plinth.pagestore.Bucket;
 import dev.plinth.pagestore.ByteView;
 import dev.plinth.pagestore.Cursor;
 import dev.plinth.pagestore.ReadTransaction;
+import dev.plinth.pagestore.Scan;
 import java.util.Objects;
 
 /**
@@ -53,10 +54,11 @@ final class StoreUsage {
     }
 
     private static Usage of(Backend backend, HeldRevision held, PrefixLevels levels, int limit) {
-        try (ReadTransaction read = backend.flushedRead()) {
+        try (ReadTransaction read = backend.flushedRead();
+                Scan scan = new Scan()) {
             Bucket bucket = Objects.requireNonNull(read.bucket(SchemaBucket.KEY.nameBytes()));
-            StoreUsage scan = new StoreUsage(held, bucket.cursor());
-            return UsageTally.of(levels, limit, held.revision(), scan::all);
+            StoreUsage usage = new StoreUsage(held, scan.cursor(bucket));
+            return UsageTally.of(levels, limit, held.revision(), usage::all);
         }
     }
 

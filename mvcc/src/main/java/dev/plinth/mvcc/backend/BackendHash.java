@@ -4,6 +4,7 @@ import dev.plinth.mvcc.codec.Crc32c;
 import dev.plinth.pagestore.Bucket;
 import dev.plinth.pagestore.ByteView;
 import dev.plinth.pagestore.Cursor;
+import dev.plinth.pagestore.Scan;
 import dev.plinth.pagestore.Transaction;
 import java.util.Arrays;
 import java.util.Set;
@@ -28,6 +29,12 @@ public final class BackendHash {
 
     /** Computes the hash of the state that a transaction sees. */
     public static long of(Transaction read) {
+        try (Scan scan = new Scan()) {
+            return of(read, scan);
+        }
+    }
+
+    private static long of(Transaction read, Scan scan) {
         Crc32c crc = new Crc32c();
         ByteView view = new ByteView();
         Cursor names = read.root().cursor();
@@ -39,7 +46,7 @@ public final class BackendHash {
                 continue;
             }
             boolean isMeta = Arrays.equals(name, SchemaBucket.META.nameBytes());
-            Cursor cursor = bucket.cursor();
+            Cursor cursor = scan.cursor(bucket);
             for (boolean entry = cursor.first(); entry; entry = cursor.next()) {
                 if (isMeta && IGNORED_IN_META.contains(cursor.keyBytes())) {
                     continue;

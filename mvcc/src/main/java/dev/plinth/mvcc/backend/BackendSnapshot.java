@@ -15,7 +15,8 @@ import java.nio.channels.WritableByteChannel;
 public final class BackendSnapshot implements AutoCloseable {
     private final ReadTransaction transaction;
 
-    BackendSnapshot(ReadTransaction transaction) {
+    /** The content that a transaction sees. Closing this ends the transaction. */
+    public BackendSnapshot(ReadTransaction transaction) {
         this.transaction = transaction;
     }
 

@@ -1,6 +1,7 @@
 package dev.plinth.mvcc.backend;
 
 import dev.plinth.pagestore.Database;
+import dev.plinth.pagestore.TransferCopy;
 import dev.plinth.walio.io.SideFile;
 import java.util.concurrent.atomic.AtomicLong;
 
@@ -8,6 +9,8 @@ import java.util.concurrent.atomic.AtomicLong;
 public final class IndexSupport {
     /** Adding a revision to the index takes about as long as reading this many bytes. */
     private static final int REVISION_BYTES = 400;
+
+    private static final String KIND = "index";
 
     private final Backend backend;
     private final Database database;
@@ -29,7 +32,13 @@ public final class IndexSupport {
 
     /** The files for the index. */
     public SideFile file(int format) {
-        return database.sideFile("index", format);
+        return database.sideFile(KIND, format);
+    }
+
+    /** Makes everything durable, and pins it together with its saved index, for another member. */
+    public TransferCopy beginTransfer() {
+        backend.forceCommit();
+        return database.beginTransfer(KIND);
     }
 
     /** The mark of the saved index that belongs to the database. */
