@@ -228,7 +228,7 @@ final class Members implements AutoCloseable {
         try (SnapshotSource.PinnedSnapshot pinned =
                 Objects.requireNonNull(from.states).pin(message)) {
             ByteArrayOutputStream database = new ByteArrayOutputStream();
-            pinned.writeTo(Channels.newChannel(database));
+            pinned.writeTo(Channels.newChannel(database), 0);
             Message whole = pinned.message();
             Snapshot announced = Objects.requireNonNull(whole.snapshot());
             IncomingDatabase incoming =

@@ -6,6 +6,7 @@ import dev.plinth.mvcc.codec.RevisionKey;
 import dev.plinth.pagestore.ByteView;
 import dev.plinth.pagestore.Cursor;
 import dev.plinth.pagestore.ReadTransaction;
+import dev.plinth.pagestore.Scan;
 import dev.plinth.server.backup.archive.Chunk;
 import dev.plinth.server.backup.archive.Records;
 import java.nio.ByteBuffer;
@@ -28,6 +29,7 @@ final class DatabaseScan {
     private final Backend backend;
     private final int partBytes;
     private final Deque<SchemaBucket> buckets = new ArrayDeque<>();
+    private final Scan scan = new Scan();
     private final ByteView key = new ByteView();
     private final ByteView value = new ByteView();
 
@@ -120,7 +122,7 @@ final class DatabaseScan {
         part.position(needed);
     }
 
-    private static Cursor cursor(ReadTransaction read, SchemaBucket bucket) {
-        return Objects.requireNonNull(read.bucket(bucket.nameBytes())).cursor();
+    private Cursor cursor(ReadTransaction read, SchemaBucket bucket) {
+        return scan.cursor(Objects.requireNonNull(read.bucket(bucket.nameBytes())));
     }
 }

@@ -132,6 +132,7 @@ final class Assembly {
                         engine.version().current(),
                         consensus.receiver(),
                         core.states(),
+                        consensus.raftLoop().commitTimes(),
                         transfers);
         AuthStore auth = core.auth();
         tellMetrics(engine, consensus, core.quota());

@@ -228,7 +228,8 @@ public final class Bootstrap {
         Engine engine =
                 new EngineOpener(
                                 config,
-                                EngineOptions.SERVER.forHeap(Runtime.getRuntime().maxMemory()),
+                                EngineOptions.SERVER.forMemory(
+                                        Runtime.getRuntime().maxMemory(), MemberCore::memoryBytes),
                                 disk,
                                 clock,
                                 new LogMetrics(metrics),

@@ -14,6 +14,7 @@ import java.util.Map;
  */
 final class FlagWarnings {
     private static final long REQUEST_BYTES_ADVISED = 10L << 20;
+    private static final long QUOTA_BYTES_ADVISED = 32L << 30;
 
     /** Flags of etcd 3.7 that no longer exist in 3.8, with etcd's texts. */
     private static final Map<String, String> DEPRECATED =
@@ -67,6 +68,16 @@ final class FlagWarnings {
                             + " production.",
                     "remedy",
                     "--listen-client-http-urls gives HTTP a separate port");
+        }
+        if (config.storage().quotaBytes() > QUOTA_BYTES_ADVISED) {
+            log.warn(
+                    "quota exceeds the maximum value",
+                    "quota-size-bytes",
+                    config.storage().quotaBytes(),
+                    "quota-maximum-size-bytes",
+                    QUOTA_BYTES_ADVISED,
+                    "remedy",
+                    "the quota applies, but larger databases are untested; see docs/scale.md");
         }
         if (config.requests().requestBytesMax() > REQUEST_BYTES_ADVISED) {
             log.warn(

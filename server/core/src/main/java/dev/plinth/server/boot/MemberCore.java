@@ -253,7 +253,7 @@ record MemberCore(
     }
 
     /** The memory of the machine, or the limit of this process's cgroup. */
-    private static long memoryBytes() {
+    static long memoryBytes() {
         return ((OperatingSystemMXBean) ManagementFactory.getOperatingSystemMXBean())
                 .getTotalMemorySize();
     }

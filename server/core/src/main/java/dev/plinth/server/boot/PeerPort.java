@@ -9,6 +9,7 @@ import dev.plinth.server.config.ListenUrl;
 import dev.plinth.server.config.ServerConfig;
 import dev.plinth.server.consensus.MessageReceiver;
 import dev.plinth.server.member.ClusterMember;
+import dev.plinth.server.member.CommitTimes;
 import dev.plinth.server.member.LeaseCalls;
 import dev.plinth.server.member.LocalMember;
 import dev.plinth.server.member.SnapshotSink;
@@ -150,6 +151,7 @@ final class PeerPort {
             CompatVersion version,
             MessageReceiver receiver,
             SnapshotSource snapshots,
+            CommitTimes commits,
             Executor transfers) {
         WireForm form = WalFiles.form(version);
         PeerIdentity self =
@@ -163,7 +165,11 @@ final class PeerPort {
                 self,
                 dialer(),
                 receiver,
-                new SnapshotTransfers(snapshots, config.raft().snapshotBytesPerSecond(), transfers),
+                new SnapshotTransfers(
+                        snapshots,
+                        config.raft().snapshotBytesPerSecond(),
+                        config.flags().isGiven("snapshot-send-rate") ? null : commits,
+                        transfers),
                 metrics,
                 clock::monotonicNanos,
                 clock::wallMillis,

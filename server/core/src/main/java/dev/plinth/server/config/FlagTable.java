@@ -391,7 +391,8 @@ public final class FlagTable {
         uint64(
                 "snapshot-send-rate",
                 "33554432",
-                "Bytes per second for sending a snapshot to a follower; 0 means no limit.");
+                "Bytes per second for sending a snapshot to a follower; 0 means no limit."
+                        + " If it is not set, a transfer goes faster as long as that does not delay writes.");
         bool(
                 "enable-console",
                 "false",

@@ -12,6 +12,7 @@ import dev.plinth.raft.Status;
 import dev.plinth.server.agent.Agent;
 import dev.plinth.server.agent.RaftWaker;
 import dev.plinth.server.member.Barrier;
+import dev.plinth.server.member.CommitTimes;
 import dev.plinth.server.member.Proposal;
 import dev.plinth.server.observe.Log;
 import dev.plinth.walio.io.Clock;
@@ -68,6 +69,7 @@ public final class RaftLoop implements Agent {
     private final AppliedIndex applied;
     private final Log log;
     private final StalledDiskHandover stalls;
+    private final CommitTimes commitTimes = new CommitTimes();
     private ProposalPacer pacer = new ProposalPacer();
     private LongConsumer ticked = _ -> {};
     private long nextTickNanos;
@@ -232,6 +234,10 @@ public final class RaftLoop implements Agent {
         inbox.add(_ -> isCampaignWanted = true);
     }
 
+    public CommitTimes commitTimes() {
+        return commitTimes;
+    }
+
     /** Passes raft's status to {@code taker}, on the loop's thread. */
     void inspect(Consumer<Status> taker) {
         inbox.add(target -> taker.accept(target.status()));
@@ -288,6 +294,9 @@ public final class RaftLoop implements Agent {
             done += 1 + inbox.runAll();
         }
         backlog.turnEnded();
+        if (commitTimes.endsAt(committedIndex)) {
+            commitTimes.committed(clock.monotonicNanos());
+        }
         return done;
     }
 
@@ -321,8 +330,11 @@ public final class RaftLoop implements Agent {
         if (!wal.isBehind()) {
             taken += proposals.append(node, backlog.room());
         }
-        if (isPaced && node.lastIndex() > last) {
-            pacer.appended(node.lastIndex(), now);
+        if (status().isLeader() && node.lastIndex() > last) {
+            commitTimes.appended(node.lastIndex(), now);
+            if (isPaced) {
+                pacer.appended(node.lastIndex(), now);
+            }
         }
         return taken;
     }
@@ -392,6 +404,7 @@ public final class RaftLoop implements Agent {
 
     private void leaderMayHaveChanged(SoftState soft) {
         output.roleOrLeaderChanged();
+        commitTimes.leaderChanged();
         pacer = new ProposalPacer();
         // An etcd would keep its clients waiting for the old leader, so ours get no error yet.
         boolean isEarly = peers.isLeaderLostEarly();

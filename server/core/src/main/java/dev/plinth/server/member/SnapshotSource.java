@@ -14,8 +14,8 @@ public interface SnapshotSource {
         /** Size of the database in bytes. */
         long databaseBytes();
 
-        /** Writes the database. */
-        void writeTo(WritableByteChannel channel) throws IOException;
+        /** Writes the database from an offset to its end. */
+        void writeTo(WritableByteChannel channel, long offset) throws IOException;
 
         @Override
         void close();

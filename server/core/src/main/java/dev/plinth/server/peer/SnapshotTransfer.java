@@ -7,8 +7,6 @@ import dev.plinth.server.peer.http.PeerHttp;
 import dev.plinth.server.peer.http.PeerUrl;
 import java.io.IOException;
 import java.io.InterruptedIOException;
-import java.nio.ByteBuffer;
-import java.nio.channels.WritableByteChannel;
 import java.util.concurrent.CancellationException;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.RejectedExecutionException;
@@ -18,9 +16,7 @@ import org.jspecify.annotations.Nullable;
 /**
  * Sends a pinned state. If the connection is lost, it asks the receiver how much has arrived and
  * continues from there. A receiver that keeps no parts, such as etcd, does not support this; raft
- * then requests another snapshot. To skip what the receiver has, we read the file again and discard
- * that part, which mostly comes from the page cache. Only for one thread, except for {@link
- * #receiverReturned}.
+ * then requests another snapshot. Only for one thread, except for {@link #receiverReturned}.
  */
 final class SnapshotTransfer {
     /**
@@ -116,7 +112,7 @@ final class SnapshotTransfer {
             throws SnapshotUpload.RefusedException {
         try {
             upload.writeHead(pinned.message().toBytes(surroundings.self().form()));
-            pinned.writeTo(new Remainder(upload, offset));
+            pinned.writeTo(upload, offset);
             upload.finish();
             return null;
         } catch (SnapshotUpload.RefusedException e) {
@@ -188,34 +184,5 @@ final class SnapshotTransfer {
         IOException stopped = new InterruptedIOException("stopped");
         stopped.initCause(cause);
         return stopped;
-    }
-
-    /** Discards the bytes before an offset. */
-    private static final class Remainder implements WritableByteChannel {
-        private final WritableByteChannel target;
-        private long left;
-
-        Remainder(WritableByteChannel target, long offset) {
-            this.target = target;
-            this.left = offset;
-        }
-
-        @Override
-        public int write(ByteBuffer source) throws IOException {
-            int dropped = (int) Math.min(left, source.remaining());
-            left -= dropped;
-            source.position(source.position() + dropped);
-            return source.hasRemaining() ? dropped + target.write(source) : dropped;
-        }
-
-        @Override
-        public boolean isOpen() {
-            return target.isOpen();
-        }
-
-        @Override
-        public void close() throws IOException {
-            target.close();
-        }
     }
 }

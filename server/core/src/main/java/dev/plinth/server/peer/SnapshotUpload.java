@@ -60,8 +60,7 @@ final class SnapshotUpload implements WritableByteChannel {
     private final Channel channel;
     private final ReentrantLock lock = new ReentrantLock();
     private final Condition changed = lock.newCondition();
-    private final long startNanos;
-    private long writtenBytes;
+    private final SnapshotPace pace;
 
     // Guarded by the lock, and set by the event loop.
     private boolean isWritable = true;
@@ -81,7 +80,12 @@ final class SnapshotUpload implements WritableByteChannel {
             throw new IOException(String.valueOf(connecting.cause().getMessage()));
         }
         channel = connecting.channel();
-        startNanos = surroundings.nanoClock().getAsLong();
+        SnapshotTransfers settings = surroundings.snapshots();
+        pace =
+                new SnapshotPace(
+                        settings.bytesPerSecond(),
+                        settings.commits(),
+                        surroundings.nanoClock().getAsLong());
     }
 
     /**
@@ -130,9 +134,9 @@ final class SnapshotUpload implements WritableByteChannel {
     }
 
     private void send(ByteBuf piece) throws IOException {
-        writtenBytes += piece.readableBytes();
+
         try {
-            awaitTurn();
+            awaitTurn(piece.readableBytes());
         } catch (IOException e) {
             piece.release();
             throw e;
@@ -141,8 +145,8 @@ final class SnapshotUpload implements WritableByteChannel {
     }
 
     /** Waits until the socket accepts more data and the rate limit allows it. */
-    private void awaitTurn() throws IOException {
-        long due = startNanos + nanosNeededFor(writtenBytes);
+    private void awaitTurn(int bytes) throws IOException {
+        long due = pace.due(bytes, surroundings.nanoClock().getAsLong());
         lock.lock();
         try {
             long stallLeft = STALL_NANOS;
@@ -164,12 +168,6 @@ final class SnapshotUpload implements WritableByteChannel {
         } finally {
             lock.unlock();
         }
-    }
-
-    /** How long sending this much must take at least; a rate of 0 means no limit. */
-    private long nanosNeededFor(long bytes) {
-        long rate = surroundings.snapshots().bytesPerSecond();
-        return rate == 0 ? 0 : (long) (bytes * (NANOS_PER_SECOND / (double) rate));
     }
 
     private void requireOpen() throws IOException {

@@ -57,6 +57,8 @@ public final class BackendOpener {
                                                         LOCK_NOTICE_NANOS,
                                                         () -> tellLocked(file))));
         database.onDamage(damage::found);
+        // The other half is for the heap, the index and other programs.
+        database.limitCache(() -> options.memoryBytes().getAsLong() / 2);
         Backend backend;
         try {
             backend = Backend.open(database, backendOptions());

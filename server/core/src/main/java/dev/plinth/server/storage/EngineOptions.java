@@ -4,6 +4,7 @@ import dev.plinth.mvcc.backend.Backend;
 import dev.plinth.mvcc.backend.BackendOptions;
 import dev.plinth.pagestore.options.Options;
 import dev.plinth.walio.WalOptions;
+import java.util.function.LongSupplier;
 
 /**
  * Settings of the log and the database that have no flag.
@@ -11,8 +12,15 @@ import dev.plinth.walio.WalOptions;
  * @param wal sizes of the log's files, and whether a thread prepares them in advance
  * @param database how to open the page file
  * @param backend when buffered changes become durable; flags for the batch size take precedence
+ * @param memoryBytes the memory of the machine or the container
  */
-public record EngineOptions(WalOptions wal, Options database, BackendOptions backend) {
+public record EngineOptions(
+        WalOptions wal, Options database, BackendOptions backend, LongSupplier memoryBytes) {
+    /** Settings for a database that always fits into the memory. */
+    public EngineOptions(WalOptions wal, Options database, BackendOptions backend) {
+        this(wal, database, backend, () -> Long.MAX_VALUE);
+    }
+
     /** The settings of a server. */
     public static final EngineOptions SERVER =
             new EngineOptions(
@@ -26,7 +34,7 @@ public record EngineOptions(WalOptions wal, Options database, BackendOptions bac
      * heap. Under large writes, the buffer and its copies would take 100 MiB, and the pages 64 MiB
      * more.
      */
-    public EngineOptions forHeap(long heapBytes) {
+    public EngineOptions forMemory(long heapBytes, LongSupplier totalBytes) {
         long share = Math.min(heapBytes, FULL_HEAP_BYTES);
         return new EngineOptions(
                 wal,
@@ -36,6 +44,7 @@ public record EngineOptions(WalOptions wal, Options database, BackendOptions bac
                         backend.flushOperations(),
                         backend.flushBytes() * share / FULL_HEAP_BYTES,
                         backend.checkpointIntervalNanos(),
-                        backend.checkpointBytes() * share / FULL_HEAP_BYTES));
+                        backend.checkpointBytes() * share / FULL_HEAP_BYTES),
+                totalBytes);
     }
 }

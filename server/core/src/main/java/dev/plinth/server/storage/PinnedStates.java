@@ -2,6 +2,7 @@ package dev.plinth.server.storage;
 
 import dev.plinth.mvcc.backend.Backend;
 import dev.plinth.mvcc.backend.BackendSnapshot;
+import dev.plinth.pagestore.TransferCopy;
 import dev.plinth.raft.Bytes;
 import dev.plinth.raft.Message;
 import dev.plinth.raft.Snapshot;
@@ -33,12 +34,13 @@ public final class PinnedStates implements SnapshotSource {
 
     @Override
     public PinnedSnapshot pin(Message message) throws IOException {
-        BackendSnapshot pinned = backend.get().snapshot();
+        TransferCopy pinned = backend.get().indexSupport().beginTransfer();
         try {
-            long index = pinned.consistentIndex();
+            BackendSnapshot content = new BackendSnapshot(pinned.transaction());
+            long index = content.consistentIndex();
             ClusterView view = viewAt.apply(index);
             SnapshotMetadata metadata =
-                    new SnapshotMetadata(view.confState(), index, pinned.consistentTerm());
+                    new SnapshotMetadata(view.confState(), index, content.consistentTerm());
             Snapshot snapshot = new Snapshot(Bytes.utf8(V2Store.write(view)), metadata);
             return new Pinned(pinned, message.toBuilder().snapshot(snapshot).build());
         } catch (RuntimeException e) {
@@ -47,15 +49,15 @@ public final class PinnedStates implements SnapshotSource {
         }
     }
 
-    private record Pinned(BackendSnapshot pinned, Message message) implements PinnedSnapshot {
+    private record Pinned(TransferCopy pinned, Message message) implements PinnedSnapshot {
         @Override
         public long databaseBytes() {
             return pinned.sizeBytes();
         }
 
         @Override
-        public void writeTo(WritableByteChannel channel) throws IOException {
-            pinned.writeTo(channel);
+        public void writeTo(WritableByteChannel channel, long offset) throws IOException {
+            pinned.writeTo(channel, offset);
         }
 
         @Override

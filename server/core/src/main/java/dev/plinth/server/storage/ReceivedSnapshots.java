@@ -135,6 +135,7 @@ public final class ReceivedSnapshots implements SnapshotSink {
         private final long begunNanos = clock.monotonicNanos();
         private long length;
         private long writebackStarted;
+        private long writebackEnded;
 
         Incoming(Path temporary, DiskFile file) {
             this.temporary = temporary;
@@ -162,6 +163,11 @@ public final class ReceivedSnapshots implements SnapshotSink {
             block.clear();
             if (length - writebackStarted >= WRITEBACK_BYTES) {
                 file.startWriteback(writebackStarted, length - writebackStarted);
+                // This slows down a sender that is faster than the device.
+                if (writebackStarted > writebackEnded) {
+                    file.awaitWriteback(writebackEnded, writebackStarted - writebackEnded);
+                    writebackEnded = writebackStarted;
+                }
                 writebackStarted = length;
             }
         }

@@ -202,8 +202,8 @@ final class SnapshotToRestartedPeerTest {
             }
 
             @Override
-            public void writeTo(WritableByteChannel channel) throws IOException {
-                channel.write(ByteBuffer.allocate(4));
+            public void writeTo(WritableByteChannel channel, long offset) throws IOException {
+                channel.write(ByteBuffer.allocate(4).position((int) offset));
             }
 
             @Override

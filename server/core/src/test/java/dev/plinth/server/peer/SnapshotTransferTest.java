@@ -286,8 +286,8 @@ class SnapshotTransferTest {
             }
 
             @Override
-            public void writeTo(WritableByteChannel channel) throws IOException {
-                ByteBuffer all = ByteBuffer.wrap(database);
+            public void writeTo(WritableByteChannel channel, long offset) throws IOException {
+                ByteBuffer all = ByteBuffer.wrap(database).position((int) offset);
                 while (all.hasRemaining()) {
                     channel.write(all);
                 }

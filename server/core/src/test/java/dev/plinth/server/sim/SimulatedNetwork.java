@@ -445,7 +445,7 @@ final class SimulatedNetwork {
         ByteArrayOutputStream database = new ByteArrayOutputStream();
         Message merged;
         try (SnapshotSource.PinnedSnapshot pinned = sender.states.pin(message)) {
-            pinned.writeTo(Channels.newChannel(database));
+            pinned.writeTo(Channels.newChannel(database), 0);
             merged = pinned.message();
         }
         // An etcd that has just restarted announces an older index than that of its database.
