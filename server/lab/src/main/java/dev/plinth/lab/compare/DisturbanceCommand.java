@@ -1,9 +1,7 @@
 package dev.plinth.lab.compare;
 
 import com.google.protobuf.MessageLite;
-import dev.plinth.api.etcdserverpb.CompactionRequest;
 import dev.plinth.api.etcdserverpb.DefragmentRequest;
-import dev.plinth.api.etcdserverpb.KVGrpc;
 import dev.plinth.api.etcdserverpb.MaintenanceGrpc;
 import dev.plinth.api.etcdserverpb.SnapshotRequest;
 import dev.plinth.api.etcdserverpb.StatusResponse;
@@ -176,12 +174,7 @@ final class DisturbanceCommand extends PeerMeasurement {
 
     private static void compact(ClosedLoop admin, StatusResponse upTo)
             throws IOException, InterruptedException {
-        MessageLite request =
-                CompactionRequest.newBuilder()
-                        .setRevision(upTo.getHeader().getRevision())
-                        .setPhysical(true)
-                        .build();
-        admin.run(KVGrpc.getCompactMethod(), _ -> request, 1, 1);
+        admin.compact(upTo.getHeader().getRevision());
     }
 
     private static void defragment(ClosedLoop admin) throws IOException, InterruptedException {

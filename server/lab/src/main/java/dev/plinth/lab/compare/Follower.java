@@ -83,7 +83,7 @@ record Follower(PeerProcess process, PeerProcess leader, boolean isPaused) {
      * Waits until the member has caught up. It answers such a read only after it has applied
      * everything that was committed at the time of the request.
      */
-    private void awaitLinearizableRead() {
+    void awaitLinearizableRead() {
         long limit = System.nanoTime() + TimeUnit.SECONDS.toNanos(CATCH_UP_LIMIT_SECONDS);
         ManagedChannel channel =
                 NettyChannelBuilder.forTarget(process.endpoint()).usePlaintext().build();

@@ -22,13 +22,14 @@ final class PeerCluster implements AutoCloseable {
     /** For clients, for peers, and for the delayed link in front of that one. */
     private static final int PORTS_PER_MEMBER = 3;
 
-    private static final int STATUS_LIMIT_SECONDS = 30;
+    static final int STATUS_LIMIT_SECONDS = 30;
 
     private final String name;
     private final List<PeerProcess> members = new ArrayList<>();
     private final List<ResourceLimits> limits = new ArrayList<>();
     private final FreePorts ports;
     private final Path logs;
+    private List<String> command = List.of();
     private @Nullable DelayedLinks links;
     private @Nullable LoopbackCertificate certificate;
     private @Nullable SslContext clientTls;
@@ -95,11 +96,20 @@ final class PeerCluster implements AutoCloseable {
         }
     }
 
-    private void launch(List<String> command) throws IOException {
-        List<String> flags = certificate == null ? List.of() : certificate.memberFlags();
-        for (int i = 0; i < members.size(); i++) {
-            members.get(i).start(limits.get(i).apply(command), members, flags);
+    private void launch(List<String> words) throws IOException {
+        command = words;
+        for (PeerProcess member : members) {
+            launch(member);
         }
+    }
+
+    /** Starts a member, with more flags than the others, and does not wait for it. */
+    void launch(PeerProcess member, String... moreFlags) throws IOException {
+        List<String> flags = new ArrayList<>(List.of(moreFlags));
+        if (certificate != null) {
+            flags.addAll(certificate.memberFlags());
+        }
+        member.start(limits.get(members.indexOf(member)).apply(command), members, flags);
     }
 
     /** The name of the peer. */

@@ -127,6 +127,10 @@ final class PeerProcess extends MemberProcess {
         }
     }
 
+    Path databaseFile() {
+        return dataDir().resolve("member/snap/db");
+    }
+
     /** Starts the stopped server, and returns the nanoseconds until it is ready. */
     long timedStart() throws IOException, InterruptedException {
         long start = System.nanoTime();

@@ -9,16 +9,22 @@ import dev.plinth.tools.cli.Command;
 import dev.plinth.tools.cli.CommandFailure;
 import dev.plinth.tools.cli.Flag;
 import dev.plinth.tools.cli.ParsedFlags;
+import dev.plinth.tools.cluster.Folders;
+import dev.plinth.tools.load.LoadResult;
 import dev.plinth.tools.text.Console;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
+import java.util.Collections;
+import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Locale;
+import java.util.Map;
 import java.util.SplittableRandom;
 import java.util.function.LongFunction;
 import java.util.random.RandomGenerator;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Measures how much slower a server is with many keys than with few. Each peer runs twice, so that
@@ -36,12 +42,32 @@ final class ScaleCommand extends PeerMeasurement {
     /** Room for the puts of the rounds. */
     private static final long SPARE_BYTES = 4L << 30;
 
-    private record Rates(double few, double many) {
+    private enum Case {
+        RATES,
+        COMPACTION,
+        RESTARTS,
+        NEW_MEMBER,
+        CHURN
+    }
+
+    private record Rates(LoadResult few, LoadResult many) {
         static final List<Figure<Rates>> FIGURES =
                 List.of(
-                        new Figure<>("calls per second: few keys", Rates::few, true),
-                        new Figure<>("calls per second: many keys", Rates::many, true),
-                        new Figure<>("many keys to few keys", each -> each.many / each.few, true));
+                        new Figure<>(
+                                "calls per second: few keys", each -> each.few.perSecond(), true),
+                        new Figure<>(
+                                "calls per second: many keys", each -> each.many.perSecond(), true),
+                        new Figure<>(
+                                "many keys to few keys",
+                                each -> each.many.perSecond() / each.few.perSecond(),
+                                true),
+                        new Figure<>("p99: few keys, ms", each -> p99(each.few)),
+                        new Figure<>("p99: many keys, ms", each -> p99(each.many)),
+                        new Figure<>("p99: many to few", each -> p99(each.many) / p99(each.few)));
+
+        private static double p99(LoadResult result) {
+            return result.latencies().millisAt(99);
+        }
     }
 
     private record Restart(double readySeconds, double firstReadSeconds, Resident memory) {
@@ -65,15 +91,31 @@ final class ScaleCommand extends PeerMeasurement {
     private final int kills;
     private final boolean isCold;
     private final boolean isHot;
+    private final List<Case> cases;
+    private final int rate;
+    private final Duration interval;
+    private final int intervals;
+    private final @Nullable Path otherDisk;
 
     private ScaleCommand(Console console, ParsedFlags flags) throws CommandFailure {
         super(console);
         int valueSize = flags.count("val-size", 0);
         few = Workload.Requests.of(flags.count("few-keys", 1), valueSize);
         many = Workload.Requests.of(flags.count("keys", 1), valueSize);
+        cases = flags.choices("case", Case.values(), PeerMeasurement::word);
+        rate = flags.count("rate", 1);
+        interval = Duration.ofNanos(flags.nanos("interval"));
+        intervals = flags.count("intervals", 1);
+        otherDisk = flags.path("new-member-dir");
         long quota = many.keySpace() * (BYTES_PER_KEY + 2L * valueSize) + SPARE_BYTES;
         contest = new Contest(flags);
-        contest.addUnlessGiven("--quota-backend-bytes", quota);
+        contest.addUnlessGiven(
+                "--quota-backend-bytes",
+                quota + (cases.contains(Case.CHURN) ? 2 * churnBytes() : 0));
+        if (cases.contains(Case.NEW_MEMBER)) {
+            // It refuses changes of a cluster whose members have only just connected.
+            contest.addUnlessGiven("--strict-reconfig-check", 0);
+        }
         isScattered = flags.isOn("scattered");
         clients = flags.count("clients", 1);
         rounds = flags.count("rounds", 1);
@@ -91,12 +133,25 @@ final class ScaleCommand extends PeerMeasurement {
                         "scale",
                         "Compares the speed with many keys and with few",
                         """
-                        Starts each server twice, and loads few keys into one and many into the other, with
-                        large transactions. Measures gets and puts of scattered keys in interleaved rounds, and
-                        then restarts with many keys. Prints medians, (lowest-highest), and ratios to the first
-                        peer. A command without --quota-backend-bytes gets a quota that is large enough.
+                        Loads keys into each server with large transactions, and measures the cases of --case:
+                          rates       gets and puts of scattered keys, with many keys and with few
+                          compaction  the rate of puts while a compaction goes through the many keys
+                          restarts    the time and memory of a restart with many keys
+                          new-member  a third member gets the many keys, while clients write at --rate
+                          churn       the file and the latency while --few-keys objects of 1 to 100 KB
+                                      are updated at --rate, and compacted after each --interval
+                        Prints medians, (lowest-highest), and ratios to the first peer. A command without
+                        --quota-backend-bytes gets a quota that is large enough.
                         """);
         command.flags(
+                Flag.texts("case", "rates,restarts", "What to measure"),
+                Flag.count("rate", 300, "Timed puts per second, for new-member and churn"),
+                Flag.text(
+                        "new-member-dir",
+                        "",
+                        "Folder on another disk, for the new member; default is --dir"),
+                Flag.duration("interval", "5m", "Time between the compactions of churn"),
+                Flag.count("intervals", 12, "Number of these intervals"),
                 Flag.count("keys", 10_000_000, "Number of many keys"),
                 Flag.count("few-keys", 100_000, "Number of few keys"),
                 Flag.count("val-size", 64, "Bytes of a value"),
@@ -109,7 +164,7 @@ final class ScaleCommand extends PeerMeasurement {
                 Flag.duration(
                         "warm-up-time",
                         "5s",
-                        "Length of each server's warm-up for gets, and for puts"),
+                        "Length of each warm-up, and of the puts before a compaction or a new member"),
                 Flag.count("restarts", 1, "Number of timed restarts"),
                 Flag.count(
                         "kills",
@@ -126,28 +181,135 @@ final class ScaleCommand extends PeerMeasurement {
 
     @Override
     void run() throws IOException, InterruptedException {
-        try (Contest.Running large = contest.start(1)) {
-            requireSpace(large);
-            try (Contest.Running small = contest.start(1)) {
-                for (PeerCluster peer : large.peers()) {
-                    load(small.peer(peer.name()), few);
-                    load(peer, many);
-                }
-                // Gets come first, while each key has a single version.
-                compare(Workload.GET, small, large);
-                compare(Workload.PUT, small, large);
-            }
-            timeStarts("restart", restarts, false, large);
-            timeStarts("restart after kill -9", kills, true, large);
+        if (!Collections.disjoint(cases, List.of(Case.RATES, Case.COMPACTION, Case.RESTARTS))) {
+            measureOneMember();
+        }
+        if (cases.contains(Case.NEW_MEMBER)) {
+            measureNewMembers();
+        }
+        if (cases.contains(Case.CHURN)) {
+            measureChurn();
         }
     }
 
+    private void measureOneMember() throws IOException, InterruptedException {
+        try (Contest.Running large = contest.start(1)) {
+            requireSpace(large, bytesOf(many) + bytesOf(few));
+            for (PeerCluster peer : large.peers()) {
+                load(peer.name(), peer.leader(), many);
+            }
+            if (cases.contains(Case.RATES)) {
+                compareSizes(large);
+            }
+            if (cases.contains(Case.COMPACTION)) {
+                print(
+                        title("compaction", rounds),
+                        CompactionRates.FIGURES,
+                        inRounds("compaction", rounds, large.peers(), this::compact));
+            }
+            if (cases.contains(Case.RESTARTS)) {
+                timeStarts("restart", restarts, false, large);
+                timeStarts("restart after kill -9", kills, true, large);
+            }
+        }
+    }
+
+    private void compareSizes(Contest.Running large) throws IOException, InterruptedException {
+        try (Contest.Running small = contest.start(1)) {
+            for (PeerCluster peer : small.peers()) {
+                load(peer.name(), peer.leader(), few);
+            }
+            // Gets come first, while each key has a single version.
+            compare(Workload.GET, small, large);
+            compare(Workload.PUT, small, large);
+        }
+        for (PeerCluster peer : large.peers()) {
+            print(
+                    String.format(
+                            Locale.ROOT,
+                            "%s with many keys: a database of %,d MiB, and %,.0f MB of anonymous memory%n",
+                            peer.name(),
+                            peer.status().getDbSize() >> 20,
+                            peer.anonymousBytes() / 1e6));
+        }
+    }
+
+    private CompactionRates compact(PeerCluster peer) throws IOException, InterruptedException {
+        LongFunction<MessageLite> puts = scattered(Workload.PUT, isHot ? few : many);
+        try (ClosedLoop loop = new ClosedLoop(peer.leader(), Math.min(clients, CONNECTIONS))) {
+            return CompactionRates.measure(
+                    peer, time -> loop.runFor(Workload.PUT.method(), puts, clients, time), warmUp);
+        }
+    }
+
+    private void measureNewMembers() throws IOException, InterruptedException {
+        Map<String, List<NewMember.Round>> results = new LinkedHashMap<>();
+        for (String name : contest.names()) {
+            try (Contest.Running alone = contest.start(List.of(name), Follower.MEMBERS)) {
+                requireSpace(alone, Follower.MEMBERS * bytesOf(many));
+                Path folder =
+                        Files.createTempDirectory(
+                                otherDisk == null ? alone.data() : otherDisk, "plinth-bench-");
+                try {
+                    NewMember member = new NewMember(alone.peer(name), folder);
+                    load(name, member.leader(), many);
+                    results.putAll(
+                            inRounds(
+                                    "new member",
+                                    rounds,
+                                    alone.peers(),
+                                    _ -> member.join(rate, warmUp)));
+                } finally {
+                    alone.peer(name).stop();
+                    Folders.delete(folder);
+                }
+            }
+        }
+        print(title("new member at " + rate + " puts/s", rounds), NewMember.Round.FIGURES, results);
+    }
+
+    private void measureChurn() throws IOException, InterruptedException {
+        for (String name : contest.names()) {
+            try (Contest.Running alone = contest.start(List.of(name), 1)) {
+                requireSpace(alone, churnBytes());
+                print(
+                        String.format(
+                                Locale.ROOT,
+                                "%s: churn of %,d objects at %d puts/s, compacted every %d s",
+                                name,
+                                few.keySpace(),
+                                rate,
+                                interval.toSeconds()));
+                new Churn(alone.peer(name), few.keySpace())
+                        .run(rate, interval, intervals, this::print);
+            }
+        }
+    }
+
+    /** The objects, and the history of two intervals. */
+    private long churnBytes() {
+        return (few.keySpace() + 2 * interval.toSeconds() * rate) * Churn.MEAN_BYTES;
+    }
+
+    private static long bytesOf(Workload.Requests keys) {
+        return keys.keySpace() * (keys.value().size() + STORED_KEY_BYTES);
+    }
+
+    private String title(String what, int count) {
+        return String.format(
+                Locale.ROOT,
+                "%s with %,d keys, values of %d bytes, %d rounds",
+                what,
+                many.keySpace(),
+                many.value().size(),
+                count);
+    }
+
     /** Fails now rather than after a long load. */
-    private void requireSpace(Contest.Running running) throws IOException {
-        long keys = (long) many.keySpace() + few.keySpace();
+    private static void requireSpace(Contest.Running running, long bytesPerPeer)
+            throws IOException {
         // Pages are about four fifths full.
-        long needed =
-                running.peers().size() * keys * (many.value().size() + STORED_KEY_BYTES) * 5 / 4;
+        long needed = running.peers().size() * bytesPerPeer * 5 / 4;
         Path folder = running.peers().getFirst().members().getFirst().dataDir();
         long free = Files.getFileStore(folder).getUsableSpace();
         if (needed > free) {
@@ -165,22 +327,16 @@ final class ScaleCommand extends PeerMeasurement {
             throws IOException, InterruptedException {
         if (count > 0) {
             print(
-                    String.format(
-                            Locale.ROOT,
-                            "%s with %,d keys, values of %d bytes, %d rounds",
-                            title,
-                            many.keySpace(),
-                            many.value().size(),
-                            count),
+                    title(title, count),
                     Restart.FIGURES,
                     inRounds(title, count, running.peers(), peer -> restart(peer, isKilled)));
         }
     }
 
-    private void load(PeerCluster peer, Workload.Requests keys)
+    private void load(String name, String endpoint, Workload.Requests keys)
             throws IOException, InterruptedException {
-        progress(String.format(Locale.ROOT, "%s loads %,d keys", peer.name(), keys.keySpace()));
-        try (ClosedLoop loop = new ClosedLoop(peer.leader(), CONNECTIONS)) {
+        progress(String.format(Locale.ROOT, "%s loads %,d keys", name, keys.keySpace()));
+        try (ClosedLoop loop = new ClosedLoop(endpoint, CONNECTIONS)) {
             loop.load(isScattered ? keys : keys.inKeyOrder(), keys.keySpace());
         }
     }
@@ -215,17 +371,19 @@ final class ScaleCommand extends PeerMeasurement {
                 rate(workload, small, few, each), rate(workload, large, isHot ? few : many, each));
     }
 
-    private double rate(Workload workload, PeerCluster peer, Workload.Requests keys, Duration time)
-            throws IOException, InterruptedException {
-        // Keys in the order of the load would be neighbours in the file, and so in the caches.
+    /** Keys in the order of the load would be neighbours in the file, and so in the caches. */
+    private static LongFunction<MessageLite> scattered(Workload workload, Workload.Requests keys) {
         RandomGenerator random = new SplittableRandom();
-        LongFunction<MessageLite> requests =
-                _ -> workload.request(keys, random.nextInt(keys.keySpace()));
+        return _ -> workload.request(keys, random.nextInt(keys.keySpace()));
+    }
+
+    private LoadResult rate(
+            Workload workload, PeerCluster peer, Workload.Requests keys, Duration time)
+            throws IOException, InterruptedException {
+        LongFunction<MessageLite> requests = scattered(workload, keys);
         try (ClosedLoop loop = new ClosedLoop(peer.leader(), Math.min(clients, CONNECTIONS))) {
             loop.run(workload.method(), requests, clients, clients); // opens the connections
-            return loop.runFor(workload.method(), requests, clients, time)
-                    .requireNoFailure()
-                    .perSecond();
+            return loop.runFor(workload.method(), requests, clients, time).requireNoFailure();
         }
     }
 

@@ -1,6 +1,7 @@
 package dev.plinth.lab.load;
 
 import com.google.protobuf.MessageLite;
+import dev.plinth.api.etcdserverpb.CompactionRequest;
 import dev.plinth.api.etcdserverpb.KVGrpc;
 import dev.plinth.api.etcdserverpb.LeaseGrantRequest;
 import dev.plinth.api.etcdserverpb.LeaseGrpc;
@@ -113,6 +114,13 @@ public final class ClosedLoop implements AutoCloseable {
         long total = Math.ceilDiv(count, puts);
         run(KVGrpc.getTxnMethod(), number -> requests.txn(number, puts), LOAD_CLIENTS, total)
                 .requireNoFailure();
+    }
+
+    /** Compacts the history, and waits until it is deleted. */
+    public void compact(long revision) throws IOException, InterruptedException {
+        MessageLite request =
+                CompactionRequest.newBuilder().setRevision(revision).setPhysical(true).build();
+        run(KVGrpc.getCompactMethod(), _ -> request, 1, 1);
     }
 
     private static LoadRun newRun(int clients, long total) {

@@ -16,6 +16,7 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
+import java.util.function.LongFunction;
 
 /**
  * Sends puts at a steady rate, no matter how fast the server answers. The latency of a put counts
@@ -33,7 +34,7 @@ public final class PacedPuts implements AutoCloseable {
 
     private final LoopThread loop = new LoopThread();
     private final LoadConnection connection;
-    private final List<PutRequest> requests = new ArrayList<>();
+    private final LongFunction<PutRequest> requests;
     private final LoadRun run;
 
     // Only the event loop uses this.
@@ -55,10 +56,12 @@ public final class PacedPuts implements AutoCloseable {
 
     /** Starts immediately. */
     public PacedPuts(String endpoint, int perSecond, ByteString value) {
-        for (int i = 0; i < KEYS; i++) {
-            ByteString key = ByteString.copyFromUtf8(String.format(Locale.ROOT, "paced/%04d", i));
-            requests.add(PutRequest.newBuilder().setKey(key).setValue(value).build());
-        }
+        this(endpoint, perSecond, inTurn(value));
+    }
+
+    /** Likewise, with any requests. They are numbered from 0. */
+    public PacedPuts(String endpoint, int perSecond, LongFunction<PutRequest> requests) {
+        this.requests = requests;
 
         this.connection = loop.open(endpoint);
         this.run =
@@ -70,12 +73,18 @@ public final class PacedPuts implements AutoCloseable {
                         this::put);
     }
 
+    private static LongFunction<PutRequest> inTurn(ByteString value) {
+        List<PutRequest> all = new ArrayList<>();
+        for (int i = 0; i < KEYS; i++) {
+            ByteString key = ByteString.copyFromUtf8(String.format(Locale.ROOT, "paced/%04d", i));
+            all.add(PutRequest.newBuilder().setKey(key).setValue(value).build());
+        }
+        return number -> all.get((int) (number % KEYS));
+    }
+
     private void put(long number, long due) {
         phase.pending++;
-        connection.call(
-                KVGrpc.getPutMethod(),
-                requests.get((int) (number % KEYS)),
-                new Response(due, phase));
+        connection.call(KVGrpc.getPutMethod(), requests.apply(number), new Response(due, phase));
     }
 
     private record Response(long due, Phase phase) implements LoadStream.Listener {

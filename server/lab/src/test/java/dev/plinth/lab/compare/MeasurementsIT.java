@@ -52,7 +52,20 @@ class MeasurementsIT {
                 .containsPattern("first read, s" + NUMBER);
     }
 
-    /** Three members would double the time of this class; {@link CatchUpIT} covers the follower. */
+    @Test
+    void scaleMeasuresCompactionChurnAndANewMember() {
+        String tables =
+                bench(
+                        "scale --case=compaction,new-member,churn --keys=300 --few-keys=10 --clients=2"
+                                + " --warm-up-time=100ms --interval=200ms --intervals=3 --rate=100");
+        assertThat(tables)
+                .containsSubsequence("compaction with 300 keys", "new member at 100", "churn of 10")
+                .containsPattern("meanwhile to before" + NUMBER)
+                .containsPattern("serves after, s" + NUMBER)
+                .containsPattern("(?m)^ +3 .* 0$");
+    }
+
+    /** {@link CatchUpIT} covers the follower. */
     @Test
     void putsAreTimedDuringMaintenance() {
         String tables =

@@ -1,0 +1,113 @@
+package dev.plinth.lab.compare;
+
+import com.google.protobuf.ByteString;
+import dev.plinth.api.etcdserverpb.KVGrpc;
+import dev.plinth.api.etcdserverpb.PutRequest;
+import dev.plinth.lab.load.ClosedLoop;
+import dev.plinth.lab.load.PacedPuts;
+import dev.plinth.lab.load.Workload;
+import dev.plinth.tools.load.Latencies;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.time.Duration;
+import java.util.Locale;
+import java.util.SplittableRandom;
+import java.util.function.Consumer;
+import java.util.random.RandomGenerator;
+
+/**
+ * Updates objects of 1 to 100 KB at a steady rate. Like Kubernetes, it regularly compacts the
+ * history up to the revision of the time before.
+ */
+final class Churn {
+    private static final int BYTES_MIN = 1000;
+    private static final int BYTES_MAX = 100_000;
+    private static final int LOAD_CLIENTS = 16;
+
+    /** Each tenfold range of sizes is equally likely. */
+    static final long MEAN_BYTES =
+            (long) ((BYTES_MAX - BYTES_MIN) / Math.log((double) BYTES_MAX / BYTES_MIN));
+
+    private record Moment(long revision, long liveBytes, long writtenBytes) {}
+
+    private final PeerCluster peer;
+    private final Workload.Requests objects;
+    private final RandomGenerator random = new SplittableRandom(1);
+    private final int[] sizes;
+    private long liveBytes;
+    private long writtenBytes;
+
+    Churn(PeerCluster peer, int count) {
+        this.peer = peer;
+        this.objects = Workload.Requests.of(count, BYTES_MAX);
+        this.sizes = new int[count];
+    }
+
+    /** Prints a line for each interval, with the sizes just before its compaction. */
+    void run(int perSecond, Duration interval, int intervals, Consumer<String> lines)
+            throws IOException, InterruptedException {
+        try (ClosedLoop admin = new ClosedLoop(peer.leader(), 1)) {
+            admin.run(
+                            KVGrpc.getPutMethod(),
+                            number -> put((int) number),
+                            LOAD_CLIENTS,
+                            sizes.length)
+                    .requireNoFailure();
+            lines.accept(
+                    "  interval  file, MB  keys and history, MB  file to them  p50, ms  p99, ms  p99.9, ms  failed");
+            Moment compacted = now();
+            Moment previous = compacted;
+            try (PacedPuts puts =
+                    new PacedPuts(
+                            peer.leader(), perSecond, _ -> put(random.nextInt(sizes.length)))) {
+                long start = System.nanoTime();
+                for (int i = 1; i <= intervals; i++) {
+                    PeerMeasurement.runFor(
+                            interval.multipliedBy(i).minusNanos(System.nanoTime() - start));
+                    Latencies times = puts.nextPhase();
+                    Moment now = now();
+                    long stored = compacted.liveBytes + now.writtenBytes - compacted.writtenBytes;
+                    long file = Files.size(peer.leadingMember().databaseFile());
+                    lines.accept(
+                            String.format(
+                                    Locale.ROOT,
+                                    "%10d%,10.0f%,22.0f%14.2f%9.2f%9.2f%11.2f%8d",
+                                    i,
+                                    file / 1e6,
+                                    stored / 1e6,
+                                    (double) file / stored,
+                                    times.millisAt(50),
+                                    times.millisAt(99),
+                                    times.millisAt(99.9),
+                                    times.failures()));
+                    if (previous.revision > compacted.revision && i < intervals) {
+                        admin.compact(previous.revision);
+                    }
+                    compacted = previous;
+                    previous = now;
+                }
+            }
+        }
+    }
+
+    private Moment now() throws IOException {
+        long revision = peer.status().getHeader().getRevision();
+        synchronized (this) {
+            return new Moment(revision, liveBytes, writtenBytes);
+        }
+    }
+
+    private synchronized PutRequest put(int object) {
+        int valueBytes =
+                (int) (BYTES_MIN * Math.pow((double) BYTES_MAX / BYTES_MIN, random.nextDouble()));
+        ByteString key = objects.key(object);
+        int bytes = key.size() + valueBytes;
+        liveBytes += bytes - sizes[object];
+        writtenBytes += bytes;
+        sizes[object] = bytes;
+        return PutRequest.newBuilder()
+                .setKey(key)
+                .setValue(objects.value().substring(0, valueBytes))
+                .build();
+    }
+}

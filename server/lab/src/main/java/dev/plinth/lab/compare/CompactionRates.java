@@ -1,0 +1,65 @@
+package dev.plinth.lab.compare;
+
+import dev.plinth.lab.compare.ComparisonTable.Figure;
+import dev.plinth.lab.load.ClosedLoop;
+import dev.plinth.tools.load.LoadResult;
+import java.io.IOException;
+import java.time.Duration;
+import java.util.List;
+import java.util.concurrent.ExecutionException;
+import java.util.concurrent.ExecutorService;
+import java.util.concurrent.Executors;
+import java.util.concurrent.Future;
+import java.util.function.BooleanSupplier;
+
+/** The rate of puts before and during a compaction, and how long that takes. */
+record CompactionRates(double before, double during, double seconds) {
+    static final List<Figure<CompactionRates>> FIGURES =
+            List.of(
+                    new Figure<>("puts per second: before", CompactionRates::before, true),
+                    new Figure<>("puts per second: meanwhile", CompactionRates::during, true),
+                    new Figure<>("meanwhile to before", each -> each.during / each.before, true),
+                    new Figure<>("compaction, s", CompactionRates::seconds));
+
+    /** How often the clients look whether they are done. */
+    private static final Duration SLICE = Duration.ofMillis(200);
+
+    /** Makes puts for some time. */
+    @FunctionalInterface
+    interface Puts {
+        LoadResult runFor(Duration time) throws IOException, InterruptedException;
+    }
+
+    /** Writes history for some time, and goes on writing while all of it is compacted. */
+    static CompactionRates measure(PeerCluster peer, Puts puts, Duration time)
+            throws IOException, InterruptedException {
+        long end = System.nanoTime() + time.toNanos();
+        double before = rateUntil(puts, () -> System.nanoTime() - end >= 0);
+        long revision = peer.status().getHeader().getRevision();
+        try (ClosedLoop admin = new ClosedLoop(peer.leader(), 1);
+                ExecutorService thread = Executors.newSingleThreadExecutor()) {
+            Future<Double> seconds =
+                    thread.submit(() -> {
+                        long start = System.nanoTime();
+                        admin.compact(revision);
+                        return (System.nanoTime() - start) / 1e9;
+                    });
+            double during = rateUntil(puts, seconds::isDone);
+            return new CompactionRates(before, during, seconds.get());
+        } catch (ExecutionException e) {
+            throw new IOException("the compaction has failed: " + e.getMessage(), e);
+        }
+    }
+
+    private static double rateUntil(Puts puts, BooleanSupplier isDone)
+            throws IOException, InterruptedException {
+        long count = 0;
+        long nanos = 0;
+        do {
+            LoadResult slice = puts.runFor(SLICE).requireNoFailure();
+            count += slice.latencies().count();
+            nanos += slice.elapsedNanos();
+        } while (!isDone.getAsBoolean());
+        return count * 1e9 / nanos;
+    }
+}

@@ -1,0 +1,143 @@
+package dev.plinth.lab.compare;
+
+import com.google.protobuf.MessageLite;
+import dev.plinth.api.etcdserverpb.ClusterGrpc;
+import dev.plinth.api.etcdserverpb.MemberAddRequest;
+import dev.plinth.api.etcdserverpb.MemberRemoveRequest;
+import dev.plinth.lab.compare.ComparisonTable.Figure;
+import dev.plinth.lab.load.ClosedLoop;
+import dev.plinth.lab.load.PacedPuts;
+import dev.plinth.lab.load.Workload;
+import dev.plinth.tools.cluster.Folders;
+import dev.plinth.tools.load.Latencies;
+import io.grpc.MethodDescriptor;
+import java.io.IOException;
+import java.nio.channels.FileChannel;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.List;
+
+/** Replaces a follower with a member that has no data, while clients write. */
+final class NewMember {
+    private static final double MEBI = 1 << 20;
+
+    /**
+     * @param seconds from the start of the process until it has everything and serves
+     * @param copySeconds for a durable copy of the database to the new member's disk
+     */
+    record Round(
+            double mebibytes,
+            double seconds,
+            double copySeconds,
+            Latencies before,
+            Latencies during) {
+        static final List<Figure<Round>> FIGURES =
+                List.of(
+                        new Figure<>("database, MiB", Round::mebibytes),
+                        new Figure<>("serves after, s", Round::seconds),
+                        new Figure<>("MiB/s", each -> each.mebibytes / each.seconds, true),
+                        new Figure<>(
+                                "MiB/s of a plain copy",
+                                each -> each.mebibytes / each.copySeconds,
+                                true),
+                        new Figure<>("put p50: before, ms", each -> each.before.millisAt(50)),
+                        new Figure<>("put p50: meanwhile, ms", each -> each.during.millisAt(50)),
+                        new Figure<>("put p99: before, ms", each -> each.before.millisAt(99)),
+                        new Figure<>("put p99: meanwhile, ms", each -> each.during.millisAt(99)),
+                        new Figure<>(
+                                "p99: meanwhile to before",
+                                each -> each.during.millisAt(99) / each.before.millisAt(99)),
+                        new Figure<>("puts that failed", each -> each.during.failures()));
+    }
+
+    private final PeerCluster cluster;
+    private final Follower follower;
+    private final Path dataDir;
+
+    /**
+     * Removes a follower from a cluster of three.
+     *
+     * @param folder an empty one, for the data of the new member
+     */
+    NewMember(PeerCluster cluster, Path folder) throws IOException, InterruptedException {
+        this.cluster = cluster;
+        this.dataDir = folder.resolve("new.etcd");
+        this.follower = Follower.of(cluster, false);
+        remove();
+    }
+
+    private void remove() throws IOException, InterruptedException {
+        long id =
+                follower.process()
+                        .status(PeerCluster.STATUS_LIMIT_SECONDS)
+                        .getHeader()
+                        .getMemberId();
+        follower.takeAway();
+        call(
+                ClusterGrpc.getMemberRemoveMethod(),
+                MemberRemoveRequest.newBuilder().setID(id).build());
+    }
+
+    private void call(MethodDescriptor<?, ?> method, MessageLite request)
+            throws IOException, InterruptedException {
+        try (ClosedLoop admin = new ClosedLoop(leader(), 1)) {
+            admin.run(method, _ -> request, 1, 1);
+        }
+    }
+
+    /** The leader's endpoint. */
+    String leader() {
+        return follower.leader().endpoint();
+    }
+
+    /** Adds the member, waits until it serves, and removes it again. */
+    Round join(int putsPerSecond, Duration phase) throws IOException, InterruptedException {
+        PeerProcess member = follower.process();
+        Disturbance joining;
+        try (PacedPuts puts =
+                new PacedPuts(
+                        leader(),
+                        putsPerSecond,
+                        Workload.Requests.of(1, PacedPuts.VALUE_BYTES).value())) {
+            PeerMeasurement.runFor(phase); // lets the disk finish earlier work
+            puts.startPhase();
+            PeerMeasurement.runFor(phase);
+            Latencies before = puts.nextPhase();
+            call(
+                    ClusterGrpc.getMemberAddMethod(),
+                    MemberAddRequest.newBuilder().addPeerURLs(member.peerUrl()).build());
+            joining =
+                    Disturbance.by(
+                            () -> {
+                                cluster.launch(
+                                        member,
+                                        "--initial-cluster-state=existing",
+                                        "--data-dir=" + dataDir);
+                                PeerProcess.awaitReady(List.of(member));
+                                follower.awaitLinearizableRead();
+                            },
+                            puts,
+                            before);
+        }
+        remove();
+        Folders.delete(dataDir);
+        Path database = follower.leader().databaseFile();
+        return new Round(
+                Files.size(database) / MEBI,
+                joining.seconds(),
+                copySeconds(database, dataDir),
+                joining.undisturbed(),
+                joining.during());
+    }
+
+    private static double copySeconds(Path source, Path target) throws IOException {
+        long start = System.nanoTime();
+        try (FileChannel copy = FileChannel.open(Files.copy(source, target))) {
+            copy.force(true);
+            return (System.nanoTime() - start) / 1e9;
+        } finally {
+            Files.deleteIfExists(target);
+        }
+    }
+}
