@@ -313,8 +313,9 @@ public final class Database implements AutoCloseable {
     }
 
     /**
-     * Sets the size up to which the file can stay in the page cache. Beyond it, a reader only loads
-     * the pages that it needs, and a {@link Scan} or a copy frees the pages that it has loaded.
+     * Sets the size up to which the file can stay in the page cache. Beyond it, readers soon load
+     * only the pages that they need, and a {@link Scan} or a copy frees the pages that it has
+     * loaded.
      *
      * @param bytes is asked once, when the file is larger than 64 MiB
      */

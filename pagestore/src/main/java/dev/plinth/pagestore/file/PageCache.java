@@ -4,6 +4,7 @@ import dev.plinth.walio.io.Advice;
 import dev.plinth.walio.io.Mapping;
 import java.io.IOException;
 import java.util.List;
+import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.LongSupplier;
 import org.jspecify.annotations.Nullable;
 
@@ -12,9 +13,9 @@ import org.jspecify.annotations.Nullable;
  * Any thread.
  *
  * <p>On a page fault, the kernel reads 128 KiB or more around the page. That warms the cache up
- * quickly if the file fits, but evicts useful pages if it does not. So we ask for exactly the pages
- * that we need before we touch them. {@code MADV_RANDOM} would also stop the read-ahead, but newer
- * kernels then no longer notice which pages are in use.
+ * quickly, but evicts useful pages once it is full. So we allow it for a limited number of faults.
+ * After that, we ask for exactly the pages that we need before we touch them. {@code MADV_RANDOM}
+ * would also stop the read-ahead, but newer kernels then no longer notice which pages are in use.
  */
 public final class PageCache {
     /** Asking for the size of the memory takes a while, so a smaller file does not. */
@@ -23,7 +24,11 @@ public final class PageCache {
     /** The kernel may ignore the rest of a longer request. */
     private static final long REQUEST_BYTES_MAX = 128 << 10;
 
+    /** An estimate of what a fault loads. Most devices are set to less. */
+    private static final long FAULT_BYTES = 512 << 10;
+
     private final PageFile pageFile;
+    private final AtomicLong faults = new AtomicLong();
     private @Nullable LongSupplier unaskedLimit;
     private volatile long limitBytes = Long.MAX_VALUE;
 
@@ -46,6 +51,15 @@ public final class PageCache {
 
     boolean isTooSmall() {
         return pageFile.fileBytes() > limitBytes;
+    }
+
+    /**
+     * Whether a reader should {@link #fetch} the run that begins at an offset, or just touch it.
+     */
+    boolean needsFetch(long offset) {
+        return isTooSmall()
+                && !missing(offset, offset + 1).isEmpty()
+                && faults.incrementAndGet() > limitBytes / FAULT_BYTES;
     }
 
     /** The parts between two offsets that would have to be read from the device. */

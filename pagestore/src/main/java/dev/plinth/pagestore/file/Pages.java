@@ -106,7 +106,7 @@ public final class Pages {
 
     private void validateTreePage(long page) {
         rules.requireReadable(page);
-        if (cache.isTooSmall()) {
+        if (cache.needsFetch(page * pageSize)) {
             cache.fetch(page * pageSize, pageSize);
             cache.fetch((page + 1) * pageSize, (runLength(validateRun(page)) - 1) * pageSize);
         }
