@@ -343,6 +343,7 @@ public final class Database implements AutoCloseable {
      */
     public void expireChecks() {
         pageFile.checked().clear();
+        pageFile.cache().checksExpired();
     }
 
     /** The files {@code NAME.KIND.N} beside the database, for what the caller derives from it. */

@@ -27,8 +27,18 @@ public final class PageCache {
     /** An estimate of what a fault loads. Most devices are set to less. */
     private static final long FAULT_BYTES = 512 << 10;
 
+    /** How many expiries of its check a run counts as read lately. */
+    private static final int RECENT_EXPIRIES = 30;
+
     private final PageFile pageFile;
     private final AtomicLong faults = new AtomicLong();
+
+    /**
+     * The runs that were read lately. They are probably still cached, which saves a system call.
+     */
+    private final CheckedPages recent = new CheckedPages();
+
+    private int expiries;
     private @Nullable LongSupplier unaskedLimit;
     private volatile long limitBytes = Long.MAX_VALUE;
 
@@ -47,18 +57,30 @@ public final class PageCache {
             limitBytes = unaskedLimit.getAsLong();
             unaskedLimit = null;
         }
+        if (isTooSmall()) {
+            recent.ensureCapacity(pageFile.fileBytes() / pageFile.pageSize());
+        }
+    }
+
+    /** Call this whenever the pages' checks expire. */
+    public synchronized void checksExpired() {
+        if (++expiries % RECENT_EXPIRIES == 0) {
+            recent.clear();
+        }
     }
 
     boolean isTooSmall() {
         return pageFile.fileBytes() > limitBytes;
     }
 
-    /**
-     * Whether a reader should {@link #fetch} the run that begins at an offset, or just touch it.
-     */
-    boolean needsFetch(long offset) {
-        return isTooSmall()
-                && !missing(offset, offset + 1).isEmpty()
+    /** Whether a reader should {@link #fetch} the run that begins at a page, or just touch it. */
+    boolean needsFetch(long page) {
+        if (!isTooSmall() || recent.contains(page)) {
+            return false;
+        }
+        recent.add(page);
+        long offset = page * pageFile.pageSize();
+        return !missing(offset, offset + 1).isEmpty()
                 && faults.incrementAndGet() > limitBytes / FAULT_BYTES;
     }
 

@@ -89,10 +89,18 @@ public final class Pages {
      */
     public long locate(long page) {
         if (!checked.contains(page)) {
-            validateTreePage(page);
-            checked.add(page);
+            fetchIfNeeded(page);
+            check(page);
         }
         return page * pageSize;
+    }
+
+    private void fetchIfNeeded(long page) {
+        rules.requireReadable(page);
+        if (cache.needsFetch(page)) {
+            cache.fetch(page * pageSize, pageSize);
+            cache.fetch((page + 1) * pageSize, (runLength(validateRun(page)) - 1) * pageSize);
+        }
     }
 
     boolean isChecked(long page) {
@@ -104,13 +112,10 @@ public final class Pages {
         return PageHeader.overflow(map, offset) + 1;
     }
 
-    private void validateTreePage(long page) {
-        rules.requireReadable(page);
-        if (cache.needsFetch(page * pageSize)) {
-            cache.fetch(page * pageSize, pageSize);
-            cache.fetch((page + 1) * pageSize, (runLength(validateRun(page)) - 1) * pageSize);
-        }
+    /** Validates a readable branch or leaf. */
+    void check(long page) {
         rules.requireTreePage(map, page * pageSize, page);
+        checked.add(page);
     }
 
     /**

@@ -43,6 +43,7 @@ public final class ScanWindow implements AutoCloseable {
             need(offset, pages.pageSize());
             long overflow = pages.runLength(pages.validateRun(page)) - 1;
             need(offset + pages.pageSize(), overflow * pages.pageSize());
+            pages.check(page);
         }
         return pages.locate(page);
     }
