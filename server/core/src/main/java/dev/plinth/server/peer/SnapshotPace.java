@@ -17,7 +17,7 @@ final class SnapshotPace {
     private static final int MEASURING_PERIODS = 3;
 
     /** Commits may take this much longer than usual. */
-    private static final double TOLERANCE = 1.5;
+    private static final double TOLERANCE = 1.25;
 
     private static final double SPEED_UP = 1.25;
     private static final double SLOW_DOWN = 0.75;
@@ -82,8 +82,11 @@ final class SnapshotPace {
     }
 
     private void decide(double meanNanos, double reachedRate) {
-        if (meanNanos > 0 && (isMeasuring() || usualNanos == 0)) {
+        if (usualNanos == 0) {
             usualNanos = meanNanos;
+        } else if (isMeasuring() && meanNanos > 0) {
+            // One stall during the measurement must not excuse a whole cycle of slow commits.
+            usualNanos = Math.min(meanNanos, TOLERANCE * usualNanos);
         }
         if (isMeasuring()) {
             return;

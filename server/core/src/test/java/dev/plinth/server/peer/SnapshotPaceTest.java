@@ -44,7 +44,8 @@ class SnapshotPaceTest {
     @Test
     void recoversWhenCommitsAreSlowForAnotherReason() {
         assertThat(rate(400, 1000)).isGreaterThan(300);
-        assertThat(rate(400, 20_000)).isGreaterThan(250);
+        assertThat(rate(400, 4000)).isLessThan(150);
+        assertThat(rate(400, 4000)).isGreaterThan(250);
     }
 
     @Test
