@@ -28,6 +28,7 @@ final class SnapshotTransfer {
     private static final long RESPONSE_NANOS = TimeUnit.SECONDS.toNanos(5);
     private static final int RESPONSE_BYTES_MAX = 4096;
     private static final int FOUND = 204;
+    private static final int NOT_FOUND = 404;
     private static final int BUSY = 503;
 
     private final long memberId;
@@ -76,6 +77,11 @@ final class SnapshotTransfer {
             }
             urls.failed(url);
             long arrived = askForPart(failure);
+            if (arrived <= offset) {
+                // The question may have overtaken the data, which came on another connection.
+                pause();
+                arrived = askForPart(failure);
+            }
             // Without any progress since the last attempt, another one would hardly help.
             if (arrived <= offset || arrived > pinned.databaseBytes()) {
                 throw failure;
@@ -133,6 +139,9 @@ final class SnapshotTransfer {
                     failure.addSuppressed(e);
                     throw failure;
                 }
+            }
+            if (response != null && response.status() == NOT_FOUND) {
+                return 0;
             }
             if (response != null && response.status() != BUSY) {
                 throw failure;
