@@ -1,5 +1,6 @@
 package dev.plinth.lab.compare;
 
+import dev.plinth.lab.compare.WatchUnderLists.Starvation;
 import dev.plinth.lab.load.ClosedLoop;
 import dev.plinth.lab.load.Workload;
 import dev.plinth.tools.cli.Command;

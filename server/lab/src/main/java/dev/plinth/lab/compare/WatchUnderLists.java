@@ -9,6 +9,7 @@ import dev.plinth.api.etcdserverpb.WatchGrpc;
 import dev.plinth.api.etcdserverpb.WatchRequest;
 import dev.plinth.api.etcdserverpb.WatchResponse;
 import dev.plinth.api.mvccpb.Event;
+import dev.plinth.lab.compare.ComparisonTable.Figure;
 import dev.plinth.lab.load.SkippedResponses;
 import dev.plinth.lab.load.Workload;
 import dev.plinth.tools.load.Latencies;
@@ -23,6 +24,7 @@ import io.grpc.stub.StreamObserver;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.util.Base64;
+import java.util.List;
 import java.util.Locale;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CountDownLatch;
@@ -267,5 +269,21 @@ final class WatchUnderLists implements AutoCloseable {
         pace.shutdownNow();
         watching.shutdownNow();
         writing.shutdownNow();
+    }
+
+    /** The delay of watch events during lists, in one round. */
+    record Starvation(
+            double p50Millis,
+            double p99Millis,
+            double worstMillis,
+            double listsPerSecond,
+            double httpListsPerSecond) {
+        static final List<Figure<Starvation>> FIGURES =
+                List.of(
+                        new Figure<>("event after put, p50, ms", Starvation::p50Millis),
+                        new Figure<>("event after put, p99, ms", Starvation::p99Millis),
+                        new Figure<>("event after put, worst, ms", Starvation::worstMillis),
+                        new Figure<>("lists by gRPC per second", Starvation::listsPerSecond),
+                        new Figure<>("lists by HTTP per second", Starvation::httpListsPerSecond));
     }
 }

@@ -3,6 +3,7 @@ package dev.plinth.lab.compare;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import dev.plinth.lab.compare.WatchUnderLists.Starvation;
 import dev.plinth.lab.load.ClosedLoop;
 import dev.plinth.lab.load.Workload;
 import dev.plinth.server.harness.LoopbackPorts;
