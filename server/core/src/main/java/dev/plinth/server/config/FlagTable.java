@@ -392,7 +392,7 @@ public final class FlagTable {
                 "snapshot-send-rate",
                 "33554432",
                 "Bytes per second for sending a snapshot to a follower; 0 means no limit."
-                        + " If it is not set, a transfer goes faster as long as that does not delay writes.");
+                        + " If it is not set, a transfer goes faster until the mean time of a write grows.");
         bool(
                 "enable-console",
                 "false",
