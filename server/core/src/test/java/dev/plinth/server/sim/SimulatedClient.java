@@ -219,7 +219,9 @@ final class SimulatedClient {
                     0,
                     () -> {
                         for (SimulatedMember member : members) {
-                            member.requireLeaseUntil(operation.lease(), until);
+                            if (member.isUp()) {
+                                member.observer().requireLeaseUntil(operation.lease(), until);
+                            }
                         }
                     });
             answered(operation, 0, LeaseGrantResponse.newBuilder().setTTL(ttl).build());

@@ -1,6 +1,5 @@
 package dev.plinth.server.sim;
 
-import dev.plinth.mvcc.lease.LeaseTimeToLive;
 import dev.plinth.mvcc.lease.Lessor;
 import dev.plinth.raft.Entry;
 import dev.plinth.server.agent.Agent;
@@ -8,7 +7,6 @@ import dev.plinth.server.boot.WholeMember;
 import dev.plinth.server.boot.WholeMember.Joining;
 import dev.plinth.server.boot.WholeMember.Loop;
 import dev.plinth.server.config.ServerConfig;
-import dev.plinth.server.consensus.ConsensusMember;
 import dev.plinth.server.consensus.EntryLog;
 import dev.plinth.server.member.StartException;
 import dev.plinth.server.testing.QuietLog;
@@ -18,23 +16,17 @@ import dev.plinth.walio.io.sim.SimulatedDisk;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.util.ArrayList;
-import java.util.EnumMap;
 import java.util.List;
-import java.util.Map;
 import java.util.Objects;
 import java.util.function.LongUnaryOperator;
 import java.util.random.RandomGenerator;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A slot for a member, which crashes and restarts on a simulated disk. Its event loops take turns:
- * a loop runs soon after it was woken or when its own timer fires. The log writer runs after the
- * time that a sync takes. Work from outside arrives on its socket's thread.
+ * A slot for a member, which crashes and restarts on a simulated disk. Its event loops take turns
+ * ({@link LoopSchedule}). Work from outside arrives on its socket's thread.
  */
-final class SimulatedMember implements SimulatedNetwork.Slot {
-    private static final long NEVER = Long.MAX_VALUE;
-    private static final long WAKE_NANOS = 40_000;
-    private static final int IDLE_TURNS = 5;
+final class SimulatedMember implements SimulatedNetwork.Slot, LoopSchedule.Host {
 
     /** A resumed process has read its clients' backlog within this time. */
     private static final long BACKLOG_NANOS = 2_000_000;
@@ -59,13 +51,6 @@ final class SimulatedMember implements SimulatedNetwork.Slot {
         List<String> flags(int index, String url);
     }
 
-    /** Schedule of an event loop. */
-    private static final class Turns {
-        long due = NEVER;
-        boolean isRunning;
-        boolean isWoken;
-    }
-
     /** Thrown when the process ended in the middle of its work. */
     private static final class EndedException extends RuntimeException {
         private static final long serialVersionUID = 1L;
@@ -86,7 +71,6 @@ final class SimulatedMember implements SimulatedNetwork.Slot {
     private final LogChange logChange;
     private final List<Runnable> onEnd = new ArrayList<>();
     private final List<Runnable> afterTurn = new ArrayList<>();
-    private final Map<Loop, Turns> turns = new EnumMap<>(Loop.class);
 
     private SimulatedDisk disk = new SimulatedDisk();
     private ServerConfig config;
@@ -117,8 +101,8 @@ final class SimulatedMember implements SimulatedNetwork.Slot {
     private @Nullable MemoryCheck memory;
     private boolean isErrorExpected;
     private End endWithinCall = End.POWER_LOSS;
-    private long seenApplied;
-    private long leaderExpectedUntil;
+    private @Nullable LoopSchedule schedule;
+    private @Nullable MemberObserver observer;
     private int crashes;
 
     SimulatedMember(
@@ -223,24 +207,16 @@ final class SimulatedMember implements SimulatedNetwork.Slot {
 
     /** A readable summary of the member's raft state. */
     String state() {
-        if (member == null) {
-            return "member " + index + ": down";
-        }
-        ConsensusMember raft = member.member();
-        return "member %d is %x: term %d, leader %x, committed %d, applied %d, durable %d, progress %s"
-                .formatted(
-                        index,
-                        raft.memberId(),
-                        raft.raftTerm(),
-                        raft.leaderId(),
-                        raft.committedIndex(),
-                        raft.appliedIndex(),
-                        member.backend().durableConsistentIndex(),
-                        raft.progress());
+        return member == null ? "member " + index + ": down" : observer().state();
+    }
+
+    /** Observes the running member. */
+    MemberObserver observer() {
+        return Objects.requireNonNull(observer);
     }
 
     boolean isLeader() {
-        return member != null && member.member().leaderId() == member.member().memberId();
+        return member != null && observer().isLeader();
     }
 
     /**
@@ -259,28 +235,6 @@ final class SimulatedMember implements SimulatedNetwork.Slot {
                         instanceof Lessor.Renewal.Renewed(long ttlSeconds)
                 ? ttlSeconds
                 : 0;
-    }
-
-    /**
-     * Throws if this is the newest leader and would end the lease before an acknowledged time. The
-     * log alone seldom shows that, because each further election prolongs the lease.
-     */
-    void requireLeaseUntil(long lease, long acknowledgedNanos) {
-        if (!isLeader()
-                || !up().lessor().isPrimary()
-                || !committed.isNewestLeader(up().member().raftTerm())) {
-            return;
-        }
-        long left = (long) ((acknowledgedNanos - time.now()) * (1 - options.drift()));
-        // The lessor rounds down to whole seconds, so ask what is left one second earlier.
-        long before = clock.monotonicNanos() + left - SimulationOptions.SECOND;
-        LeaseTimeToLive found = up().lessor().timeToLive(lease, false, before);
-        if (left > 0 && found != null && found.remainingSeconds() < 1) {
-            throw new Violation(
-                    "lease",
-                    "member %d would end lease %d before the acknowledged time %.6f"
-                            .formatted(index, lease, acknowledgedNanos / 1e9));
-        }
     }
 
     @Override
@@ -316,11 +270,7 @@ final class SimulatedMember implements SimulatedNetwork.Slot {
         List<Runnable> arrived = List.copyOf(held);
         held.clear();
         arrived.forEach(Runnable::run);
-        for (Loop loop : Loop.values()) {
-            if (member != null) {
-                wake(loop);
-            }
-        }
+        wakeLoops();
     }
 
     @Override
@@ -378,11 +328,7 @@ final class SimulatedMember implements SimulatedNetwork.Slot {
         disk.faults().forgetPlans();
         slowUntil = 0;
         hangNanos = 0;
-        for (Loop loop : Loop.values()) {
-            if (member != null) {
-                wake(loop);
-            }
-        }
+        wakeLoops();
     }
 
     // --- start and end ---
@@ -392,11 +338,7 @@ final class SimulatedMember implements SimulatedNetwork.Slot {
             return;
         }
         int ownLife = ++life;
-        for (Loop loop : Loop.values()) {
-            turns.put(loop, new Turns());
-        }
         isErrorExpected = false;
-        leaderExpectedUntil = 0;
         hangNanos = 0;
         disk.makeDurableDirectory(config.identity().dataDir());
         SimulatedDisk ownDisk = disk;
@@ -412,17 +354,17 @@ final class SimulatedMember implements SimulatedNetwork.Slot {
         memberId = started.member().memberId();
         committed.quorums().has(memberId, record);
         network[0].assign(index, memberId);
-        seenApplied = started.backend().consistentIndex();
-        batchEnd = seenApplied;
+        observer = new MemberObserver(index, started, record, committed, time, clock, options);
+        batchEnd = observer.seenApplied();
         memory = new MemoryCheck(index, started, record, options);
         started.afterEachBatch(() -> afterBatch(ownLife));
         time.tell(() ->
                 "member %d: started, applied %d, revision %d"
-                        .formatted(index, seenApplied, started.store().currentRevision()));
-        run(ownLife, () -> started.begin(this::wake));
-        for (Loop loop : Loop.values()) {
-            plan(loop, wakeDelay(loop));
-        }
+                        .formatted(index, batchEnd, started.store().currentRevision()));
+        LoopSchedule loops = new LoopSchedule(this, time, random, options.syncNanos());
+        schedule = loops;
+        run(ownLife, () -> started.begin(loops::wake));
+        loops.wakeAll();
     }
 
     private void startFailed(Throwable e, SimulatedDisk ownDisk) {
@@ -525,7 +467,8 @@ final class SimulatedMember implements SimulatedNetwork.Slot {
         WholeMember present = member;
         if (present != null) {
             // A checkpoint may have what a turn has applied, although that turn never ends.
-            recordApplied(present.member().appliedIndex());
+            observer().recordApplied(present.member().appliedIndex());
+            Objects.requireNonNull(schedule).end();
         }
         member = null;
         life++;
@@ -562,7 +505,7 @@ final class SimulatedMember implements SimulatedNetwork.Slot {
             return;
         }
         if (forLife == life) {
-            lookAtApplied();
+            afterWork();
         }
     }
 
@@ -608,109 +551,37 @@ final class SimulatedMember implements SimulatedNetwork.Slot {
 
     // --- turns ---
 
-    private void wake(Loop loop) {
-        Turns of = turnsOf(loop);
-        if (of.isRunning) {
-            of.isWoken = true;
-        } else {
-            plan(loop, wakeDelay(loop));
+    private void wakeLoops() {
+        if (member != null) {
+            Objects.requireNonNull(schedule).wakeAll();
         }
     }
 
-    private long wakeDelay(Loop loop) {
-        if (loop == Loop.WAL) {
-            long tail = random.nextInt(100) == 0 ? 20 : 1;
-            return (long) (options.syncNanos() * (0.3 + 1.4 * random.nextDouble()) * tail);
-        }
-        return random.nextLong(WAKE_NANOS);
+    @Override
+    public boolean isAwake() {
+        return time.now() >= pausedUntil;
     }
 
-    private Turns turnsOf(Loop loop) {
-        return Objects.requireNonNull(turns.get(loop));
-    }
-
-    private void plan(Loop loop, long delay) {
-        long at = time.now() + Math.max(1, delay);
-        Turns of = turnsOf(loop);
-        if (at >= of.due) {
-            return;
-        }
-        of.due = at;
+    @Override
+    public int runTurn(Loop loop) {
         int ownLife = life;
-        time.after(at - time.now(), () -> turn(loop, ownLife, at));
-    }
-
-    private void turn(Loop loop, int ownLife, long at) {
-        Turns of = turnsOf(loop);
-        if (ownLife != life || member == null || of.due != at || of.isRunning) {
-            return;
-        }
-        of.due = NEVER;
-        if (time.now() < pausedUntil) {
-            return;
-        }
-        Agent agent = member.agent(loop);
-        of.isRunning = true;
-        of.isWoken = false;
+        Agent agent = up().agent(loop);
         int[] done = new int[1];
         run(ownLife, () -> done[0] = agent.doWork());
-        if (ownLife != life || member == null) {
-            return;
+        if (ownLife == life && done[0] > 0) {
+            time.fact(1000L * loop.name().hashCode() + index, done[0], observer().seenApplied());
         }
-        of.isRunning = false;
-        if (done[0] > 0) {
-            time.fact(1000L * loop.name().hashCode() + index, done[0], seenApplied);
-        }
-        if (done[0] > 0 || of.isWoken) {
-            plan(loop, wakeDelay(loop));
-        } else if (agent.idleNanosMax() < NEVER) {
-            plan(loop, clock.toReal(agent.idleNanosMax() * idleTurns(loop)));
-        }
+        return done[0];
     }
 
-    /**
-     * Loops that only check whether something is due run less often than on a real machine, because
-     * most of their turns would find nothing to do.
-     */
-    private static int idleTurns(Loop loop) {
-        return loop == Loop.COMMITTER || loop == Loop.COMPACTOR ? IDLE_TURNS : 1;
+    @Override
+    public long idleNanos(Loop loop, int turns) {
+        long nanos = up().agent(loop).idleNanosMax();
+        return nanos == Long.MAX_VALUE ? nanos : clock.toReal(nanos * turns);
     }
 
-    /** An etcd refuses no call for lack of a leader within an election timeout of having one. */
-    private void checkLeaderIsExpected(ConsensusMember raft) {
-        if (raft.leaderId() != 0) {
-            leaderExpectedUntil =
-                    time.now() + (long) (options.electionNanos() / (1 + options.drift()));
-        } else if (time.now() < leaderExpectedUntil && !raft.expectsLeader()) {
-            throw new Violation(
-                    "leader", "member " + index + " refuses calls during an ordinary election");
-        }
-    }
-
-    private void recordApplied(long applied) {
-        while (seenApplied < applied) {
-            Entry entry = record.entry(++seenApplied);
-            if (entry != null) {
-                committed.applied(index, entry);
-            }
-        }
-    }
-
-    private void lookAtApplied() {
-        WholeMember present = member;
-        if (present == null) {
-            return;
-        }
-        checkLeaderIsExpected(present.member());
-        if (isLeader()) {
-            committed.led(present.member().raftTerm(), time.now());
-        }
-        long applied = present.member().appliedIndex();
-        committed.quorums().applied(applied, present.view());
-        if (seenApplied < applied) {
-            recordApplied(applied);
-            committed.reached(index, applied, present.store().currentRevision());
-        }
+    private void afterWork() {
+        observer().look();
         if (!afterTurn.isEmpty()) {
             List<Runnable> told = List.copyOf(afterTurn);
             afterTurn.clear();

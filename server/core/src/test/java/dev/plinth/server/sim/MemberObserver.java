@@ -1,0 +1,119 @@
+package dev.plinth.server.sim;
+
+import dev.plinth.mvcc.lease.LeaseTimeToLive;
+import dev.plinth.raft.Entry;
+import dev.plinth.server.boot.WholeMember;
+import dev.plinth.server.consensus.ConsensusMember;
+
+/**
+ * Records what one process of a member applies, and checks its leadership and leases while it runs.
+ */
+final class MemberObserver {
+    private final int index;
+    private final WholeMember member;
+    private final LogRecord record;
+    private final CommittedLog committed;
+    private final Timeline time;
+    private final SimulatedClock clock;
+    private final SimulationOptions options;
+    private long seenApplied;
+    private long leaderExpectedUntil;
+
+    MemberObserver(
+            int index,
+            WholeMember member,
+            LogRecord record,
+            CommittedLog committed,
+            Timeline time,
+            SimulatedClock clock,
+            SimulationOptions options) {
+        this.index = index;
+        this.member = member;
+        this.record = record;
+        this.committed = committed;
+        this.time = time;
+        this.clock = clock;
+        this.options = options;
+        this.seenApplied = member.backend().consistentIndex();
+    }
+
+    /** The last applied entry that is recorded. */
+    long seenApplied() {
+        return seenApplied;
+    }
+
+    boolean isLeader() {
+        return member.member().leaderId() == member.member().memberId();
+    }
+
+    /** Call this after each piece of the member's work. */
+    void look() {
+        checkLeaderIsExpected(member.member());
+        if (isLeader()) {
+            committed.led(member.member().raftTerm(), time.now());
+        }
+        long applied = member.member().appliedIndex();
+        committed.quorums().applied(applied, member.view());
+        if (seenApplied < applied) {
+            recordApplied(applied);
+            committed.reached(index, applied, member.store().currentRevision());
+        }
+    }
+
+    /** An etcd refuses no call for lack of a leader within an election timeout of having one. */
+    private void checkLeaderIsExpected(ConsensusMember raft) {
+        if (raft.leaderId() != 0) {
+            leaderExpectedUntil =
+                    time.now() + (long) (options.electionNanos() / (1 + options.drift()));
+        } else if (time.now() < leaderExpectedUntil && !raft.expectsLeader()) {
+            throw new Violation(
+                    "leader", "member " + index + " refuses calls during an ordinary election");
+        }
+    }
+
+    void recordApplied(long applied) {
+        while (seenApplied < applied) {
+            Entry entry = record.entry(++seenApplied);
+            if (entry != null) {
+                committed.applied(index, entry);
+            }
+        }
+    }
+
+    /**
+     * Throws if this is the newest leader and would end the lease before an acknowledged time. The
+     * log alone seldom shows that, because each further election prolongs the lease.
+     */
+    void requireLeaseUntil(long lease, long acknowledgedNanos) {
+        if (!isLeader()
+                || !member.lessor().isPrimary()
+                || !committed.isNewestLeader(member.member().raftTerm())) {
+            return;
+        }
+        long left = (long) ((acknowledgedNanos - time.now()) * (1 - options.drift()));
+        // The lessor rounds down to whole seconds, so ask what is left one second earlier.
+        long before = clock.monotonicNanos() + left - SimulationOptions.SECOND;
+        LeaseTimeToLive found = member.lessor().timeToLive(lease, false, before);
+        if (left > 0 && found != null && found.remainingSeconds() < 1) {
+            throw new Violation(
+                    "lease",
+                    "member %d would end lease %d before the acknowledged time %.6f"
+                            .formatted(index, lease, acknowledgedNanos / 1e9));
+        }
+    }
+
+    /** A readable summary of the member's raft state. */
+    String state() {
+        ConsensusMember raft = member.member();
+        return "member %d is %x: term %d, leader %x, committed %d, applied %d, durable %d, progress %s"
+                .formatted(
+                        index,
+                        raft.memberId(),
+                        raft.raftTerm(),
+                        raft.leaderId(),
+                        raft.committedIndex(),
+                        raft.appliedIndex(),
+                        member.backend().durableConsistentIndex(),
+                        raft.progress());
+    }
+}
