@@ -31,7 +31,6 @@ class DeniedCallsTest {
                 "SYNC_FILE_RANGE",
                 "FADVISE",
                 "MADVISE",
-                "MINCORE",
                 "MUNLOCK",
                 "SETPRIORITY",
                 "SCHED_SETATTR",
@@ -67,6 +66,22 @@ class DeniedCallsTest {
                 .isInstanceOf(PosixException.class)
                 .hasMessageContaining(folder.toString())
                 .hasMessageContaining("EPERM");
+    }
+
+    /** A scan drops the pages that count as uncached, so it must not guess. */
+    @Test
+    void withoutMincoreNoPageCountsAsUncached() throws Exception {
+        try (DiskFile file = open(folder.resolve("hole"))) {
+            file.ftruncate(4);
+            try (Mapping mapping = file.map(0, 4, false)) {
+                assertThat(mapping.uncached(0, 4)).containsExactly(new Mapping.Range(0, 4));
+                assertThat(
+                                new Sandbox()
+                                        .deny(Call.MINCORE, Errno.EPERM)
+                                        .run(() -> mapping.uncached(0, 4)))
+                        .isEmpty();
+            }
+        }
     }
 
     private Path useEveryCall(Path place) throws IOException {
@@ -105,7 +120,7 @@ class DeniedCallsTest {
             assertThat(disk.list(place)).contains("file");
             try (Mapping mapping = file.map(0, 4, false)) {
                 mapping.advise(Advice.RANDOM, 0, 4);
-                assertThat(mapping.uncached(0, 4)).hasSizeLessThan(2);
+
                 mapping.lockInMemory(0, 4);
                 mapping.unlock(0, 4);
                 assertThat(mapping.segment().get(JAVA_BYTE, 3)).isEqualTo((byte) 'd');

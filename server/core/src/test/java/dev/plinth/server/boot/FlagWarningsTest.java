@@ -99,4 +99,15 @@ class FlagWarningsTest {
         assertThat(told(ConfigFile.read("max-snapshots: 3", table))).contains(SNAPSHOTS);
         assertThat(told(new FlagValues(table))).doesNotContain("deprecated");
     }
+
+    @Test
+    void warnsOfAQuotaAboveTheTestedSize() throws Exception {
+        FlagTable table = FlagTable.standard();
+        long tested = 32L << 30;
+
+        assertThat(told(ConfigFile.read("quota-backend-bytes: " + tested, table)))
+                .doesNotContain("quota exceeds");
+        assertThat(told(ConfigFile.read("quota-backend-bytes: " + (tested + 1), table)))
+                .contains("quota exceeds the maximum value", "the quota applies");
+    }
 }
