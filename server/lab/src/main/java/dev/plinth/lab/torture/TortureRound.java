@@ -159,7 +159,7 @@ final class TortureRound {
                 // Leases must hold under any load.
                 Traffic leases = new LeaseTraffic(stage, LeaseTraffic.Habit.STEADY);
                 List<Thread> threads = startThreads(cluster, traffic, leases, clock);
-                disturb(cluster, clock);
+                disturb(cluster, traffic, clock);
                 isStopping = true;
                 for (Thread thread : threads) {
                     thread.join();
@@ -183,7 +183,8 @@ final class TortureRound {
     }
 
     /** Injects the faults, and returns when the round's time is up and all are undone. */
-    private void disturb(TortureCluster cluster, LongSupplier clock) throws InterruptedException {
+    private void disturb(TortureCluster cluster, Traffic traffic, LongSupplier clock)
+            throws InterruptedException {
         boolean defragments = !features.hasAutopilot();
         try (Housekeeper _ = new Housekeeper(cluster.members(), log, defragments, random.split())) {
             FaultRunner faults =
@@ -194,6 +195,7 @@ final class TortureRound {
             if (left > 0) {
                 Thread.sleep(Duration.ofNanos(left));
             }
+            traffic.endOverload();
             faults.awaitEnd();
         }
     }

@@ -26,6 +26,7 @@ final class SlowApplyTraffic implements Traffic {
 
     private final ManyKeys compared = new ManyKeys();
     private final ByteAllowance allowance = new ByteAllowance();
+    private volatile boolean onlyReads;
 
     @Override
     public boolean step(RecordingClient caller) {
@@ -33,10 +34,20 @@ final class SlowApplyTraffic implements Traffic {
             return compared.createSome(caller);
         }
         String key = "slow/" + caller.random().nextInt(KEYS);
-        if (caller.random().nextInt(100) >= WRITES) {
+        if (onlyReads || caller.random().nextInt(100) >= WRITES) {
             return caller.get(key).isPresent();
         }
         Bytes ballast = allowance.take(BALLAST.size(), caller.now()) ? BALLAST : Bytes.EMPTY;
         return caller.putIf(key, ALWAYS_TRUE, Put.of(Bytes.of(key), ballast));
+    }
+
+    /**
+     * A client that gives up leaves its transaction in the log and sends the next one. On a slow
+     * machine, the backlog therefore grows for as long as clients write, and no member could show
+     * that it serves again.
+     */
+    @Override
+    public void endOverload() {
+        onlyReads = true;
     }
 }

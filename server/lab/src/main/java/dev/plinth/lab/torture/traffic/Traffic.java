@@ -9,6 +9,9 @@ public interface Traffic extends AutoCloseable {
      */
     boolean step(RecordingClient caller) throws InterruptedException;
 
+    /** Called when the round's time is up. Clients go on until the last member has come back. */
+    default void endOverload() {}
+
     /**
      * Waits for what must finish on its own, once all faults are over and no client makes calls.
      */
