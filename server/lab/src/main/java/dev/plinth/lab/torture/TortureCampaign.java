@@ -42,6 +42,7 @@ final class TortureCampaign {
      * What the user asked for.
      *
      * @param firstRound 1, or the number of a round to repeat
+     * @param roundTime how long clients make calls in each round; zero to divide the duration
      * @param foreign other programs that run some of the members; may be empty
      * @param keepGoing whether to continue after a broken promise
      * @param choicesOnCommandLine the flags that led to {@code choices}, each after a space
@@ -50,6 +51,7 @@ final class TortureCampaign {
             long seed,
             int firstRound,
             Duration duration,
+            Duration roundTime,
             RoundPlan.Choices choices,
             TortureRound.Features features,
             MemberProgram program,
@@ -65,6 +67,7 @@ final class TortureCampaign {
                     seed,
                     firstRound,
                     duration,
+                    roundTime,
                     new RoundPlan.Choices(
                             choices.members(), choices.shapes(), others, choices.isSecure()),
                     features,
@@ -92,10 +95,10 @@ final class TortureCampaign {
         int number = settings.firstRound();
         do {
             requireSpace();
-            TortureRound.Result result =
-                    round(number, roundLength(end - System.nanoTime()), guardian);
+            Duration length = roundLength(end - System.nanoTime());
+            TortureRound.Result result = round(number, length, guardian);
             count(result);
-            report(result);
+            report(result, length);
             if (result.violations().count() > 0) {
                 broken++;
                 if (!settings.keepGoing()) {
@@ -121,8 +124,11 @@ final class TortureCampaign {
 
     /** Keeps rounds short enough for every kind of traffic to get a turn. */
     private Duration roundLength(long nanosLeft) {
+        if (settings.roundTime().isPositive()) {
+            return settings.roundTime();
+        }
         int shapesLeft = Math.max(1, settings.choices().shapes().size() - rounds);
-        Duration length = Duration.ofNanos(nanosLeft / shapesLeft).minus(OVERHEAD);
+        Duration length = Duration.ofNanos(nanosLeft / shapesLeft).minus(OVERHEAD).withNanos(0);
         return length.compareTo(ROUND_MIN) < 0
                 ? ROUND_MIN
                 : length.compareTo(ROUND_MAX) > 0 ? ROUND_MAX : length;
@@ -195,7 +201,7 @@ final class TortureCampaign {
         faults += result.disturbances().size();
     }
 
-    private void report(TortureRound.Result result) throws IOException {
+    private void report(TortureRound.Result result, Duration length) throws IOException {
         int count = result.violations().count();
         say(
                 String.format(
@@ -226,18 +232,20 @@ final class TortureCampaign {
                 IntStream.rangeClosed(1, result.plan().members())
                         .mapToObj(number -> "m" + number)
                         .toList();
-        Files.writeString(
-                page, new FailurePage(result, repeatCommand(result.plan()), members).html());
+        String again = repeatCommand(result.plan(), length);
+        Files.writeString(page, new FailurePage(result, again, members).html());
         say("see %s for a timeline; data and logs are in the same folder".formatted(page));
-        say("the same faults again: " + repeatCommand(result.plan()));
+        say("the same faults again: " + again);
     }
 
-    private String repeatCommand(RoundPlan plan) {
+    /** Runs only this round. A shorter one would lack its last faults. */
+    private String repeatCommand(RoundPlan plan, Duration length) {
         return String.format(
                         Locale.ROOT,
-                        "plinth torture --seed %d --round %d",
+                        "plinth torture --seed %d --round %d --round-time %ds --duration %<ds",
                         settings.seed(),
-                        plan.number())
+                        plan.number(),
+                        Math.ceilDiv(length.toMillis(), 1000))
                 + settings.choicesOnCommandLine();
     }
 

@@ -59,6 +59,10 @@ public final class TortureTool {
                                 0,
                                 "Choose the same faults as an earlier run; 0 is a new seed"),
                         Flag.number("round", 1, "Begin with this round of the seed"),
+                        Flag.duration(
+                                "round-time",
+                                "0s",
+                                "How long clients make calls in each round; 0 divides --duration"),
                         Flag.texts("members", "3,1,5", "Sizes of the clusters"),
                         Flag.texts("traffic", words(TrafficKind.values()), "Kinds of traffic"),
                         Flag.texts("faults", words(Fault.Kind.values()), "Kinds of faults"),
@@ -125,6 +129,7 @@ public final class TortureTool {
                 seed != 0 ? seed : new SecureRandom().nextInt(1, Integer.MAX_VALUE),
                 Math.toIntExact(flags.number("round")),
                 Duration.ofNanos(flags.nanos("duration")),
+                Duration.ofNanos(flags.nanos("round-time")),
                 new RoundPlan.Choices(
                         members(flags), shapes(flags), kinds(flags), flags.isOn("tls")),
                 features(flags, program),

@@ -44,14 +44,21 @@ class TortureIT {
         Process process =
                 start(
                         "--seed=169",
-                        "--duration=17s",
+                        "--round-time=6s",
+                        "--duration=6s",
                         "--members=3",
                         "--traffic=counters",
                         "--faults=kill,partition");
         try {
             String output = output(process);
             assertThat(process.waitFor()).as(output).isZero();
-            assertThat(output).contains("kill: m", "partition: m", "no promise was broken");
+            assertThat(output)
+                    .contains(
+                            "3 members, 6 s;",
+                            "kill: m",
+                            "partition: m",
+                            "\n1 rounds",
+                            "no promise was broken");
         } finally {
             process.destroyForcibly();
         }
