@@ -202,6 +202,7 @@
               <excludes>
                 <exclude>**/*LincheckTest.java</exclude>
               </excludes>
+              <excludedGroups>lincheck</excludedGroups>
             </configuration>
           </execution>
           <execution>
@@ -214,6 +215,8 @@
               <includes>
                 <include>**/*LincheckTest.java</include>
               </includes>
+              <!-- -Dtest overrides the names. Without the tag, both executions would run each chosen test. -->
+              <groups>lincheck</groups>
             </configuration>
           </execution>
         </executions>

@@ -5,6 +5,7 @@ import org.jetbrains.lincheck.datastructures.ModelCheckingOptions;
 import org.jetbrains.lincheck.datastructures.Operation;
 import org.jetbrains.lincheck.datastructures.Param;
 import org.jspecify.annotations.Nullable;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /**
@@ -14,6 +15,7 @@ import org.junit.jupiter.api.Test;
  * producers. {@code -Dlincheck.iterations} sets the number of scenarios.
  */
 @Param(name = "element", gen = IntGen.class, conf = "1:9")
+@Tag("lincheck")
 public class MpscQueueLincheckTest {
     private static final int ITERATIONS = Integer.getInteger("lincheck.iterations", 2);
 

@@ -8,12 +8,14 @@ import java.util.concurrent.atomic.AtomicIntegerArray;
 import org.jetbrains.lincheck.datastructures.ModelCheckingOptions;
 import org.jetbrains.lincheck.datastructures.Operation;
 import org.jetbrains.lincheck.datastructures.Validate;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /**
  * Runs the apply loop, readers that wait for its next index, and the timer in many interleavings of
  * a few operations. A reader must be released exactly once, when its index has been reached.
  */
+@Tag("lincheck")
 public class AppliedIndexLincheckTest {
     private static final int ITERATIONS = Integer.getInteger("lincheck.iterations", 2);
     private static final long NEVER = Long.MAX_VALUE;

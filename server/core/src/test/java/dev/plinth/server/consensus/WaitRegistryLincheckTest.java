@@ -9,6 +9,7 @@ import org.jetbrains.lincheck.datastructures.IntGen;
 import org.jetbrains.lincheck.datastructures.ModelCheckingOptions;
 import org.jetbrains.lincheck.datastructures.Operation;
 import org.jetbrains.lincheck.datastructures.Param;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /**
@@ -16,6 +17,7 @@ import org.junit.jupiter.api.Test;
  * proposal are linearizable. All IDs are in the same stripe, so they displace each other.
  */
 @Param(name = "id", gen = IntGen.class, conf = "1:2")
+@Tag("lincheck")
 public class WaitRegistryLincheckTest {
     private static final int ITERATIONS = Integer.getInteger("lincheck.iterations", 2);
     private static final int STRIPE = 16;
