@@ -13,6 +13,7 @@ import java.util.List;
 import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.Assumptions;
 import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
@@ -20,6 +21,7 @@ import org.junit.jupiter.api.io.TempDir;
  * Tests a release on a Linux without the GNU C library, such as Alpine: a root directory with
  * BusyBox and nothing else.
  */
+@Tag("gate")
 class ForeignLibraryIT {
     private static final Path BUSYBOX = Path.of("/bin/busybox");
     private static final int LIMIT_SECONDS = 60;
@@ -46,6 +48,11 @@ class ForeignLibraryIT {
         Files.createDirectories(root.resolve("plinth/lib/modules"));
         Path launcher = Files.createDirectory(root.resolve("plinth/bin")).resolve("plinth");
         Files.copy(Launcher.ofProject(), launcher);
+        Path sources = Launcher.ofProject().resolveSibling("server/launcher/src/main/sh");
+        Path scripts = Files.createDirectory(root.resolve("plinth/lib/launcher"));
+        for (String name : List.of("flags.sh", "limits.sh")) {
+            Files.copy(sources.resolve(name), scripts.resolve(name));
+        }
         Path java = javaHome("plinth/runtime");
         Files.copy(Path.of(System.getProperty("java.home"), "bin", "java"), java);
     }
