@@ -9,6 +9,7 @@ import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
+import java.time.temporal.ChronoUnit;
 import java.util.ArrayList;
 import java.util.EnumSet;
 import java.util.List;
@@ -128,7 +129,10 @@ final class TortureCampaign {
             return settings.roundTime();
         }
         int shapesLeft = Math.max(1, settings.choices().shapes().size() - rounds);
-        Duration length = Duration.ofNanos(nanosLeft / shapesLeft).minus(OVERHEAD).withNanos(0);
+        Duration length =
+                Duration.ofNanos(nanosLeft / shapesLeft)
+                        .minus(OVERHEAD)
+                        .truncatedTo(ChronoUnit.SECONDS);
         return length.compareTo(ROUND_MIN) < 0
                 ? ROUND_MIN
                 : length.compareTo(ROUND_MAX) > 0 ? ROUND_MAX : length;
