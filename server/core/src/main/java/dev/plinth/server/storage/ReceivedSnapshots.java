@@ -51,6 +51,13 @@ public final class ReceivedSnapshots implements SnapshotSink {
      */
     private static final long WRITEBACK_BYTES = 512 << 10;
 
+    /**
+     * Only this much of a database stays in the page cache. The rest would evict the pages that the
+     * member still serves, and filling new memory is slower than reusing the same few pages, above
+     * all in a virtual machine.
+     */
+    static final int CACHED_BYTES = 64 << 20;
+
     private final Disk disk;
     private final Path folder;
     private final Log log;
@@ -166,6 +173,9 @@ public final class ReceivedSnapshots implements SnapshotSink {
                 // This slows down a sender that is faster than the device.
                 if (writebackStarted > writebackEnded) {
                     file.awaitWriteback(writebackEnded, writebackStarted - writebackEnded);
+                    if (writebackEnded >= CACHED_BYTES) {
+                        file.dropCache(writebackEnded, writebackStarted - writebackEnded);
+                    }
                     writebackEnded = writebackStarted;
                 }
                 writebackStarted = length;

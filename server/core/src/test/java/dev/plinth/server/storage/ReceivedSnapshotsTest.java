@@ -19,15 +19,20 @@ import dev.plinth.server.member.SnapshotSink.IncomingDatabase;
 import dev.plinth.server.observe.Metrics;
 import dev.plinth.server.testing.CapturedLog;
 import dev.plinth.server.testing.QuietLog;
+import dev.plinth.walio.io.DiskFile;
 import dev.plinth.walio.io.LinuxDisk;
+import dev.plinth.walio.io.Mapping;
+import dev.plinth.walio.io.OpenFlag;
 import dev.plinth.walio.io.SystemClock;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.Arrays;
 import java.util.List;
 import java.util.Objects;
+import org.junit.jupiter.api.Assumptions;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
@@ -136,5 +141,23 @@ class ReceivedSnapshotsTest {
                 .hasMessage("not a database at index 13: its consistent index is 12");
         assertThat(dir.resolve("tmp1")).doesNotExist();
         assertThat(log.text()).doesNotContain("cannot remove unfinished snapshot");
+    }
+
+    @Test
+    void onlyTheStartOfALargeDatabaseStaysInThePageCache() throws IOException {
+        Assumptions.assumeFalse(
+                Files.getFileStore(dir).type().equals("tmpfs"),
+                "the temporary folder is in memory");
+        int more = 8 << 20;
+        database = Arrays.copyOf(database, ReceivedSnapshots.CACHED_BYTES + more);
+
+        receive(INDEX);
+
+        try (DiskFile file = new LinuxDisk().open(received.path(INDEX), 0, OpenFlag.READ);
+                Mapping mapping = file.map(0, database.length, false)) {
+            List<Mapping.Range> dropped = mapping.uncached(ReceivedSnapshots.CACHED_BYTES, more);
+            assertThat(dropped.stream().mapToLong(Mapping.Range::length).sum())
+                    .isGreaterThan(more / 2);
+        }
     }
 }
