@@ -14,6 +14,12 @@ import java.util.concurrent.atomic.AtomicBoolean;
 final class LinuxMapping implements Mapping {
     private static final long PAGE = LinuxCalls.getpagesize();
 
+    // The size of struct rusage, and the places of ru_minflt, ru_majflt and ru_inblock in it.
+    private static final long USAGE_BYTES = 144;
+    private static final long MINOR_FAULTS = 64;
+    private static final long MAJOR_FAULTS = 72;
+    private static final long BLOCKS_READ = 88;
+
     private final Path path;
     private final Arena arena = Arena.ofShared();
     private final AtomicBoolean closed = new AtomicBoolean();
@@ -70,6 +76,24 @@ final class LinuxMapping implements Mapping {
             }
         }
         return ranges;
+    }
+
+    @Override
+    public long faults() {
+        try (Arena call = Arena.ofConfined()) {
+            MemorySegment usage = call.allocate(USAGE_BYTES, Long.BYTES);
+            if (LinuxCalls.getrusage(usage) < 0) {
+                return UNKNOWN;
+            }
+            // Every process has had faults, so none means that a sandbox does not count them.
+            long minor = usage.get(ValueLayout.JAVA_LONG, MINOR_FAULTS);
+            // The kernel counts a fault when it ends, but a read when it begins.
+            return minor == 0
+                    ? UNKNOWN
+                    : minor
+                            + usage.get(ValueLayout.JAVA_LONG, MAJOR_FAULTS)
+                            + usage.get(ValueLayout.JAVA_LONG, BLOCKS_READ);
+        }
     }
 
     @Override

@@ -12,6 +12,9 @@ import java.util.List;
  * path. Reading after that throws {@link IllegalStateException}; it does not crash.
  */
 public interface Mapping extends AutoCloseable {
+    /** What {@link #faults} returns if it cannot tell. */
+    long UNKNOWN = 0;
+
     /** The mapped bytes, read-only. */
     MemorySegment segment();
 
@@ -36,6 +39,14 @@ public interface Mapping extends AutoCloseable {
      */
     default List<Range> uncached(long offset, long length) {
         return List.of();
+    }
+
+    /**
+     * {@code getrusage}: a number that grows with each page fault of this process, and with each of
+     * its reads from a device. While it stays the same, no mapped page has come back from a device.
+     */
+    default long faults() {
+        return UNKNOWN;
     }
 
     /** {@code mlock}: keeps a part of the mapping in memory. */

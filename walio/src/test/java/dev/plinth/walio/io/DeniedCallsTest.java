@@ -84,6 +84,21 @@ class DeniedCallsTest {
         }
     }
 
+    /** A reader skips a check while the faults stay the same, so they must not be a guess. */
+    @Test
+    void withoutGetrusageTheFaultsAreUnknown() throws Exception {
+        try (DiskFile file = open(folder.resolve("hole"))) {
+            file.ftruncate(4);
+            try (Mapping mapping = file.map(0, 4, false)) {
+                long before = mapping.faults();
+                assertThat(mapping.segment().get(JAVA_BYTE, 0)).isZero();
+                assertThat(mapping.faults()).isGreaterThan(before);
+                assertThat(new Sandbox().deny(Call.GETRUSAGE, Errno.EPERM).run(mapping::faults))
+                        .isEqualTo(Mapping.UNKNOWN);
+            }
+        }
+    }
+
     private Path useEveryCall(Path place) throws IOException {
         var _ = TimeSlices.setOwn(1_000_000);
         var _ = ThreadPriorities.lower("sandbox", 1);
