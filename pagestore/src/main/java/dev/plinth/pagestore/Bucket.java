@@ -93,18 +93,34 @@ public final class Bucket {
      * @return false if there is no such value; the view then stays unchanged
      */
     public boolean get(byte[] key, ByteView view) {
-        return get(key, key.length, view);
+        return get(key, key.length, view, null);
+    }
+
+    /**
+     * Like {@link #get(byte[], ByteView)}, and adds the key's leaf to the used pages. A commit
+     * checks its pages by itself, so a write transaction adds nothing.
+     *
+     * <p>The branches above the leaf are not added. Their damage can hide the key or lead to an
+     * older value of it. If that matters, use {@link #cursor(UsedPages)}.
+     */
+    public boolean get(byte[] key, ByteView view, UsedPages used) {
+        return get(key, key.length, view, used);
     }
 
     /** Like {@link #get(byte[], ByteView)}. Copies the key to the view's scratch space. */
     public boolean get(MemorySegment key, ByteView view) {
-        return get(view.scratch(key), (int) key.byteSize(), view);
+        return get(view.scratch(key), (int) key.byteSize(), view, null);
     }
 
-    private boolean get(byte[] key, int keyLength, ByteView view) {
+    private boolean get(byte[] key, int keyLength, ByteView view, @Nullable UsedPages used) {
         transaction.requireOpen();
         if (!tree.isWritable()) {
-            long element = tree.findElement(key, keyLength);
+            boolean isNoted = used != null && used.beginIn(transaction);
+            long leaf = tree.findLeaf(key, keyLength);
+            if (used != null && isNoted) {
+                used.add(tree, leaf);
+            }
+            long element = TreeSearch.findInLeaf(transaction.pages(), leaf, key, keyLength);
             if (element == TreeSearch.NOT_FOUND) {
                 return false;
             }
@@ -126,7 +142,13 @@ public final class Bucket {
     /** Creates a cursor for the calling thread. It has no position yet. */
     public Cursor cursor() {
         transaction.requireOpen();
-        return new Cursor(this, null);
+        return new Cursor(this, null, null);
+    }
+
+    /** Like {@link #cursor()}. The cursor adds each page that it enters to the used pages. */
+    public Cursor cursor(UsedPages used) {
+        transaction.requireOpen();
+        return new Cursor(this, null, used);
     }
 
     /** The nested bucket with this name, or null if there is none. */

@@ -2,6 +2,7 @@ package dev.plinth.pagestore;
 
 import dev.plinth.pagestore.error.DatabaseException;
 import dev.plinth.pagestore.file.ScanWindow;
+import dev.plinth.pagestore.tree.BucketTree;
 import dev.plinth.pagestore.tree.TreeCursor;
 import java.lang.foreign.MemorySegment;
 import java.lang.foreign.ValueLayout;
@@ -22,9 +23,16 @@ public final class Cursor {
     private final Bucket bucket;
     private final TreeCursor cursor;
 
-    Cursor(Bucket bucket, @Nullable ScanWindow window) {
+    Cursor(Bucket bucket, @Nullable ScanWindow window, @Nullable UsedPages used) {
         this.bucket = bucket;
-        this.cursor = new TreeCursor(bucket.tree(), window);
+        BucketTree tree = bucket.tree();
+        this.cursor =
+                new TreeCursor(
+                        tree,
+                        window,
+                        used != null && used.beginIn(bucket.transaction())
+                                ? offset -> used.add(tree, offset)
+                                : null);
     }
 
     /** Moves to the first element. Returns false if the bucket is empty. */

@@ -339,11 +339,11 @@ public final class Database implements AutoCloseable {
 
     /**
      * Checks each page again at its next use. Call this regularly: the kernel may evict a page and
-     * read it from the device again, and does not tell.
+     * read it from the device again, and does not tell. {@link UsedPages} covers the time between
+     * two calls.
      */
     public void expireChecks() {
-        pageFile.checked().clear();
-        pageFile.cache().checksExpired();
+        pageFile.expireChecks();
     }
 
     /** The files {@code NAME.KIND.N} beside the database, for what the caller derives from it. */

@@ -14,13 +14,22 @@ public final class Scan implements AutoCloseable {
     /** Creates a scan. All its cursors must belong to one database. */
     public Scan() {}
 
-    /** Like {@link Bucket#cursor}. */
+    /** Like {@link Bucket#cursor()}. */
     public Cursor cursor(Bucket bucket) {
+        return new Cursor(bucket, windowFor(bucket), null);
+    }
+
+    /** Like {@link Bucket#cursor(UsedPages)}. */
+    public Cursor cursor(Bucket bucket, UsedPages used) {
+        return new Cursor(bucket, windowFor(bucket), used);
+    }
+
+    private ScanWindow windowFor(Bucket bucket) {
         bucket.transaction().requireOpen();
         if (window == null) {
             window = new ScanWindow(bucket.transaction().database().pageFile().cache());
         }
-        return new Cursor(bucket, window);
+        return window;
     }
 
     /**

@@ -267,6 +267,7 @@ public final class WriteTransaction extends Transaction {
                     .prepare(pages, database.commits().sparePagesMax(highWaterMark));
         }
         rootTree.spill(sink);
+        recheckCopiedPages();
         counters.spillNanos += database.commits().nanos() - rebalanced;
         long freelistPage = prepareFreelist();
         Meta meta =
@@ -280,6 +281,19 @@ public final class WriteTransaction extends Transaction {
                         txid);
         checkMeta(meta);
         return meta;
+    }
+
+    /**
+     * The new pages are copies of the freed ones. If one of those has come back damaged since its
+     * check, the damage would get a valid checksum.
+     */
+    private void recheckCopiedPages() {
+        if (database.savesChecksums()) {
+            long[] runs = sink.buffer.freedRuns();
+            for (int i = 0; i < runs.length; i += 2) {
+                base.pages().recheck(runs[i], runs[i + 1]);
+            }
+        }
     }
 
     private long prepareFreelist() {

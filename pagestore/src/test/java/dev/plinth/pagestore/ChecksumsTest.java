@@ -1,5 +1,6 @@
 package dev.plinth.pagestore;
 
+import static java.lang.foreign.ValueLayout.JAVA_BYTE;
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static java.util.Objects.requireNonNull;
 import static org.assertj.core.api.Assertions.assertThat;
@@ -14,9 +15,11 @@ import dev.plinth.pagestore.inspect.InspectedFile;
 import dev.plinth.pagestore.options.Durability;
 import dev.plinth.pagestore.options.Options;
 import dev.plinth.pagestore.surgery.FileCopy;
+import dev.plinth.walio.io.Advice;
 import dev.plinth.walio.io.Disk;
 import dev.plinth.walio.io.Errno;
 import dev.plinth.walio.io.LinuxDisk;
+import dev.plinth.walio.io.Mapping;
 import dev.plinth.walio.io.sim.CallKind;
 import dev.plinth.walio.io.sim.SimulatedDisk;
 import java.io.IOException;
@@ -172,6 +175,44 @@ class ChecksumsTest {
                     .anyMatch(finding ->
                             finding.page() == position / PAGE
                                     && finding.text().contains("checksum mismatch"));
+        }
+    }
+
+    @Test
+    void commitGivesNoNewChecksumToAPageThatHasChangedSinceItsCheck() throws IOException {
+        fill();
+        int position = positionOf("balance-7=2");
+        try (Database database = open();
+                WriteTransaction write = database.beginWrite()) {
+            requireNonNull(write.bucket(BUCKET)).put(key(8), value(8, 3));
+            flip(file(), position, 8);
+
+            assertNames(position, write::commit);
+        }
+    }
+
+    /** Reading all keys is enough for the recheck to ask the kernel first. */
+    @Test
+    void recheckFindsAPageThatComesBackDamagedDuringARead() throws IOException {
+        fill();
+        int position = positionOf("balance-7=2");
+        try (Database database = open();
+                ReadTransaction read = database.beginRead()) {
+            database.expireChecks();
+            UsedPages used = new UsedPages();
+            Cursor cursor = requireNonNull(read.bucket(BUCKET)).cursor(used);
+            int keys = 0;
+            for (boolean more = cursor.first(); more; more = cursor.next()) {
+                keys++;
+            }
+            assertThat(keys).isEqualTo(KEYS);
+            flip(file(), position, 8);
+            Mapping mapping = database.pageFile().mapping();
+            mapping.advise(Advice.DONT_NEED, position, 1);
+            assertThat(mapping.segment().get(JAVA_BYTE, position)).isEqualTo((byte) ('b' ^ 8));
+
+            assertNames(position, used::recheck);
+            assertNames(position, () -> assertHas(database, 2));
         }
     }
 

@@ -107,7 +107,8 @@ public final class CommitBuffer {
         freed[freedLength++] = runLength;
     }
 
-    long[] freedRuns() {
+    /** The first page and the length of each run that the commit frees. */
+    public long[] freedRuns() {
         return Arrays.copyOf(freed, freedLength);
     }
 

@@ -84,6 +84,7 @@ public final class PageFile implements AutoCloseable {
 
     private volatile Mapping mapping;
     private volatile long fileBytes;
+    private volatile long faultsAtExpiry = Mapping.UNKNOWN;
 
     /** From here on, the file may have blocks that were never written. This is a lower bound. */
     private long writtenEnd;
@@ -273,6 +274,19 @@ public final class PageFile implements AutoCloseable {
 
     public CheckedPages checked() {
         return checked;
+    }
+
+    /** Makes every page need a new check. Any thread. */
+    public void expireChecks() {
+        long faults = mapping.faults();
+        checked.clear();
+        faultsAtExpiry = faults;
+        cache.checksExpired();
+    }
+
+    /** What {@link Mapping#faults} was before the checks that are valid now. */
+    public long faultsAtExpiry() {
+        return faultsAtExpiry;
     }
 
     public PageCache cache() {

@@ -52,7 +52,8 @@ public final class PageSums {
         listener = newListener;
     }
 
-    boolean isEmpty() {
+    /** Whether no page has a checksum. */
+    public boolean isEmpty() {
         return chunks.length == 0;
     }
 

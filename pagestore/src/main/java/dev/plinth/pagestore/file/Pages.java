@@ -31,6 +31,7 @@ public final class Pages {
     private final int pageSize;
     private final long highWaterMark;
     private final CheckedPages checked;
+    private final PageSums sums;
     private final PageRules rules;
     private final PageCache cache;
 
@@ -55,6 +56,7 @@ public final class Pages {
         this.highWaterMark = highWaterMark;
         long readableEnd = Math.min(fileBytes, map.byteSize()) / pageSize;
         this.checked = checked;
+        this.sums = sums;
         this.cache = cache;
         this.rules =
                 new PageRules(file, pageSize, highWaterMark, readableEnd, sums, verifyKeyOrder);
@@ -116,6 +118,21 @@ public final class Pages {
     void check(long page) {
         rules.requireTreePage(map, page * pageSize, page);
         checked.add(page);
+    }
+
+    /**
+     * Compares pages with their checksums, even if they have passed a check.
+     *
+     * @throws DatabaseException.Corrupted if one of them is damaged
+     */
+    public void recheck(long first, long count) {
+        try {
+            sums.require(first, count, map, first * pageSize);
+        } catch (DatabaseException.Corrupted e) {
+            // The next reader then fails before it uses the page.
+            checked.clear();
+            throw e;
+        }
     }
 
     /**

@@ -36,6 +36,7 @@ public final class BucketTree {
 
     private long rootPage;
     private long inlineOffset;
+    private long inlineEnd;
     private long sequence;
     private double fillPercent = DEFAULT_FILL_PERCENT;
     private @Nullable PageNode root;
@@ -98,7 +99,9 @@ public final class BucketTree {
         }
         long image = value + BucketHeader.SIZE;
         pages.validateInline(page, image, valueSize - BucketHeader.SIZE);
-        return new BucketTree(pages, space, INLINE, image, sequence);
+        BucketTree tree = new BucketTree(pages, space, INLINE, image, sequence);
+        tree.inlineEnd = value + valueSize;
+        return tree;
     }
 
     private static BucketTree created(Pages pages, NodeSpace space) {
@@ -156,6 +159,22 @@ public final class BucketTree {
         return rootOffset();
     }
 
+    public int pageSize() {
+        return pages.pageSize();
+    }
+
+    /**
+     * Where the committed page at an offset ends, with its overflow pages. The result is inside the
+     * file even if the page is damaged.
+     */
+    public long endOfPage(long offset) {
+        return rootPage == INLINE
+                ? inlineEnd
+                : Math.min(
+                        offset + pages.runLength(offset) * pageSize(),
+                        pages.readableEnd() * pageSize());
+    }
+
     NodeSpace space() {
         if (space == null) {
             throw new IllegalStateException("the tree of a read transaction has no nodes");
@@ -182,6 +201,12 @@ public final class BucketTree {
     public long findElement(byte[] key, int keyLength) {
         assert root == null;
         return TreeSearch.find(pages, rootOffset(), key, keyLength);
+    }
+
+    /** The offset of the committed leaf that has the key if any has. */
+    public long findLeaf(byte[] key, int keyLength) {
+        assert root == null;
+        return TreeSearch.findLeaf(pages, rootOffset(), key, keyLength);
     }
 
     /** Finds a key in a tree that may have nodes. Null if it does not exist. */

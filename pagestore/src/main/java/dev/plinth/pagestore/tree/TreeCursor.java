@@ -9,6 +9,7 @@ import dev.plinth.pagestore.format.PageHeader;
 import java.lang.foreign.MemorySegment;
 import java.lang.foreign.ValueLayout;
 import java.util.Arrays;
+import java.util.function.LongConsumer;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -27,6 +28,7 @@ public final class TreeCursor {
     private final Pages pages;
     private final MemorySegment map;
     private final @Nullable ScanWindow window;
+    private final @Nullable LongConsumer entered;
 
     private @Nullable PageNode[] nodes = new @Nullable PageNode[6];
     private long[] offsets = new long[6];
@@ -59,12 +61,18 @@ public final class TreeCursor {
 
     /** Creates a cursor without a position. */
     public TreeCursor(BucketTree tree) {
-        this(tree, null);
+        this(tree, null, null);
     }
 
-    /** Creates a cursor that reads its pages through a window, unless that is null. */
-    public TreeCursor(BucketTree tree, @Nullable ScanWindow window) {
+    /**
+     * Creates a cursor that reads its pages through a window, unless that is null.
+     *
+     * @param entered gets the offset of each committed page that the cursor enters
+     */
+    public TreeCursor(
+            BucketTree tree, @Nullable ScanWindow window, @Nullable LongConsumer entered) {
         this.window = window;
+        this.entered = entered;
         this.tree = tree;
         this.pages = tree.pages;
         this.map = tree.pages.map();
@@ -250,6 +258,9 @@ public final class TreeCursor {
             nodes = Arrays.copyOf(nodes, depth * 2);
             offsets = Arrays.copyOf(offsets, depth * 2);
             indexes = Arrays.copyOf(indexes, depth * 2);
+        }
+        if (entered != null && node == null) {
+            entered.accept(offset);
         }
         nodes[depth] = node;
         offsets[depth] = offset;

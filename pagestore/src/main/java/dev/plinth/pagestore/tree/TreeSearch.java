@@ -23,12 +23,22 @@ public final class TreeSearch {
      * @return the offset of the leaf element with this key, or {@link #NOT_FOUND}
      */
     public static long find(Pages pages, long offset, byte[] key, int keyLength) {
+        return findInLeaf(pages, findLeaf(pages, offset, key, keyLength), key, keyLength);
+    }
+
+    /** Like {@link #find}, with the offset that {@link #findLeaf} has returned. */
+    public static long findInLeaf(Pages pages, long leaf, byte[] key, int keyLength) {
+        int index = LeafPage.search(pages.map(), leaf, key, keyLength);
+        return index < 0 ? NOT_FOUND : LeafPage.element(leaf, index);
+    }
+
+    /** The offset of the leaf that has the key if any has. */
+    static long findLeaf(Pages pages, long offset, byte[] key, int keyLength) {
         MemorySegment map = pages.map();
         long page = offset;
         for (int depth = 0; depth < Pages.DEPTH_MAX; depth++) {
             if (PageHeader.isLeaf(map, page)) {
-                int index = LeafPage.search(map, page, key, keyLength);
-                return index < 0 ? NOT_FOUND : LeafPage.element(page, index);
+                return page;
             }
             int index = BranchPage.search(map, page, key, keyLength);
             page = pages.locate(BranchPage.child(map, BranchPage.element(page, index)));

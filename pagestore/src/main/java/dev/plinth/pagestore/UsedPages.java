@@ -1,0 +1,93 @@
+package dev.plinth.pagestore;
+
+import dev.plinth.pagestore.error.DatabaseException;
+import dev.plinth.pagestore.file.PageFile;
+import dev.plinth.pagestore.file.Pages;
+import dev.plinth.pagestore.tree.BucketTree;
+import dev.plinth.walio.io.Mapping;
+import java.util.Arrays;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * The pages that a reader has used, so that it can check them once it has copied their bytes.
+ *
+ * <p>A check before the copy is not enough: at any moment, the kernel may evict a page and load it
+ * from the device again. So read, copy, call {@link #recheck}, and only then pass the copy on.
+ *
+ * <p>One thread at a time, and one transaction. Does nothing if the database has no checksums.
+ * Needs eight bytes per leaf.
+ */
+public final class UsedPages {
+    /** Computing this many checksums takes about as long as asking the kernel for page faults. */
+    private static final int FEW_PAGES = 12;
+
+    private static final int[] EMPTY = {};
+
+    private @Nullable Transaction transaction;
+    private long faults;
+
+    /** The first page and the length of each run. */
+    private int[] runs = EMPTY;
+
+    private int size;
+    private long pageCount;
+
+    /** Creates an empty list. */
+    public UsedPages() {}
+
+    /** Call this before the transaction looks at a page. Returns whether pages have checksums. */
+    boolean beginIn(Transaction reading) {
+        PageFile file = reading.database().pageFile();
+        if (file.sums().isEmpty()) {
+            return false;
+        }
+        if (transaction == null) {
+            transaction = reading;
+            faults = file.faultsAtExpiry();
+        } else if (!transaction.equals(reading)) {
+            throw new IllegalArgumentException("the used pages belong to another transaction");
+        }
+        return true;
+    }
+
+    /** Adds the page of a tree that begins at an offset, with its overflow pages. */
+    void add(BucketTree tree, long offset) {
+        int pageSize = tree.pageSize();
+        int first = Math.toIntExact(offset / pageSize);
+        int count = Math.toIntExact(Math.ceilDiv(tree.endOfPage(offset), pageSize) - first);
+        if (size > 0 && runs[size - 2] == first && runs[size - 1] == count) {
+            return;
+        }
+        if (size == runs.length) {
+            runs = Arrays.copyOf(runs, Math.max(2, 2 * size));
+        }
+        runs[size++] = first;
+        runs[size++] = count;
+        pageCount += count;
+    }
+
+    /**
+     * Checks the pages that were used since the last call. Their transaction must still be open.
+     *
+     * @throws DatabaseException.Corrupted if one of them does not have its checksum
+     */
+    public void recheck() {
+        int end = size;
+        boolean areFew = pageCount <= FEW_PAGES;
+        size = 0;
+        pageCount = 0;
+        if (transaction == null || end == 0) {
+            return;
+        }
+        PageFile file = transaction.database().pageFile();
+        // Nobody can read an evicted page without a fault. So if the process had none since all
+        // checks expired, each page still has the bytes that its first reader has checked.
+        if (!areFew && faults != Mapping.UNKNOWN && faults == file.mapping().faults()) {
+            return;
+        }
+        Pages pages = transaction.pages();
+        for (int i = 0; i < end; i += 2) {
+            pages.recheck(runs[i], runs[i + 1]);
+        }
+    }
+}
