@@ -291,10 +291,14 @@ public final class KeyValueStore implements PreviousPairs, AutoCloseable {
     public byte[] withPrevious(byte[] event, byte[] key, long modRevision) {
         try (ReadView view = read()) {
             RangeResult found = view.range(RangeQuery.of(key, null, 0, modRevision - 1));
-            return found.size() == 0
-                    ? event
-                    : EventEncoder.withPrevious(
+            if (found.size() == 0) {
+                return event;
+            }
+            byte[] both =
+                    EventEncoder.withPrevious(
                             event, found.memory(0), found.encodedOffset(0), found.encodedSize(0));
+            found.recheck();
+            return both;
         } catch (MvccException compacted) {
             return event;
         }

@@ -4,6 +4,7 @@ import dev.plinth.mvcc.codec.KeyValueView;
 import dev.plinth.mvcc.index.IndexReader;
 import dev.plinth.mvcc.index.KeyState;
 import dev.plinth.mvcc.quota.LiveKeys;
+import dev.plinth.pagestore.UsedPages;
 import org.jspecify.annotations.Nullable;
 
 /** The live keys at a view's newest revision. Reuses internal objects: one thread. */
@@ -14,6 +15,7 @@ final class PresentKeys implements LiveKeys {
     private final long revision;
     private final KeyState state = new KeyState();
     private final KeyValueView pair = new KeyValueView();
+    private final UsedPages used = new UsedPages();
 
     PresentKeys(IndexReader index, ValueLocator values, int root, long revision) {
         this.index = index;
@@ -24,7 +26,7 @@ final class PresentKeys implements LiveKeys {
 
     @Override
     public long sizeOf(byte[] key) {
-        return index.find(root, key, revision, state) ? locate(state).size() : ABSENT;
+        return index.find(root, key, revision, state) ? size(state) : ABSENT;
     }
 
     @Override
@@ -36,18 +38,29 @@ final class PresentKeys implements LiveKeys {
                 revision,
                 (reader, found) -> {
                     byte[] name = reader.currentKey();
-                    visitor.visit(name, locate(found).size());
+                    visitor.visit(name, size(found));
                     return true; // continue
                 });
     }
 
     @Override
     public byte @Nullable [] valueOf(byte[] key) {
-        return index.find(root, key, revision, state) ? locate(state).value() : null;
+        if (!index.find(root, key, revision, state)) {
+            return null;
+        }
+        byte[] value = locate(state).value();
+        used.recheck();
+        return value;
+    }
+
+    private long size(KeyState found) {
+        long size = locate(found).size();
+        used.recheck();
+        return size;
     }
 
     private KeyValueView locate(KeyState found) {
-        values.locate(found.mod, found.sub);
+        values.locate(found.mod, found.sub, used);
         return pair.wrap(values.memory, values.offset, values.length);
     }
 }

@@ -125,7 +125,7 @@ final class RangeReader {
                                         state.version);
                         result.add(state, MemorySegment.ofArray(pair), 0, pair.length);
                     } else {
-                        values.locate(state.mod, state.sub);
+                        values.locate(state.mod, state.sub, result.usedPages());
                         result.add(state, values.memory, values.offset, values.length);
                     }
                     return limit == 0 || result.size() < limit;

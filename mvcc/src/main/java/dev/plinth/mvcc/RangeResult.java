@@ -3,6 +3,7 @@ package dev.plinth.mvcc;
 import dev.plinth.mvcc.codec.KeyValueEncoder;
 import dev.plinth.mvcc.codec.KeyValueView;
 import dev.plinth.mvcc.index.KeyState;
+import dev.plinth.pagestore.UsedPages;
 import java.lang.foreign.MemorySegment;
 import java.util.Arrays;
 import java.util.Comparator;
@@ -13,14 +14,16 @@ import java.util.Comparator;
  *
  * <p>{@link #encoded} points into the database file's mapping or the write buffer. It is valid
  * until the view is closed. A server can copy it directly into its response. The copies from {@link
- * #key} and {@link #value} remain valid.
+ * #key} and {@link #value} remain valid. Call {@link #recheck} before you pass on or act on any of
+ * these.
  *
- * <p>Not thread-safe; owned by the caller. Needs 40 bytes per entry, in arrays.
+ * <p>Not thread-safe; owned by the caller. Needs 48 bytes per entry, in arrays.
  */
 public final class RangeResult {
     private static final int INITIAL_ENTRIES = 4;
 
     private final KeyValueView parser = new KeyValueView();
+    private final UsedPages usedPages = new UsedPages();
     private final long revision;
     private MemorySegment[] memories = new MemorySegment[INITIAL_ENTRIES];
     private long[] offsets = new long[INITIAL_ENTRIES];
@@ -109,6 +112,16 @@ public final class RangeResult {
         return parse(i).lease();
     }
 
+    /**
+     * Makes sure that everything read from the pairs so far was intact. Call it once, after the
+     * last read and before the view is closed.
+     *
+     * @throws dev.plinth.pagestore.error.DatabaseException.Corrupted if a page is damaged
+     */
+    public void recheck() {
+        usedPages.recheck();
+    }
+
     private KeyValueView parse(int i) {
         if (parsed != i) {
             parser.wrap(memories[i], offsets[i], lengths[i]);
@@ -118,6 +131,10 @@ public final class RangeResult {
     }
 
     // --- for RangeReader ---
+
+    UsedPages usedPages() {
+        return usedPages;
+    }
 
     void count(long value) {
         count = value;

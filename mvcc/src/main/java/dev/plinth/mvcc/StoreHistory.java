@@ -10,6 +10,7 @@ import dev.plinth.mvcc.watch.History;
 import dev.plinth.mvcc.watch.WatchEvent;
 import dev.plinth.pagestore.ByteView;
 import dev.plinth.pagestore.Cursor;
+import dev.plinth.pagestore.UsedPages;
 import java.lang.foreign.MemorySegment;
 import java.util.ArrayList;
 import java.util.List;
@@ -40,6 +41,7 @@ final class StoreHistory implements History {
             Collector collector =
                     new Collector(seen.revision(), wanted, eventsMax, bytesMax, scannedMax);
             long upTo = collector.read(from, segments, generation);
+            collector.used.recheck();
             return new Slice(collector.events, upTo, compacted);
         } finally {
             backend.epochs().unpin(ticket);
@@ -49,6 +51,7 @@ final class StoreHistory implements History {
     private static final class Collector {
         private final List<WatchEvent> events = new ArrayList<>();
         private final KeyValueView pair = new KeyValueView();
+        private final UsedPages used = new UsedPages();
         private final long current;
         private final Predicate<byte[]> wanted;
         private final int eventsMax;
@@ -81,7 +84,7 @@ final class StoreHistory implements History {
 
         /** Returns false if it stopped early, because we have read enough. */
         private boolean readStore(long from, RevisionSegment[] segments, Generation generation) {
-            Cursor cursor = generation.bucket(SchemaBucket.KEY).cursor();
+            Cursor cursor = generation.bucket(SchemaBucket.KEY).cursor(used);
             ByteView key = new ByteView();
             ByteView value = new ByteView();
             byte[] start = RevisionKey.encode(from, 0, false);

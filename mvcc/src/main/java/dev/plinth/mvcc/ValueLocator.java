@@ -5,7 +5,9 @@ import dev.plinth.mvcc.backend.SchemaBucket;
 import dev.plinth.mvcc.buffer.RevisionSegment;
 import dev.plinth.mvcc.codec.RevisionKey;
 import dev.plinth.mvcc.error.StoreCorruptedException;
+import dev.plinth.pagestore.Bucket;
 import dev.plinth.pagestore.ByteView;
+import dev.plinth.pagestore.UsedPages;
 import java.lang.foreign.MemorySegment;
 import java.util.Locale;
 
@@ -33,9 +35,10 @@ final class ValueLocator {
     /**
      * Points to the pair of a put.
      *
+     * @param used gets the pair's leaf. Its branches do not matter: a revision has only one pair
      * @throws StoreCorruptedException if the index contains the revision but the database does not
      */
-    void locate(long main, int sub) {
+    void locate(long main, int sub, UsedPages used) {
         for (int i = segments.length - 1; i >= 0; i--) {
             RevisionSegment segment = segments[i];
             if (segment.reaches(main, sub)) {
@@ -47,7 +50,11 @@ final class ValueLocator {
             }
         }
         RevisionKey.write(searchKey, main, sub);
-        if (!generation.bucket(SchemaBucket.KEY).get(searchKey, view)) {
+        Bucket pairs = generation.bucket(SchemaBucket.KEY);
+        if (!pairs.get(searchKey, view, used)) {
+            // If a damaged page hides the pair, this names it.
+            var _ = pairs.cursor(used).seek(searchKey);
+            used.recheck();
             throw new StoreCorruptedException(
                     String.format(
                             Locale.ROOT,

@@ -18,7 +18,7 @@ public final class Committer {
     /** Other threads flush too, and wake nobody for the checkpoint that follows. */
     private static final long PAUSE_NANOS_MAX = 500_000_000;
 
-    /** The kernel hardly evicts a page within a second of its last use. */
+    /** How long a reader relies on an earlier check of a page, until it has copied from it. */
     private static final long RECHECK_NANOS = 1_000_000_000;
 
     private final Backend backend;

@@ -4,6 +4,7 @@ import dev.plinth.mvcc.reclaim.Epochs;
 import dev.plinth.pagestore.Bucket;
 import dev.plinth.pagestore.ByteView;
 import dev.plinth.pagestore.Cursor;
+import dev.plinth.pagestore.UsedPages;
 import dev.plinth.pagestore.WriteTransaction;
 import java.util.Arrays;
 import java.util.Map;
@@ -38,8 +39,14 @@ final class SmallBuckets {
         }
         int ticket = epochs.pin();
         try {
-            ByteView view = new ByteView();
-            return generations.newest().bucket(bucket).get(key, view) ? view.toByteArray() : null;
+            UsedPages used = new UsedPages();
+            Cursor cursor = generations.newest().bucket(bucket).cursor(used);
+            byte[] value =
+                    cursor.seek(key) && Arrays.equals(cursor.keyBytes(), key)
+                            ? valueAt(cursor)
+                            : null;
+            used.recheck();
+            return value;
         } finally {
             epochs.unpin(ticket);
         }
@@ -51,12 +58,12 @@ final class SmallBuckets {
         Overlay older = flushing;
         int ticket = epochs.pin();
         try {
-            Cursor cursor = generations.newest().bucket(bucket).cursor();
-            ByteView value = new ByteView();
+            UsedPages used = new UsedPages();
+            Cursor cursor = generations.newest().bucket(bucket).cursor(used);
             for (boolean more = cursor.first(); more; more = cursor.next()) {
-                cursor.value(value);
-                content.put(cursor.keyBytes(), value.toByteArray());
+                content.put(cursor.keyBytes(), valueAt(cursor));
             }
+            used.recheck();
         } finally {
             epochs.unpin(ticket);
         }
@@ -65,6 +72,12 @@ final class SmallBuckets {
         }
         overlay.applyTo(bucket, content);
         return content;
+    }
+
+    private static byte[] valueAt(Cursor cursor) {
+        ByteView value = new ByteView();
+        cursor.value(value);
+        return value.toByteArray();
     }
 
     void put(SchemaBucket bucket, byte[] key, byte[] value) {

@@ -18,7 +18,7 @@ import java.util.List;
  */
 final class ResponseSizes {
     /** Memory per key that a range has found, doubled because the arrays grow. */
-    static final int FOUND_BYTES = 96;
+    static final int FOUND_BYTES = 112;
 
     private static final int SORTED_BYTES = 64;
 

@@ -24,19 +24,23 @@ final class Comparison {
             return compare.getTarget() != Compare.CompareTarget.VALUE
                     && satisfied(compare, Long.compare(0, operand(compare)));
         }
-        for (int i = 0; i < pairs.size(); i++) {
-            if (!satisfied(compare, compared(compare, pairs, i))) {
-                return false;
-            }
+        boolean holds = true;
+        for (int i = 0; holds && i < pairs.size(); i++) {
+            holds = satisfied(compare, compared(compare, pairs, i));
         }
-        return true;
+        if (needsPairs(compare)) {
+            pairs.recheck();
+        }
+        return holds;
     }
 
     /** The index knows revisions and versions, so most compares need no page of the database. */
+    private static boolean needsPairs(Compare compare) {
+        return compare.getTarget() == Compare.CompareTarget.VALUE
+                || compare.getTarget() == Compare.CompareTarget.LEASE;
+    }
+
     private static RangeQuery query(Compare compare) {
-        boolean needsPairs =
-                compare.getTarget() == Compare.CompareTarget.VALUE
-                        || compare.getTarget() == Compare.CompareTarget.LEASE;
         byte[] end = RangeQueries.end(compare.getRangeEnd());
         return new RangeQuery(
                 compare.getKey().toByteArray(),
@@ -47,7 +51,9 @@ final class Comparison {
                 RangeQuery.SortTarget.KEY,
                 // For an interval, the copies of its keys would take more memory than the pairs'
                 // places.
-                needsPairs || end != null ? RangeQuery.KeysOnly.NO : RangeQuery.KeysOnly.FROM_INDEX,
+                needsPairs(compare) || end != null
+                        ? RangeQuery.KeysOnly.NO
+                        : RangeQuery.KeysOnly.FROM_INDEX,
                 /* countOnly= */ false,
                 RangeQuery.RevisionFilter.NONE);
     }

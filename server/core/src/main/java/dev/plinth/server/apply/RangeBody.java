@@ -95,18 +95,45 @@ public final class RangeBody implements DirectBody {
         int pairs = result.size();
         long bytes = 0;
         int written = 0;
-        for (int i = 0; i < pairs && bytes < bytesMax; i++, written++) {
-            bytes += result.encodedSize(i);
-            writeHead(result, i, out);
-            ByteBuffer pair = result.encoded(i).asByteBuffer();
-            if (direct == null || pair.remaining() < DIRECT_BYTES_MIN) {
-                out.writeRawBytes(pair);
+        while (written < pairs && bytes < bytesMax) {
+            bytes += result.encodedSize(written);
+            writeHead(result, written, out);
+            ByteBuffer pair = result.encoded(written++).asByteBuffer();
+            if (written < pairs && bytes < bytesMax) {
+                write(pair, out, direct);
             } else {
-                out.flush();
-                var _ = direct.write(pair);
+                writeLast(result, pair, out, direct);
             }
         }
         return written;
+    }
+
+    private static void write(
+            ByteBuffer bytes, CodedOutputStream out, @Nullable WritableByteChannel direct)
+            throws IOException {
+        if (direct == null || bytes.remaining() < DIRECT_BYTES_MIN) {
+            out.writeRawBytes(bytes);
+        } else {
+            out.flush();
+            var _ = direct.write(bytes);
+        }
+    }
+
+    /**
+     * The last byte may complete a message that is already on its way. So it waits until we know
+     * that all bytes came from intact pages.
+     */
+    private static void writeLast(
+            RangeResult result,
+            ByteBuffer bytes,
+            CodedOutputStream out,
+            @Nullable WritableByteChannel direct)
+            throws IOException {
+        int last = bytes.limit() - 1;
+        byte withheld = bytes.get(last);
+        write(bytes.slice(0, last), out, direct);
+        result.recheck();
+        out.writeRawByte(withheld);
     }
 
     private static void writeHead(RangeResult result, int pair, CodedOutputStream out)
@@ -127,7 +154,7 @@ public final class RangeBody implements DirectBody {
             writeHead(result, 0, out);
         }
         int part = Math.min(bytesMax, result.encodedSize(0) - from);
-        out.writeRawBytes(result.encoded(0).asSlice(from, part).asByteBuffer());
+        writeLast(result, result.encoded(0).asSlice(from, part).asByteBuffer(), out, null);
         return from + part;
     }
 

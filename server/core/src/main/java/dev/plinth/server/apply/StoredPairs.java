@@ -23,6 +23,7 @@ final class StoredPairs {
         for (int i = 0; i < result.size(); i++) {
             response.addKvs(message(result, i));
         }
+        result.recheck();
         return response.setMore(result.more()).setCount(result.count());
     }
 }

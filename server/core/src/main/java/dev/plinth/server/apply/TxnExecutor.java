@@ -263,6 +263,7 @@ public final class TxnExecutor {
                 value = request.getIgnoreValue() ? previous.value(0) : null;
                 lease = request.getIgnoreLease() ? previous.lease(0) : lease;
                 replaced = withPrevious ? StoredPairs.message(previous, 0) : null;
+                previous.recheck();
             }
         }
         view.put(
@@ -296,6 +297,7 @@ public final class TxnExecutor {
             for (int i = 0; i < previous.size(); i++) {
                 response.addPrevKvs(StoredPairs.message(previous, i));
             }
+            previous.recheck();
         }
         return response.setDeleted(view.deleteRange(from, end));
     }

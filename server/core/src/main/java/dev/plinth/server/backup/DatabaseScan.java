@@ -7,6 +7,7 @@ import dev.plinth.pagestore.ByteView;
 import dev.plinth.pagestore.Cursor;
 import dev.plinth.pagestore.ReadTransaction;
 import dev.plinth.pagestore.Scan;
+import dev.plinth.pagestore.UsedPages;
 import dev.plinth.server.backup.archive.Chunk;
 import dev.plinth.server.backup.archive.Records;
 import java.nio.ByteBuffer;
@@ -60,19 +61,21 @@ final class DatabaseScan {
     Chunk nextPart() {
         try (ReadTransaction read = backend.flushedRead()) {
             part.clear();
+            UsedPages used = new UsedPages();
             while (!buckets.isEmpty() && part.position() < partBytes) {
-                readSmallBucket(read);
+                readSmallBucket(read, used);
             }
             if (part.position() < partBytes) {
-                readRevisions(cursor(read, SchemaBucket.KEY));
+                readRevisions(cursor(read, SchemaBucket.KEY, used));
             }
+            used.recheck();
             return new Chunk(part.array(), part.position());
         }
     }
 
-    private void readSmallBucket(ReadTransaction read) {
+    private void readSmallBucket(ReadTransaction read, UsedPages used) {
         SchemaBucket bucket = buckets.getFirst();
-        Cursor cursor = cursor(read, bucket);
+        Cursor cursor = cursor(read, bucket, used);
         boolean more = next == null ? cursor.first() : cursor.seek(next);
         for (; more && part.position() < partBytes; more = cursor.next()) {
             add(bucket, cursor);
@@ -122,7 +125,7 @@ final class DatabaseScan {
         part.position(needed);
     }
 
-    private Cursor cursor(ReadTransaction read, SchemaBucket bucket) {
-        return scan.cursor(Objects.requireNonNull(read.bucket(bucket.nameBytes())));
+    private Cursor cursor(ReadTransaction read, SchemaBucket bucket, UsedPages used) {
+        return scan.cursor(Objects.requireNonNull(read.bucket(bucket.nameBytes())), used);
     }
 }

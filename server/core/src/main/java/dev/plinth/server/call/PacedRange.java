@@ -173,19 +173,20 @@ public final class PacedRange implements DirectBody, AutoCloseable {
         ByteString key = request.getKey();
         int left = pairs;
         int writtenOfPair = 0;
+        // All pairs of a part are checked, written or not. So a part reads about as many as fit.
+        int keys = Math.clamp((long) bytesMax * pairs / size + 1, 1, PIECE_KEYS);
         while (left > 0) {
             out.flush();
             awaitTurn(receiver);
             try (ReadView view = held.read()) {
                 RangeResult piece =
-                        view.piece(
-                                RangeQueries.of(
-                                        request, key, Math.min(left, PIECE_KEYS), revision));
+                        view.piece(RangeQueries.of(request, key, Math.min(left, keys), revision));
                 if (piece.size() == 0) {
                     throw new IOException("a range has changed at revision " + revision);
                 }
                 int written = 1;
                 if (piece.encodedSize(0) > bytesMax) {
+                    keys = 1;
                     writtenOfPair = RangeBody.writePart(piece, writtenOfPair, bytesMax, out);
                     if (writtenOfPair < piece.encodedSize(0)) {
                         continue;
@@ -193,6 +194,7 @@ public final class PacedRange implements DirectBody, AutoCloseable {
                     writtenOfPair = 0;
                 } else {
                     written = RangeBody.writePairs(piece, bytesMax, out, direct);
+                    keys = written < piece.size() ? written : Math.min(2 * keys, PIECE_KEYS);
                 }
                 left -= written;
                 key = UnsafeByteOperations.unsafeWrap(piece.key(written - 1)).concat(KeyBytes.ZERO);

@@ -70,6 +70,7 @@ final class ServiceSurroundings implements AutoCloseable {
     /** The clock for measurements. */
     LongSupplier clock = System::nanoTime;
 
+    final Path file;
     final Backend backend;
     final KeyValueStore store;
     final ServiceContext context;
@@ -81,11 +82,12 @@ final class ServiceSurroundings implements AutoCloseable {
      * @param threads runs everything that may take long
      */
     ServiceSurroundings(Path folder, MemoryBudget memory, Executor threads) {
+        file = folder.resolve("db");
         backend =
                 Backend.open(
-                        Database.open(
+                        Database.openWithChecksums(
                                 new LinuxDisk(),
-                                folder.resolve("db"),
+                                file,
                                 Backend.databaseOptions()
                                         .withInitialMapBytes(MAP_BYTES)
                                         .withPopulate(false)),
