@@ -4,7 +4,6 @@ import dev.plinth.pagestore.error.DatabaseException;
 import dev.plinth.pagestore.file.PageFile;
 import dev.plinth.pagestore.file.Pages;
 import dev.plinth.pagestore.tree.BucketTree;
-import dev.plinth.walio.io.Mapping;
 import java.util.Arrays;
 import org.jspecify.annotations.Nullable;
 
@@ -18,13 +17,13 @@ import org.jspecify.annotations.Nullable;
  * Needs eight bytes per leaf.
  */
 public final class UsedPages {
-    /** Computing this many checksums takes about as long as asking the kernel for page faults. */
-    private static final int FEW_PAGES = 12;
+    /** Computing this many checksums takes about as long as asking the kernel for its reads. */
+    private static final int FEW_PAGES = 4;
 
     private static final int[] EMPTY = {};
 
     private @Nullable Transaction transaction;
-    private long faults;
+    private long readsBefore;
 
     /** The first page and the length of each run. */
     private int[] runs = EMPTY;
@@ -43,7 +42,7 @@ public final class UsedPages {
         }
         if (transaction == null) {
             transaction = reading;
-            faults = file.faultsAtExpiry();
+            readsBefore = file.readsAtExpiry();
         } else if (!transaction.equals(reading)) {
             throw new IllegalArgumentException("the used pages belong to another transaction");
         }
@@ -79,11 +78,8 @@ public final class UsedPages {
         if (transaction == null || end == 0) {
             return;
         }
-        PageFile file = transaction.database().pageFile();
-        // Nobody can read an evicted page without a fault. So if the process had none since all
-        // checks expired, each page still has the bytes that its first reader has checked.
-        if (!areFew && faults != Mapping.UNKNOWN && faults == file.mapping().faults()) {
-            return;
+        if (!areFew && !transaction.database().pageFile().mayHaveReloaded(readsBefore)) {
+            return; // each page still has the bytes that its first reader has checked
         }
         Pages pages = transaction.pages();
         for (int i = 0; i < end; i += 2) {

@@ -6,6 +6,7 @@ import static java.util.Objects.requireNonNull;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatCode;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
+import static org.junit.jupiter.api.Assumptions.assumeFalse;
 
 import dev.plinth.pagestore.check.CheckOptions;
 import dev.plinth.pagestore.check.Finding;
@@ -208,7 +209,10 @@ class ChecksumsTest {
             assertThat(keys).isEqualTo(KEYS);
             flip(file(), position, 8);
             Mapping mapping = database.pageFile().mapping();
-            mapping.advise(Advice.DONT_NEED, position, 1);
+            database.pageFile().sync();
+            mapping.advise(Advice.DONT_NEED, 0, Files.size(file()));
+            database.pageFile().file().dropCache(0, Files.size(file()));
+            assumeFalse(mapping.uncached(position, 1).isEmpty(), "the file is on no device");
             assertThat(mapping.segment().get(JAVA_BYTE, position)).isEqualTo((byte) ('b' ^ 8));
 
             assertNames(position, used::recheck);

@@ -84,7 +84,7 @@ public final class PageFile implements AutoCloseable {
 
     private volatile Mapping mapping;
     private volatile long fileBytes;
-    private volatile long faultsAtExpiry = Mapping.UNKNOWN;
+    private volatile long readsAtExpiry = Mapping.UNKNOWN;
 
     /** From here on, the file may have blocks that were never written. This is a lower bound. */
     private long writtenEnd;
@@ -278,15 +278,26 @@ public final class PageFile implements AutoCloseable {
 
     /** Makes every page need a new check. Any thread. */
     public void expireChecks() {
-        long faults = mapping.faults();
+        long reads = mapping.deviceReads();
         checked.clear();
-        faultsAtExpiry = faults;
+        readsAtExpiry = reads;
         cache.checksExpired();
     }
 
-    /** What {@link Mapping#faults} was before the checks that are valid now. */
-    public long faultsAtExpiry() {
-        return faultsAtExpiry;
+    /** What {@link Mapping#deviceReads} was before the checks that are valid now. */
+    public long readsAtExpiry() {
+        return readsAtExpiry;
+    }
+
+    /**
+     * Whether a page may have come from the device since an earlier {@link #readsAtExpiry}. The
+     * count lacks what other programs have loaded, so we do not rely on it where evictions are
+     * usual.
+     */
+    public boolean mayHaveReloaded(long readsBefore) {
+        return readsBefore == Mapping.UNKNOWN
+                || cache.isTooSmall()
+                || readsBefore != mapping.deviceReads();
     }
 
     public PageCache cache() {

@@ -79,20 +79,21 @@ final class LinuxMapping implements Mapping {
     }
 
     @Override
-    public long faults() {
+    public long deviceReads() {
         try (Arena call = Arena.ofConfined()) {
             MemorySegment usage = call.allocate(USAGE_BYTES, Long.BYTES);
             if (LinuxCalls.getrusage(usage) < 0) {
                 return UNKNOWN;
             }
-            // Every process has had faults, so none means that a sandbox does not count them.
-            long minor = usage.get(ValueLayout.JAVA_LONG, MINOR_FAULTS);
-            // The kernel counts a fault when it ends, but a read when it begins.
-            return minor == 0
-                    ? UNKNOWN
-                    : minor
-                            + usage.get(ValueLayout.JAVA_LONG, MAJOR_FAULTS)
-                            + usage.get(ValueLayout.JAVA_LONG, BLOCKS_READ);
+            // Every process has had minor faults, so none means that a sandbox counts nothing.
+            if (usage.get(ValueLayout.JAVA_LONG, MINOR_FAULTS) == 0) {
+                return UNKNOWN;
+            }
+            // Blocks include the read-ahead, and faults include file systems without blocks.
+            return UNKNOWN
+                    + 1
+                    + usage.get(ValueLayout.JAVA_LONG, BLOCKS_READ)
+                    + usage.get(ValueLayout.JAVA_LONG, MAJOR_FAULTS);
         }
     }
 

@@ -12,7 +12,7 @@ import java.util.List;
  * path. Reading after that throws {@link IllegalStateException}; it does not crash.
  */
 public interface Mapping extends AutoCloseable {
-    /** What {@link #faults} returns if it cannot tell. */
+    /** What {@link #deviceReads} returns if it cannot tell. */
     long UNKNOWN = 0;
 
     /** The mapped bytes, read-only. */
@@ -42,10 +42,10 @@ public interface Mapping extends AutoCloseable {
     }
 
     /**
-     * {@code getrusage}: a number that grows with each page fault of this process, and with each of
-     * its reads from a device. While it stays the same, no mapped page has come back from a device.
+     * {@code getrusage}: a number that grows whenever this process reads from a device, by a call
+     * or through any mapping.
      */
-    default long faults() {
+    default long deviceReads() {
         return UNKNOWN;
     }
 

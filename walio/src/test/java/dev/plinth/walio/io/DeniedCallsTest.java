@@ -84,16 +84,17 @@ class DeniedCallsTest {
         }
     }
 
-    /** A reader skips a check while the faults stay the same, so they must not be a guess. */
+    /** A reader skips a check while the count stays the same, so it must not be a guess. */
     @Test
-    void withoutGetrusageTheFaultsAreUnknown() throws Exception {
+    void withoutGetrusageTheDeviceReadsAreUnknown() throws Exception {
         try (DiskFile file = open(folder.resolve("hole"))) {
             file.ftruncate(4);
             try (Mapping mapping = file.map(0, 4, false)) {
-                long before = mapping.faults();
-                assertThat(mapping.segment().get(JAVA_BYTE, 0)).isZero();
-                assertThat(mapping.faults()).isGreaterThan(before);
-                assertThat(new Sandbox().deny(Call.GETRUSAGE, Errno.EPERM).run(mapping::faults))
+                assertThat(mapping.deviceReads()).isNotEqualTo(Mapping.UNKNOWN);
+                assertThat(
+                                new Sandbox()
+                                        .deny(Call.GETRUSAGE, Errno.EPERM)
+                                        .run(mapping::deviceReads))
                         .isEqualTo(Mapping.UNKNOWN);
             }
         }
