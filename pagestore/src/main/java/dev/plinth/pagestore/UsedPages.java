@@ -18,7 +18,7 @@ import org.jspecify.annotations.Nullable;
  */
 public final class UsedPages {
     /** Computing this many checksums takes about as long as asking the kernel for its reads. */
-    private static final int FEW_PAGES = 4;
+    private static final int FEW_PAGES = 8;
 
     private static final int[] EMPTY = {};
 

@@ -26,6 +26,7 @@ import dev.plinth.walio.io.sim.SimulatedDisk;
 import java.io.IOException;
 import java.io.OutputStream;
 import java.io.RandomAccessFile;
+import java.lang.ProcessBuilder.Redirect;
 import java.nio.channels.Channels;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
@@ -39,6 +40,8 @@ import java.util.stream.LongStream;
 import org.assertj.core.api.ThrowableAssert.ThrowingCallable;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 
 /** A changed byte is never served, and checksums that do not belong to a file raise no alarm. */
 class ChecksumsTest {
@@ -193,8 +196,10 @@ class ChecksumsTest {
     }
 
     /** Reading all keys is enough for the recheck to ask the kernel first. */
-    @Test
-    void recheckFindsAPageThatComesBackDamagedDuringARead() throws IOException {
+    @ParameterizedTest(name = "loaded by another program: {0}")
+    @ValueSource(booleans = {false, true})
+    void recheckFindsAPageThatComesBackDamagedDuringARead(boolean byAnotherProgram)
+            throws IOException, InterruptedException {
         fill();
         int position = positionOf("balance-7=2");
         try (Database database = open();
@@ -213,6 +218,10 @@ class ChecksumsTest {
             mapping.advise(Advice.DONT_NEED, 0, Files.size(file()));
             database.pageFile().file().dropCache(0, Files.size(file()));
             assumeFalse(mapping.uncached(position, 1).isEmpty(), "the file is on no device");
+            if (byAnotherProgram) {
+                ProcessBuilder cat = new ProcessBuilder("cat", file().toString());
+                assertThat(cat.redirectOutput(Redirect.DISCARD).start().waitFor()).isZero();
+            }
             assertThat(mapping.segment().get(JAVA_BYTE, position)).isEqualTo((byte) ('b' ^ 8));
 
             assertNames(position, used::recheck);

@@ -289,15 +289,9 @@ public final class PageFile implements AutoCloseable {
         return readsAtExpiry;
     }
 
-    /**
-     * Whether a page may have come from the device since an earlier {@link #readsAtExpiry}. The
-     * count lacks what other programs have loaded, so we do not rely on it where evictions are
-     * usual.
-     */
+    /** Whether a page may have come from the device since an earlier {@link #readsAtExpiry}. */
     public boolean mayHaveReloaded(long readsBefore) {
-        return readsBefore == Mapping.UNKNOWN
-                || cache.isTooSmall()
-                || readsBefore != mapping.deviceReads();
+        return readsBefore == Mapping.UNKNOWN || readsBefore != mapping.deviceReads();
     }
 
     public PageCache cache() {

@@ -75,7 +75,6 @@ final class LinuxCalls {
     private static final CFunction MUNMAP = CFunction.named("munmap");
     private static final CFunction MADVISE = CFunction.named("madvise");
     private static final CFunction MINCORE = CFunction.named("mincore");
-    private static final CFunction GETRUSAGE = CFunction.named("getrusage");
     private static final CFunction GETPAGESIZE = CFunction.named("getpagesize");
     private static final CFunction MLOCK = CFunction.named("mlock");
     private static final CFunction MUNLOCK = CFunction.named("munlock");
@@ -193,11 +192,6 @@ final class LinuxCalls {
 
     static int mincore(long address, long length, MemorySegment result) {
         return (int) MINCORE.callWith(result, address, length, result.address(), 0);
-    }
-
-    /** For the whole process. */
-    static int getrusage(MemorySegment result) {
-        return (int) GETRUSAGE.callWith(result, 0, result.address(), 0, 0);
     }
 
     static int getpagesize() {

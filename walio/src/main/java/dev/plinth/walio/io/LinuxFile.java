@@ -347,12 +347,13 @@ final class LinuxFile implements DiskFile {
 
     @Override
     public Mapping map(long position, long length, boolean populate) throws IOException {
+        DeviceReadCounter reads = DeviceReadCounter.below(status());
         int flags = LinuxCalls.MAP_SHARED | (populate ? LinuxCalls.MAP_POPULATE : 0);
         long address = LinuxCalls.mmap(length, LinuxCalls.PROT_READ, flags, fd(), position);
         if (address == LinuxCalls.MAP_FAILED) {
             throw failure("mmap", LinuxCalls.errno(), length, position);
         }
-        return new LinuxMapping(path, address, length);
+        return new LinuxMapping(path, address, length, reads);
     }
 
     @Override

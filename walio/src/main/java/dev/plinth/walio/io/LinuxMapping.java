@@ -14,20 +14,16 @@ import java.util.concurrent.atomic.AtomicBoolean;
 final class LinuxMapping implements Mapping {
     private static final long PAGE = LinuxCalls.getpagesize();
 
-    // The size of struct rusage, and the places of ru_minflt, ru_majflt and ru_inblock in it.
-    private static final long USAGE_BYTES = 144;
-    private static final long MINOR_FAULTS = 64;
-    private static final long MAJOR_FAULTS = 72;
-    private static final long BLOCKS_READ = 88;
-
     private final Path path;
     private final Arena arena = Arena.ofShared();
     private final AtomicBoolean closed = new AtomicBoolean();
     private final long address;
     private final MemorySegment segment;
+    private final DeviceReadCounter reads;
 
-    LinuxMapping(Path path, long address, long length) {
+    LinuxMapping(Path path, long address, long length, DeviceReadCounter reads) {
         this.path = path;
+        this.reads = reads;
         this.address = address;
         this.segment =
                 MemorySegment.ofAddress(address)
@@ -80,21 +76,7 @@ final class LinuxMapping implements Mapping {
 
     @Override
     public long deviceReads() {
-        try (Arena call = Arena.ofConfined()) {
-            MemorySegment usage = call.allocate(USAGE_BYTES, Long.BYTES);
-            if (LinuxCalls.getrusage(usage) < 0) {
-                return UNKNOWN;
-            }
-            // Every process has had minor faults, so none means that a sandbox counts nothing.
-            if (usage.get(ValueLayout.JAVA_LONG, MINOR_FAULTS) == 0) {
-                return UNKNOWN;
-            }
-            // Blocks include the read-ahead, and faults include file systems without blocks.
-            return UNKNOWN
-                    + 1
-                    + usage.get(ValueLayout.JAVA_LONG, BLOCKS_READ)
-                    + usage.get(ValueLayout.JAVA_LONG, MAJOR_FAULTS);
-        }
+        return reads.sectors();
     }
 
     @Override
@@ -126,6 +108,7 @@ final class LinuxMapping implements Mapping {
     @Override
     public void close() {
         if (closed.compareAndSet(false, true)) {
+            reads.close();
             arena.close();
         }
     }

@@ -41,10 +41,7 @@ public interface Mapping extends AutoCloseable {
         return List.of();
     }
 
-    /**
-     * {@code getrusage}: a number that grows whenever this process reads from a device, by a call
-     * or through any mapping.
-     */
+    /** A number that grows whenever any program reads from the device that holds the file. */
     default long deviceReads() {
         return UNKNOWN;
     }

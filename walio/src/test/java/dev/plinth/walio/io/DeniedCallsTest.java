@@ -84,22 +84,6 @@ class DeniedCallsTest {
         }
     }
 
-    /** A reader skips a check while the count stays the same, so it must not be a guess. */
-    @Test
-    void withoutGetrusageTheDeviceReadsAreUnknown() throws Exception {
-        try (DiskFile file = open(folder.resolve("hole"))) {
-            file.ftruncate(4);
-            try (Mapping mapping = file.map(0, 4, false)) {
-                assertThat(mapping.deviceReads()).isNotEqualTo(Mapping.UNKNOWN);
-                assertThat(
-                                new Sandbox()
-                                        .deny(Call.GETRUSAGE, Errno.EPERM)
-                                        .run(mapping::deviceReads))
-                        .isEqualTo(Mapping.UNKNOWN);
-            }
-        }
-    }
-
     private Path useEveryCall(Path place) throws IOException {
         var _ = TimeSlices.setOwn(1_000_000);
         var _ = ThreadPriorities.lower("sandbox", 1);

@@ -44,7 +44,6 @@ public final class Sandbox {
         FADVISE(221, 223),
         MADVISE(28, 233),
         MINCORE(27, 232),
-        GETRUSAGE(98, 165),
         MUNLOCK(150, 229),
         SETPRIORITY(141, 140),
         SCHED_SETATTR(314, 274),

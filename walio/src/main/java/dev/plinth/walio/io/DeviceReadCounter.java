@@ -1,0 +1,93 @@
+package dev.plinth.walio.io;
+
+import static java.lang.foreign.ValueLayout.JAVA_BYTE;
+import static java.nio.charset.StandardCharsets.ISO_8859_1;
+
+import java.io.IOException;
+import java.lang.foreign.Arena;
+import java.lang.foreign.MemorySegment;
+import java.nio.file.Files;
+import java.nio.file.Path;
+
+/**
+ * Tells how many sectors all programs together have read from a block device. The kernel counts a
+ * read before anybody can see its bytes. Any thread.
+ */
+final class DeviceReadCounter implements AutoCloseable {
+    /** In the device's {@code stat}, the sectors follow the finished and the merged reads. */
+    private static final int SECTORS_FIELD = 3;
+
+    /** Enough for three numbers of 64 bits. */
+    private static final int TEXT_BYTES = 64;
+
+    private static final int NOT_OPENED = -2;
+    private static final int UNAVAILABLE = -1;
+
+    private final Path device;
+    private final MemorySegment text = Arena.ofAuto().allocate(TEXT_BYTES);
+    private int fd = NOT_OPENED;
+
+    /** Takes the device's folder in {@code /sys}, which need not exist. */
+    DeviceReadCounter(Path device) {
+        this.device = device;
+    }
+
+    /** For the device that holds a file. */
+    static DeviceReadCounter below(FileStatus file) {
+        return new DeviceReadCounter(
+                Path.of("/sys/dev/block", file.deviceMajor() + ":" + file.deviceMinor()));
+    }
+
+    /**
+     * The count, or {@link Mapping#UNKNOWN}. A mounted device has been read, so a count of zero
+     * also means that nobody counts.
+     */
+    synchronized long sectors() {
+        if (fd == NOT_OPENED) {
+            fd = isCounting() ? open() : UNAVAILABLE;
+        }
+        if (fd == UNAVAILABLE) {
+            return Mapping.UNKNOWN;
+        }
+        long length = LinuxCalls.pread(fd, text, TEXT_BYTES, 0);
+        int fields = 0;
+        long number = -1;
+        for (long at = 0; at < length; at++) {
+            int digit = text.get(JAVA_BYTE, at) - '0';
+            if (digit >= 0 && digit <= 9) {
+                number = Math.max(number, 0) * 10 + digit;
+            } else if (number >= 0) {
+                if (++fields == SECTORS_FIELD) {
+                    return number;
+                }
+                number = -1;
+            }
+        }
+        return Mapping.UNKNOWN;
+    }
+
+    /** An administrator can stop the count. A partition has that switch in its disk's folder. */
+    private boolean isCounting() {
+        Path disk = Files.exists(device.resolve("partition")) ? device.resolve("..") : device;
+        try {
+            return Files.readString(disk.resolve("queue/iostats"), ISO_8859_1).startsWith("1");
+        } catch (IOException noSuchDevice) {
+            return false;
+        }
+    }
+
+    private int open() {
+        try (Arena call = Arena.ofConfined()) {
+            MemorySegment name = call.allocateFrom(device.resolve("stat").toString());
+            return LinuxCalls.open(name, LinuxCalls.O_RDONLY | LinuxCalls.O_CLOEXEC, 0);
+        }
+    }
+
+    @Override
+    public synchronized void close() {
+        if (fd >= 0) {
+            LinuxCalls.close(fd);
+        }
+        fd = UNAVAILABLE;
+    }
+}
