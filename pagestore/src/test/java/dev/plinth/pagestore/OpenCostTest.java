@@ -10,6 +10,7 @@ import java.lang.management.ManagementFactory;
 import java.nio.ByteBuffer;
 import java.nio.file.Path;
 import java.util.Objects;
+import java.util.stream.LongStream;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
@@ -25,9 +26,8 @@ class OpenCostTest {
     void heapNeededForOpeningDoesNotDependOnTheNumberOfKeys() {
         Path few = made("few", 1000);
         Path many = made("many", MANY);
-        bytesToOpen(few);
-        long bytesForFew = bytesToOpen(few);
-        long bytesForMany = bytesToOpen(many);
+        long bytesForFew = leastBytesToOpen(few);
+        long bytesForMany = leastBytesToOpen(many);
         assertThat(bytesForMany - bytesForFew).isLessThan(MANY / 10);
     }
 
@@ -70,6 +70,11 @@ class OpenCostTest {
             });
         }
         return path;
+    }
+
+    /** Now and then the JVM allocates on our thread, to link or specialize a native call. */
+    private static long leastBytesToOpen(Path path) {
+        return LongStream.generate(() -> bytesToOpen(path)).limit(5).min().orElseThrow();
     }
 
     private static long bytesToOpen(Path path) {

@@ -56,6 +56,7 @@ class RealFileSystemTest {
 
     /**
      * The page cache still has the page as it was written, so the database itself notices nothing.
+     * The file is locked in memory, because the kernel could otherwise evict that page.
      */
     @Test
     void scrubFindsLossesThatThePageCacheHides() throws IOException, InterruptedException {
@@ -66,7 +67,9 @@ class RealFileSystemTest {
                         Database.open(
                                 disk,
                                 image.path().resolve("db"),
-                                Options.defaults().withDurability(Durability.AT_CHECKPOINT))) {
+                                Options.defaults()
+                                        .withDurability(Durability.AT_CHECKPOINT)
+                                        .withLockInMemory(true))) {
             database.update(transaction -> transaction.createBucketIfMissing(key).put(key, value));
             database.update(transaction ->
                     transaction.createBucketIfMissing(new byte[] {2}).put(key, new byte[5000]));
