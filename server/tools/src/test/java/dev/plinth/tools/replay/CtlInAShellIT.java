@@ -105,14 +105,16 @@ class CtlInAShellIT {
                         echo released
                         read line
                         echo stopped >stop
+                        read line
                         """);
-        try {
+        // The shell must outlive the daemon's line, because Java stops reading when the shell ends.
+        try (var input = shell.getOutputStream()) {
             assertThat(shell.inputReader().readLine()).isEqualTo("released");
             assertThat(keys("daemon/")).isEmpty();
-        } finally {
-            shell.getOutputStream().close();
+            input.write('\n');
+            input.flush();
+            assertThat(shell.inputReader().readLine()).isEqualTo("stopped");
         }
-        assertThat(shell.inputReader().readLine()).isEqualTo("stopped");
     }
 
     @Test
