@@ -70,8 +70,9 @@ record_classes() {
 # or only one of them, from the class lists FOLDER/*.classlist. server/dist/assemble uses it for releases. Maven uses it
 # before the integration tests, which start many processes.
 #
-# The collector and the heap size are fixed, so that the archive is the same on every build machine. It also works with
-# other collectors.
+# Each garbage collection during the dump changes some bytes of the archive, and by default their number and time depend
+# on the machine's memory. With these sizes, only the dump's own collection runs, at its end. The archive also works with
+# other collectors and sizes.
 #
 # An archive contains the paths of its jars. The JVM still uses the archive if all jars of the class path have moved to
 # another folder together, but not if modules have moved. Releases are unpacked anywhere, so their archive contains no
@@ -79,6 +80,7 @@ record_classes() {
 # where it was made, so it contains the modules too.
 archive_classes() {
   lists=$(cd "$1" && pwd)
+  dump="-Xshare:dump -Xms1g -Xmx1g -Xmn512m -XX:MetaspaceSize=512m -Xlog:cds=error -Xlog:aot=error"
   cd "$dist" || exit
   if [ -d "$home/../lib/modules" ]; then
     dist=/proc/self/cwd
@@ -89,14 +91,13 @@ archive_classes() {
   fi
   if [ "${2:-server}" = server ]; then
     # shellcheck disable=SC2086  # split the flags into words
-    "$java" -Xshare:dump "-XX:SharedClassListFile=$lists/server.classlist" \
-      "-XX:SharedArchiveFile=$dist/lib/server.jsa" \
-      -Xlog:cds=error -Xlog:aot=error -XX:+UseSerialGC -Xmx1g -XX:+UseCompactObjectHeaders \
-      --sun-misc-unsafe-memory-access=allow $modules --class-path "$(server_path)"
+    "$java" $dump "-XX:SharedClassListFile=$lists/server.classlist" "-XX:SharedArchiveFile=$dist/lib/server.jsa" \
+      -XX:+UseSerialGC -XX:+UseCompactObjectHeaders --sun-misc-unsafe-memory-access=allow $modules \
+      --class-path "$(server_path)"
   fi
   if [ "${2:-ctl}" = ctl ]; then
-    # shellcheck disable=SC2046  # split the flags into words
-    "$java" -Xshare:dump "-XX:SharedClassListFile=$lists/ctl.classlist" "-XX:SharedArchiveFile=$dist/lib/ctl.jsa" \
-      -Xlog:cds=error -Xlog:aot=error -Xmx1g $(ctl_flags) --class-path "$(ctl_path)"
+    # shellcheck disable=SC2046,SC2086  # split the flags into words
+    "$java" $dump "-XX:SharedClassListFile=$lists/ctl.classlist" "-XX:SharedArchiveFile=$dist/lib/ctl.jsa" \
+      $(ctl_flags) --class-path "$(ctl_path)"
   fi
 }
