@@ -446,6 +446,8 @@
           <skipTests>${skip.unit.tests}</skipTests>
           <forkCount>1.5C</forkCount>
           <environmentVariables>
+            <!-- Without a UTF-8 locale, the JVM refuses file names that are not ASCII. -->
+            <LC_ALL>C.UTF-8</LC_ALL>
             <!-- The launcher must not start a build within this one. -->
             <PLINTH_BUILD>off</PLINTH_BUILD>
           </environmentVariables>
@@ -462,6 +464,7 @@
           <forkCount>${it.forks}</forkCount>
           <groups>${it.tags}</groups>
           <environmentVariables>
+            <LC_ALL>C.UTF-8</LC_ALL>
             <!-- The launcher must not start a build within this one. -->
             <PLINTH_BUILD>off</PLINTH_BUILD>
           </environmentVariables>
