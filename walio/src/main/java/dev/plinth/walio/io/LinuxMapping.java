@@ -83,7 +83,10 @@ final class LinuxMapping implements Mapping {
     public void lockInMemory(long offset, long length) throws IOException {
         long start = pageStart(offset, length);
         if (LinuxCalls.mlock(address + start, offset + length - start) < 0) {
-            throw new PosixException("mlock", path, LinuxCalls.errno());
+            int errno = LinuxCalls.errno();
+            // The kernel's "cannot allocate memory" misleads: the cause is almost always the limit.
+            String detail = "up to byte " + (offset + length) + "; ulimit -l must allow that much";
+            throw new PosixException("mlock", path, errno, detail);
         }
     }
 

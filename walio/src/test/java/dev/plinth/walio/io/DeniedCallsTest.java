@@ -68,6 +68,13 @@ class DeniedCallsTest {
                 .hasMessageContaining("EPERM");
     }
 
+    @Test
+    void aRefusedLockInMemoryNamesTheLimit() {
+        Sandbox limited = new Sandbox().deny(Call.MLOCK, Errno.ENOMEM);
+        assertThatThrownBy(() -> limited.run(() -> useFile(folder)))
+                .hasMessageContaining("up to byte 4; ulimit -l");
+    }
+
     /** A scan drops the pages that count as uncached, so it must not guess. */
     @Test
     void withoutMincoreNoPageCountsAsUncached() throws Exception {
