@@ -1,6 +1,7 @@
 package dev.plinth.server.boot;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
 import dev.plinth.mvcc.backend.Backend;
 import dev.plinth.mvcc.backend.SchemaBucket;
@@ -22,6 +23,14 @@ import org.junit.jupiter.api.io.TempDir;
 class DatabaseFlagsTest {
     private static final int VALUES = 40;
     private static final int VALUE_BYTES = 100 << 10;
+    private static final long CAP_IPC_LOCK = 1L << 14;
+
+    /** A server's file grows by 16 MiB, but a user other than root may usually lock only 8 MiB. */
+    private static final EngineOptions SMALL_STEPS =
+            new EngineOptions(
+                    EngineOptions.SERVER.wal(),
+                    EngineOptions.SERVER.database().withAllocationStepBytes(64 << 10),
+                    EngineOptions.SERVER.backend());
 
     @TempDir Path dir;
     private final CapturedLog log = new CapturedLog();
@@ -29,7 +38,7 @@ class DatabaseFlagsTest {
     private Backend open(String... flags) {
         return new BackendOpener(
                         WholeMember.config(List.of(flags)),
-                        EngineOptions.SERVER,
+                        SMALL_STEPS,
                         new LinuxDisk(),
                         new SystemClock(),
                         new PageDamage(null, log.log()),
@@ -50,17 +59,31 @@ class DatabaseFlagsTest {
         backend.forceCommit();
     }
 
-    private static long lockedKibibytes() throws IOException {
-        for (String line : Files.readAllLines(Path.of("/proc/self/status"))) {
-            if (line.startsWith("VmLck:")) {
-                return Long.parseLong(line.replaceAll("[^0-9]", ""));
+    /** The first word after {@code label} in a file of {@code /proc/self}. */
+    private static String ofProcess(String file, String label) throws IOException {
+        for (String line : Files.readAllLines(Path.of("/proc/self", file))) {
+            if (line.startsWith(label)) {
+                return line.substring(label.length()).strip().replaceAll("\\s.*", "");
             }
         }
-        throw new AssertionError("no line VmLck");
+        throw new AssertionError("no line " + label);
+    }
+
+    private static long lockedKibibytes() throws IOException {
+        return Long.parseLong(ofProcess("status", "VmLck:"));
+    }
+
+    private static boolean mayLock(long bytes) throws IOException {
+        long capabilities = Long.parseUnsignedLong(ofProcess("status", "CapEff:"), 16);
+        String limit = ofProcess("limits", "Max locked memory");
+        return (capabilities & CAP_IPC_LOCK) != 0
+                || limit.equals("unlimited")
+                || Long.parseLong(limit) >= bytes;
     }
 
     @Test
     void memoryMlockKeepsTheDatabaseInMemoryAsItGrows() throws IOException {
+        assumeTrue(mayLock(2L * VALUES * VALUE_BYTES), "needs a higher ulimit -l");
         long before = lockedKibibytes();
         try (Backend backend = open("--memory-mlock")) {
             assertThat(lockedKibibytes()).isGreaterThan(before);
