@@ -85,6 +85,19 @@ class IntervalFlagsTest {
             return http.send(request(path, body), HttpResponse.BodyHandlers.ofString()).body();
         }
 
+        void awaitAboveZero(String metric) throws Exception {
+            HttpRequest metrics =
+                    HttpRequest.newBuilder(URI.create("http://127.0.0.1:" + port + "/metrics"))
+                            .timeout(LIMIT)
+                            .build();
+            while (http.send(metrics, HttpResponse.BodyHandlers.ofString())
+                    .body()
+                    .lines()
+                    .noneMatch(line -> line.startsWith(metric + " ") && !line.endsWith(" 0"))) {
+                Thread.yield();
+            }
+        }
+
         private HttpRequest request(String path, String body) {
             return HttpRequest.newBuilder(URI.create("http://127.0.0.1:" + port + path))
                     .timeout(LIMIT)
@@ -127,6 +140,8 @@ class IntervalFlagsTest {
             slow.clock.move(HOUR);
             fast.clock.move(HOUR);
             fast.log.await(SCRUBBED);
+            // A pass that starts after the next move would wait for a time that never comes.
+            slow.awaitAboveZero("plinth_scrub_read_bytes_total");
             assertThat(slow.log.has(SCRUBBED)).isFalse();
             slow.clock.move(Duration.ofDays(365));
             slow.log.await(SCRUBBED);
