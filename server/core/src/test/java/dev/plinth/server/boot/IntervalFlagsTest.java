@@ -2,6 +2,7 @@ package dev.plinth.server.boot;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import dev.plinth.server.harness.Http;
 import dev.plinth.server.harness.LoopbackPorts;
 import dev.plinth.server.observe.LogLevel;
 import dev.plinth.server.observe.LogSink;
@@ -85,16 +86,11 @@ class IntervalFlagsTest {
             return http.send(request(path, body), HttpResponse.BodyHandlers.ofString()).body();
         }
 
-        void awaitAboveZero(String metric) throws Exception {
-            HttpRequest metrics =
-                    HttpRequest.newBuilder(URI.create("http://127.0.0.1:" + port + "/metrics"))
-                            .timeout(LIMIT)
-                            .build();
-            while (http.send(metrics, HttpResponse.BodyHandlers.ofString())
-                    .body()
+        void awaitAboveZero(String metric) {
+            while (Http.get("127.0.0.1:" + port, "/metrics")
                     .lines()
                     .noneMatch(line -> line.startsWith(metric + " ") && !line.endsWith(" 0"))) {
-                Thread.yield();
+                Thread.onSpinWait();
             }
         }
 
