@@ -47,13 +47,13 @@ final class ClusterService {
 
     void memberList(MemberListRequest request, UnaryCall call) {
         if (request.getLinearizable()) {
-            member.readBarrier(new CallBarrier(call, () -> answer(call)));
+            member.readBarrier(new CallBarrier(call, () -> respondWithMembers(call)));
         } else {
-            answer(call);
+            respondWithMembers(call);
         }
     }
 
-    private void answer(UnaryCall call) {
+    private void respondWithMembers(UnaryCall call) {
         callers.identify(
                 call,
                 caller -> {
@@ -130,7 +130,9 @@ final class ClusterService {
     }
 
     private <T> void asAdmin(
-            UnaryCall call, Supplier<CompletionStage<T>> change, Function<T, MessageLite> answer) {
+            UnaryCall call,
+            Supplier<CompletionStage<T>> change,
+            Function<T, MessageLite> toResponse) {
         callers.identify(
                 call,
                 caller -> {
@@ -141,7 +143,8 @@ final class ClusterService {
                                         if (failure != null) {
                                             call.refuse(RefusedException.of(failure));
                                         } else {
-                                            call.respond(0, ResponseBody.of(answer.apply(outcome)));
+                                            call.respond(
+                                                    0, ResponseBody.of(toResponse.apply(outcome)));
                                         }
                                     });
                 });

@@ -48,7 +48,7 @@ final class WatchOutbox {
 
     private sealed interface Message {}
 
-    private record Response(EncodedResponse reply, WatchSendTimes.Kind kind) implements Message {}
+    private record Response(EncodedResponse encoded, WatchSendTimes.Kind kind) implements Message {}
 
     private record Events(long watchId, Delivery delivery, WatchEvents events, long revision)
             implements Message {}
@@ -131,9 +131,9 @@ final class WatchOutbox {
     }
 
     private void add(WatchSendTimes.Kind kind, long revision, WatchResponse body) {
-        EncodedResponse reply = respond(revision, ResponseBody.of(body));
+        EncodedResponse encoded = respond(revision, ResponseBody.of(body));
         synchronized (messages) {
-            messages.add(new Response(reply, kind));
+            messages.add(new Response(encoded, kind));
             responseCount++;
         }
     }
@@ -277,8 +277,8 @@ final class WatchOutbox {
             }
             long begun = times.now();
             switch (next) {
-                case Response(EncodedResponse reply, WatchSendTimes.Kind kind) -> {
-                    call.sendMessage(reply);
+                case Response(EncodedResponse encoded, WatchSendTimes.Kind kind) -> {
+                    call.sendMessage(encoded);
                     times.sent(kind, 0, begun);
                     answered();
                 }

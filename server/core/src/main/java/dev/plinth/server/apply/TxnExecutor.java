@@ -206,35 +206,36 @@ public final class TxnExecutor {
             }
             KeyValue previous = executePut(op.getRequestPut(), view, withPairs);
             if (previous != null) {
-                response.addResponses(answer(PutResponse.newBuilder().setPrevKv(previous), view));
+                response.addResponses(
+                        putResponse(PutResponse.newBuilder().setPrevKv(previous), view));
                 continue;
             }
             if (plainPut == null) {
-                plainPut = answer(PutResponse.newBuilder(), view);
+                plainPut = putResponse(PutResponse.newBuilder(), view);
             }
             response.addResponses(plainPut);
         }
         return response;
     }
 
-    private static ResponseOp answer(PutResponse.Builder put, ReadView view) {
+    private static ResponseOp putResponse(PutResponse.Builder put, ReadView view) {
         return ResponseOp.newBuilder().setResponsePut(put.setHeader(header(view))).build();
     }
 
     private ResponseOp executeOther(RequestOp op, WriteView view, TxnPath path, boolean withPairs) {
-        ResponseOp.Builder answer = ResponseOp.newBuilder();
+        ResponseOp.Builder response = ResponseOp.newBuilder();
         if (op.hasRequestRange()) {
-            answer.setResponseRange(executeRange(op.getRequestRange(), view, withPairs));
+            response.setResponseRange(executeRange(op.getRequestRange(), view, withPairs));
         } else if (op.hasRequestDeleteRange()) {
             DeleteRangeResponse.Builder delete =
                     executeDelete(op.getRequestDeleteRange(), view, withPairs);
-            answer.setResponseDeleteRange(delete.setHeader(header(view)));
+            response.setResponseDeleteRange(delete.setHeader(header(view)));
         } else if (op.hasRequestTxn()) {
             TxnResponse.Builder nested = execute(op.getRequestTxn(), view, path, withPairs);
             // As in etcd, a nested response has an empty header.
-            answer.setResponseTxn(nested.setHeader(ResponseHeader.getDefaultInstance()));
+            response.setResponseTxn(nested.setHeader(ResponseHeader.getDefaultInstance()));
         }
-        return answer.build();
+        return response.build();
     }
 
     private static ResponseHeader header(ReadView view) {

@@ -29,7 +29,7 @@ final class AlarmLifting implements Chore {
     }
 
     @Override
-    public @Nullable Step plan(Situation here, Survey survey, long now) {
+    public @Nullable Step plan(Situation here, ClusterSurvey survey, long now) {
         if (!here.space().hasRoom()
                 || !survey.reports().values().stream().allMatch(Report::hasRoom)) {
             return null;

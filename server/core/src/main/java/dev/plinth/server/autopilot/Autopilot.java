@@ -24,7 +24,8 @@ final class Autopilot {
     private sealed interface Phase {
         record Idle() implements Phase {}
 
-        record Surveying(List<Chore> due, CompletableFuture<Survey> survey) implements Phase {}
+        record Surveying(List<Chore> due, CompletableFuture<ClusterSurvey> survey)
+                implements Phase {}
 
         record Acting(Chore chore, Chore.Step step, long since, CompletableFuture<String> result)
                 implements Phase {}
@@ -80,7 +81,10 @@ final class Autopilot {
         long now = nanoClock.getAsLong() - startNanos;
         switch (phase) {
             case Phase.Surveying(List<Chore> due, var survey) when survey.isDone() ->
-                    surveyed(due, survey.exceptionally(_ -> Survey.WITHOUT_QUORUM).join(), now);
+                    surveyed(
+                            due,
+                            survey.exceptionally(_ -> ClusterSurvey.WITHOUT_QUORUM).join(),
+                            now);
             case Phase.Acting acting when acting.result().isDone() -> acted(acting, now);
             default -> {}
         }
@@ -113,7 +117,7 @@ final class Autopilot {
         phase = new Phase.Surveying(due, controls.survey().toCompletableFuture());
     }
 
-    private void surveyed(List<Chore> due, Survey survey, long now) {
+    private void surveyed(List<Chore> due, ClusterSurvey survey, long now) {
         Situation here = controls.look();
         for (Chore chore : due) {
             Chore.Step step = chore.plan(here, survey, now);

@@ -21,7 +21,7 @@ interface Chore {
     boolean observe(Situation here, long now);
 
     /** What to do if the cluster allows it; null for nothing. Changes nothing. */
-    @Nullable Step plan(Situation here, Survey survey, long now);
+    @Nullable Step plan(Situation here, ClusterSurvey survey, long now);
 
     /** The last planned step was taken and has ended. */
     void ended(boolean hasSucceeded, Situation here, long now);

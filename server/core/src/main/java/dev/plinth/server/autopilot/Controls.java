@@ -11,7 +11,7 @@ interface Controls {
     Report report(boolean isBusy, long syncNanos);
 
     /** Confirms the quorum, and then asks all other members for their reports. */
-    CompletionStage<Survey> survey();
+    CompletionStage<ClusterSurvey> survey();
 
     /**
      * Defragments this member's database. Completes with the new size of the file.

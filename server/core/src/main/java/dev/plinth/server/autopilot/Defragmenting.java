@@ -64,7 +64,7 @@ final class Defragmenting implements Chore {
     }
 
     @Override
-    public @Nullable Step plan(Situation here, Survey survey, long now) {
+    public @Nullable Step plan(Situation here, ClusterSurvey survey, long now) {
         if (!isDue(here, now)) {
             return null;
         }

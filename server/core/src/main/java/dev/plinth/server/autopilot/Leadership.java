@@ -82,7 +82,7 @@ final class Leadership implements Chore {
     }
 
     @Override
-    public @Nullable Step plan(Situation here, Survey survey, long now) {
+    public @Nullable Step plan(Situation here, ClusterSurvey survey, long now) {
         if (here.leaderId() != here.selfId()) {
             return null;
         }
@@ -94,7 +94,7 @@ final class Leadership implements Chore {
                 .orElse(null);
     }
 
-    private List<Report> fitToLead(Situation here, Survey survey, long ownNanos, long now) {
+    private List<Report> fitToLead(Situation here, ClusterSurvey survey, long ownNanos, long now) {
         List<Report> voters =
                 here.otherVoters().stream()
                         .map(voter -> survey.reports().get(voter.id()))

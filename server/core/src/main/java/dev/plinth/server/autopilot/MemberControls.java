@@ -93,7 +93,7 @@ final class MemberControls implements Controls {
     }
 
     @Override
-    public CompletionStage<Survey> survey() {
+    public CompletionStage<ClusterSurvey> survey() {
         return surveyor.survey();
     }
 

@@ -22,7 +22,7 @@ final class Promotion implements Chore {
     }
 
     @Override
-    public @Nullable Step plan(Situation here, Survey survey, long now) {
+    public @Nullable Step plan(Situation here, ClusterSurvey survey, long now) {
         if (!here.isLearner() || !survey.hasQuorum()) {
             return null;
         }

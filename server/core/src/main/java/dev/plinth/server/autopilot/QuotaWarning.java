@@ -56,7 +56,7 @@ final class QuotaWarning implements Chore {
     }
 
     @Override
-    public @Nullable Step plan(Situation here, Survey survey, long now) {
+    public @Nullable Step plan(Situation here, ClusterSurvey survey, long now) {
         return owesPrefixes
                 ? new Step(Action.LIST_PREFIXES, reason(here.space()), Controls::largestPrefixes)
                 : null;

@@ -31,7 +31,7 @@ final class Surveyor {
         this.timeoutNanos = timeoutNanos;
     }
 
-    CompletionStage<Survey> survey() {
+    CompletionStage<ClusterSurvey> survey() {
         CompletableFuture<Boolean> hasQuorum = new CompletableFuture<>();
         member.readBarrier(
                 new Barrier() {
@@ -48,7 +48,7 @@ final class Surveyor {
         return hasQuorum.thenCompose(has ->
                 has
                         ? new Round().askAll()
-                        : CompletableFuture.completedStage(Survey.WITHOUT_QUORUM));
+                        : CompletableFuture.completedStage(ClusterSurvey.WITHOUT_QUORUM));
     }
 
     private final class Round {
@@ -56,7 +56,7 @@ final class Surveyor {
         private final Map<Long, Report> reports = new ConcurrentHashMap<>();
         private final Set<Long> withoutAutopilot = ConcurrentHashMap.newKeySet();
 
-        CompletionStage<Survey> askAll() {
+        CompletionStage<ClusterSurvey> askAll() {
             List<CompletableFuture<Void>> calls = new ArrayList<>();
             for (ClusterMember other : member.members()) {
                 if (other.id() != member.memberId()) {
@@ -64,7 +64,8 @@ final class Surveyor {
                 }
             }
             return CompletableFuture.allOf(calls.toArray(CompletableFuture<?>[]::new))
-                    .thenApply(_ -> new Survey(true, appliedIndex, reports, withoutAutopilot));
+                    .thenApply(
+                            _ -> new ClusterSurvey(true, appliedIndex, reports, withoutAutopilot));
         }
 
         /** Tries one URL after the other. Never fails. */

@@ -26,19 +26,19 @@ public final class SharedEvents extends InputStream implements KnownLength {
                             new Unwrapping(WatchGrpc.getWatchMethod().getResponseMarshaller()))
                     .build();
 
-    private final EncodedResponse reply;
+    private final EncodedResponse encoded;
     private final WatchBody body;
     private @Nullable InputStream copy;
 
-    SharedEvents(EncodedResponse reply, WatchBody body) {
-        this.reply = reply;
+    SharedEvents(EncodedResponse encoded, WatchBody body) {
+        this.encoded = encoded;
         this.body = body;
     }
 
     private WatchResponse response() throws IOException {
         WatchResponse.Builder response =
                 WatchResponse.newBuilder()
-                        .setHeader(reply.header())
+                        .setHeader(encoded.header())
                         .setWatchId(body.watchId())
                         .setFragment(body.fragment());
         for (byte[] event : body.events()) {
@@ -53,7 +53,7 @@ public final class SharedEvents extends InputStream implements KnownLength {
     private InputStream copy() {
         InputStream present = copy;
         if (present == null) {
-            present = new ByteArrayInputStream(reply.toByteArray());
+            present = new ByteArrayInputStream(encoded.toByteArray());
             copy = present;
         }
         return present;
@@ -72,7 +72,7 @@ public final class SharedEvents extends InputStream implements KnownLength {
     /** The transport asks for the size first and would copy a stream that does not know it. */
     @Override
     public int available() throws IOException {
-        return copy == null ? reply.size() : copy.available();
+        return copy == null ? encoded.size() : copy.available();
     }
 
     private record Unwrapping(Marshaller<WatchResponse> bytes)

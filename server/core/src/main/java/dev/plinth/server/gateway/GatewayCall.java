@@ -47,7 +47,7 @@ final class GatewayCall implements Exchange {
     private final CallOptions options;
     private final Metadata headers;
     private final JsonResponses json;
-    private final HttpResponder answer;
+    private final HttpResponder responder;
     private final Executor loop;
     private final Executor background;
     private final int messageBytesMax;
@@ -80,7 +80,7 @@ final class GatewayCall implements Exchange {
             CallOptions options,
             Metadata headers,
             JsonResponses json,
-            HttpResponder answer,
+            HttpResponder responder,
             Executor loop,
             Executor background,
             int messageBytesMax) {
@@ -90,10 +90,10 @@ final class GatewayCall implements Exchange {
                         .build();
         this.json = json;
         this.background = background;
-        this.room = new ConnectionRoom(answer, loop);
+        this.room = new ConnectionRoom(responder, loop);
         this.options = options;
         this.headers = headers;
-        this.answer = answer;
+        this.responder = responder;
         this.loop = loop;
         this.messageBytesMax = messageBytesMax;
         this.manyRequests = !method.getType().clientSendsOneMessage();
@@ -261,12 +261,12 @@ final class GatewayCall implements Exchange {
             return;
         }
         begin(Status.OK);
-        answer.chunk(document, true);
+        responder.chunk(document, true);
         requestMore();
     }
 
     private void requestMore() {
-        if (answer.isWritable()) {
+        if (responder.isWritable()) {
             started().request(1);
         } else {
             awaitingRoom = true;
@@ -284,11 +284,11 @@ final class GatewayCall implements Exchange {
         }
     }
 
-    private void startWriting(LongResponse reply) {
+    private void startWriting(LongResponse longResponse) {
         if (over) {
-            reply.close();
+            longResponse.close();
         } else {
-            startWriting(pieces -> json.write(reply, room, pieces));
+            startWriting(pieces -> json.write(longResponse, room, pieces));
         }
     }
 
@@ -316,7 +316,7 @@ final class GatewayCall implements Exchange {
         }
         if (!isWhole) {
             over = true;
-            answer.cutOff();
+            responder.cutOff();
             started().cancel("the response was cut off", null);
         } else if (behind != null) {
             closed(behind);
@@ -350,7 +350,7 @@ final class GatewayCall implements Exchange {
             loop.execute(() -> {
                 if (!over) {
                     begin(Status.OK);
-                    answer.chunk(piece, endsDocument);
+                    responder.chunk(piece, endsDocument);
                 }
             });
         }
@@ -359,8 +359,8 @@ final class GatewayCall implements Exchange {
     private void begin(Status status) {
         if (!begun) {
             begun = true;
-            answer.header("Grpc-Metadata-Content-Type", "application/grpc");
-            answer.begin(HttpStatus.of(status.getCode()), JSON);
+            responder.header("Grpc-Metadata-Content-Type", "application/grpc");
+            responder.begin(HttpStatus.of(status.getCode()), JSON);
         }
     }
 
@@ -381,13 +381,13 @@ final class GatewayCall implements Exchange {
         } else if (manyResponses || isSingleSent) {
             over = true;
             begin(Status.OK);
-            answer.finish();
+            responder.finish();
         } else if (single == null) {
             fail(Status.INTERNAL.withDescription("no response"));
         } else {
             over = true;
-            answer.header("Grpc-Metadata-Content-Type", "application/grpc");
-            answer.respond(HttpStatus.of(Status.Code.OK), JSON, single);
+            responder.header("Grpc-Metadata-Content-Type", "application/grpc");
+            responder.respond(HttpStatus.of(Status.Code.OK), JSON, single);
         }
     }
 
@@ -398,17 +398,18 @@ final class GatewayCall implements Exchange {
         }
         stop();
         if (isWriting) {
-            answer.cutOff();
+            responder.cutOff();
         } else if (manyResponses && call != null) {
             begin(status);
-            answer.chunk(JsonMapping.utf8("{\"error\":" + JsonMapping.error(status) + "}\n"), true);
-            answer.finish();
+            responder.chunk(
+                    JsonMapping.utf8("{\"error\":" + JsonMapping.error(status) + "}\n"), true);
+            responder.finish();
         } else {
             if (status.getCode() == Status.Code.UNAUTHENTICATED) {
                 // Some HTTP clients reject such a response without this header.
-                answer.header("Www-Authenticate", String.valueOf(status.getDescription()));
+                responder.header("Www-Authenticate", String.valueOf(status.getDescription()));
             }
-            answer.respond(
+            responder.respond(
                     HttpStatus.of(status.getCode()),
                     JSON,
                     JsonMapping.utf8(JsonMapping.error(status)));
@@ -420,13 +421,13 @@ final class GatewayCall implements Exchange {
     private final class Responses extends ClientCall.Listener<InputStream> {
         @Override
         public void onReady() {
-            answer.readOn();
+            responder.readOn();
         }
 
         @Override
         public void onMessage(InputStream message) {
-            if (message instanceof LongResponse reply) {
-                loop.execute(() -> startWriting(reply));
+            if (message instanceof LongResponse longResponse) {
+                loop.execute(() -> startWriting(longResponse));
                 return;
             }
             byte[] encoded = bytes(message);

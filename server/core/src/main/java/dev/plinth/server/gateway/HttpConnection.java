@@ -53,7 +53,7 @@ final class HttpConnection extends ChannelInboundHandlerAdapter {
          */
         Exchange dispatch(
                 HttpRequest request,
-                HttpResponder answer,
+                HttpResponder responder,
                 Executor loop,
                 @Nullable RemoteIdentity identity);
 
@@ -76,7 +76,7 @@ final class HttpConnection extends ChannelInboundHandlerAdapter {
     private final ArrayDeque<Object> ahead = new ArrayDeque<>();
 
     private @Nullable Exchange exchange;
-    private @Nullable Response answer;
+    private @Nullable Response openResponse;
     private boolean bodyEnded;
 
     /** Whether a read was requested and has not ended. */
@@ -206,7 +206,7 @@ final class HttpConnection extends ChannelInboundHandlerAdapter {
         boolean malformed = request.decoderResult().isFailure() || !isReadable(request.uri());
         boolean isOld = !malformed && request.protocolVersion().equals(HttpVersion.HTTP_1_0);
         Response next = new Response(ctx, !malformed && HttpUtil.isKeepAlive(request), isOld);
-        answer = next;
+        openResponse = next;
         bodyEnded = false;
         if (malformed) {
             exchange = IgnoredBody.INSTANCE;
@@ -245,17 +245,17 @@ final class HttpConnection extends ChannelInboundHandlerAdapter {
         return path < 0 ? "/" : uri.substring(path);
     }
 
-    static void refuseMalformed(HttpResponder answer) {
-        answer.respond(
+    static void refuseMalformed(HttpResponder responder) {
+        responder.respond(
                 HttpResponseStatus.BAD_REQUEST,
                 HttpGateway.TEXT,
                 JsonMapping.utf8("400 Bad Request"));
     }
 
     /** Responds with plain text that a browser cannot interpret as anything else. */
-    static void refuse(HttpResponder answer, HttpResponseStatus status, String words) {
-        answer.header("X-Content-Type-Options", "nosniff");
-        answer.respond(status, HttpGateway.TEXT, JsonMapping.utf8(words));
+    static void refuse(HttpResponder responder, HttpResponseStatus status, String words) {
+        responder.header("X-Content-Type-Options", "nosniff");
+        responder.respond(status, HttpGateway.TEXT, JsonMapping.utf8(words));
     }
 
     /** Whether the escape sequences in the URI are valid. */
@@ -270,12 +270,12 @@ final class HttpConnection extends ChannelInboundHandlerAdapter {
 
     /** Continues with the next request, if this one was read and answered completely. */
     private void finishIfAnswered(ChannelHandlerContext ctx) {
-        Response current = answer;
+        Response current = openResponse;
         if (current == null || !current.answered || !bodyEnded) {
             return;
         }
         exchange = null;
-        answer = null;
+        openResponse = null;
         if (!current.keepAlive) {
             // Closing immediately would lose data that the client has not received yet.
             isClosing = true;
@@ -303,7 +303,7 @@ final class HttpConnection extends ChannelInboundHandlerAdapter {
         endBodyPause();
         Exchange current = exchange;
         exchange = null;
-        answer = null;
+        openResponse = null;
         releaseAhead();
         if (current != null) {
             current.aborted();

@@ -69,7 +69,7 @@ final class SnapshotUpload implements WritableByteChannel {
     private boolean isResponseOwed;
     private boolean isAnswered;
     private String failure = "connection closed";
-    private final StringBuilder answer = new StringBuilder();
+    private final StringBuilder responseText = new StringBuilder();
 
     private SnapshotUpload(PeerSurroundings surroundings, PeerUrl url) throws IOException {
         this.surroundings = surroundings;
@@ -183,7 +183,10 @@ final class SnapshotUpload implements WritableByteChannel {
     private IOException refusal() {
         return new RefusedException(
                 String.format(
-                        Locale.ROOT, "http status %d: %s", status, answer.toString().strip()));
+                        Locale.ROOT,
+                        "http status %d: %s",
+                        status,
+                        responseText.toString().strip()));
     }
 
     /** Ends the request and waits until the receiver has the snapshot on its disk. */
@@ -249,8 +252,8 @@ final class SnapshotUpload implements WritableByteChannel {
                 if (part instanceof HttpResponse response) {
                     status = response.status().code();
                 }
-                if (part instanceof HttpContent content && answer.length() < PIECE_BYTES) {
-                    answer.append(content.content().toString(StandardCharsets.UTF_8));
+                if (part instanceof HttpContent content && responseText.length() < PIECE_BYTES) {
+                    responseText.append(content.content().toString(StandardCharsets.UTF_8));
                 }
                 if (part instanceof LastHttpContent) {
                     isAnswered = true;

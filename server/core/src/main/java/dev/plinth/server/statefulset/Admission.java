@@ -83,7 +83,7 @@ public final class Admission implements PeerRequests {
         ClusterRecord record = size == null ? null : pod.kubernetes().record();
         String token = volume.foundingToken();
         String claim = token.isEmpty() ? "" : clusterId(founded(token));
-        Survey survey = reports.ask(IntStream.range(0, pod.span(size)).boxed().toList());
+        PodSurvey survey = reports.ask(IntStream.range(0, pod.span(size)).boxed().toList());
         switch (new StartRules(state, size, record, claim, survey).decide()) {
             case StartRules.Found() -> {
                 return record == null ? null : found(record, token);

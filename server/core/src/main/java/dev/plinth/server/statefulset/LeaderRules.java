@@ -20,7 +20,7 @@ record LeaderRules(
         Set<Long> connected,
         Set<Long> caughtUp,
         SetSize size,
-        Survey survey) {
+        PodSurvey survey) {
     sealed interface Step {}
 
     record AddLearner(int ordinal, long id) implements Step {}

@@ -23,7 +23,7 @@ record LeaderlessRules(
         PodState.Running own,
         @Nullable SetSize size,
         @Nullable ClusterRecord record,
-        Survey survey) {
+        PodSurvey survey) {
     sealed interface Step {}
 
     /** This member was removed while it was away. Its pod needs a new one. */

@@ -51,7 +51,7 @@ final class PodReports {
     }
 
     /** Asks these pods at the same time, except for this one, and waits for two seconds at most. */
-    Survey ask(Collection<Integer> ordinals) throws InterruptedException {
+    PodSurvey ask(Collection<Integer> ordinals) throws InterruptedException {
         Map<Integer, CompletableFuture<PeerHttp.Response>> responses = new TreeMap<>();
         for (int ordinal : ordinals) {
             if (ordinal != names.own()) {
@@ -78,7 +78,7 @@ final class PodReports {
                 // The rules name the pods that are silent, and TLS logs its own failures.
             }
         }
-        return new Survey(names, states);
+        return new PodSurvey(names, states);
     }
 
     static String write(String url, PodState state) {

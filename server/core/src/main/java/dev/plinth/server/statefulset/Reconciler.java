@@ -154,12 +154,12 @@ final class Reconciler implements Runnable {
         Set<Long> connected = ids(own, each -> isConnected(each.id()));
         Set<Long> caughtUp = ids(own, this::isCaughtUp);
         recentIndex = own.index();
-        Survey nobody = new Survey(pod.names(), new TreeMap<>());
+        PodSurvey nobody = new PodSurvey(pod.names(), new TreeMap<>());
         if (new LeaderRules(own, connected, caughtUp, size, nobody).isSettled()) {
             waiting.because("");
             return false;
         }
-        Survey survey = survey(own, size);
+        PodSurvey survey = survey(own, size);
         LeaderRules.Step step = new LeaderRules(own, connected, caughtUp, size, survey).decide();
         take(step);
         return !(step instanceof LeaderRules.Wait)
@@ -228,7 +228,7 @@ final class Reconciler implements Runnable {
         }
     }
 
-    private Survey survey(PodState.Running own, @Nullable SetSize size)
+    private PodSurvey survey(PodState.Running own, @Nullable SetSize size)
             throws InterruptedException {
         Set<Integer> ordinals = new TreeSet<>();
         IntStream.range(0, pod.span(size)).forEach(ordinals::add);

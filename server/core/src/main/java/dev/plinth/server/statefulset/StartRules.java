@@ -19,7 +19,7 @@ record StartRules(
         @Nullable SetSize size,
         @Nullable ClusterRecord record,
         String claim,
-        Survey survey) {
+        PodSurvey survey) {
     sealed interface Step {}
 
     /** Record a new cluster in the ConfigMap, and become its only member. */

@@ -116,7 +116,7 @@ final class FakeMember implements Controls {
 
     /** Each member is asked at a random time, and its response takes a random time. */
     @Override
-    public CompletionStage<Survey> survey() {
+    public CompletionStage<ClusterSurvey> survey() {
         Map<Long, Report> reports = new HashMap<>();
         Set<Long> others = new HashSet<>();
         List<CompletableFuture<Void>> calls = new ArrayList<>();
@@ -129,7 +129,7 @@ final class FakeMember implements Controls {
             }
         }
         return CompletableFuture.allOf(calls.toArray(CompletableFuture<?>[]::new))
-                .thenApply(_ -> new Survey(true, appliedIndex, reports, others));
+                .thenApply(_ -> new ClusterSurvey(true, appliedIndex, reports, others));
     }
 
     private void respond(Map<Long, Report> reports, Set<Long> withoutAutopilot) {

@@ -305,7 +305,7 @@ final class SimulatedSet {
         steps.add("recover " + ordinal);
     }
 
-    private Survey survey(int asking) {
+    private PodSurvey survey(int asking) {
         SortedMap<Integer, PodState> states = new TreeMap<>();
         for (int ordinal = 0; ordinal < PODS_MAX; ordinal++) {
             Pod pod = pods.get(ordinal);
@@ -317,7 +317,7 @@ final class SimulatedSet {
                                 : running(Objects.requireNonNull(pod.data)));
             }
         }
-        return new Survey(
+        return new PodSurvey(
                 new PodNames(NAMES.set(), asking, NAMES.scheme(), NAMES.domain()), states);
     }
 

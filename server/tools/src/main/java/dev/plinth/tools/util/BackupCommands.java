@@ -6,8 +6,8 @@ import dev.plinth.api.etcdserverpb.RangeResponse;
 import dev.plinth.api.etcdserverpb.ResponseHeader;
 import dev.plinth.api.mvccpb.KeyValue;
 import dev.plinth.server.backup.archive.Moment;
+import dev.plinth.tools.backup.HistorySurvey;
 import dev.plinth.tools.backup.KeyCollector;
-import dev.plinth.tools.backup.Survey;
 import dev.plinth.tools.cli.ArgumentCount;
 import dev.plinth.tools.cli.Command;
 import dev.plinth.tools.cli.Flag;
@@ -113,12 +113,12 @@ final class BackupCommands {
         if (!List.of("simple", "table", "json").contains(format)) {
             throw new ToolFailure(ToolFailure.BAD_FEATURE, "unsupported output format");
         }
-        List<Survey> surveys = new ArrayList<>();
+        List<HistorySurvey> surveys = new ArrayList<>();
         for (String history : source.histories()) {
             surveys.add(
                     verifies
-                            ? Survey.ofContent(source.archive(), history, source)
-                            : Survey.ofNames(source.archive(), history));
+                            ? HistorySurvey.ofContent(source.archive(), history, source)
+                            : HistorySurvey.ofNames(source.archive(), history));
         }
         source.endProgress();
         context.console().print(format.equals("json") ? json(surveys) : table(surveys));
@@ -133,11 +133,11 @@ final class BackupCommands {
         }
     }
 
-    private static String table(List<Survey> surveys) {
+    private static String table(List<HistorySurvey> surveys) {
         List<List<String>> rows = new ArrayList<>();
-        for (Survey survey : surveys) {
+        for (HistorySurvey survey : surveys) {
             String size = Rows.size(survey.bytes());
-            for (Survey.Span span : survey.spans()) {
+            for (HistorySurvey.Span span : survey.spans()) {
                 rows.add(
                         List.of(
                                 survey.history(),
@@ -154,10 +154,10 @@ final class BackupCommands {
         return Table.draw(HEADERS, rows);
     }
 
-    private static String json(List<Survey> surveys) {
+    private static String json(List<HistorySurvey> surveys) {
         JsonArray all = new JsonArray();
-        for (Survey survey : surveys) {
-            for (Survey.Span span : survey.spans()) {
+        for (HistorySurvey survey : surveys) {
+            for (HistorySurvey.Span span : survey.spans()) {
                 JsonObject one = new JsonObject();
                 one.addProperty("history", survey.history());
                 one.addProperty("firstRevision", span.first().revision());

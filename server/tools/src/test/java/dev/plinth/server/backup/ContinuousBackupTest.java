@@ -12,7 +12,7 @@ import dev.plinth.mvcc.backend.SchemaBucket;
 import dev.plinth.server.backup.BackupSite.Cluster;
 import dev.plinth.server.backup.BackupSite.Member;
 import dev.plinth.tools.backup.Goal;
-import dev.plinth.tools.backup.Survey;
+import dev.plinth.tools.backup.HistorySurvey;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.util.ArrayList;
@@ -161,7 +161,7 @@ class ContinuousBackupTest {
             (i % 3 == 0 ? deposed : successor).work();
         }
         String history = site.archive().histories().getFirst();
-        assertThat(Survey.ofContent(site.archive(), history, BackupSite.SILENT).problems())
+        assertThat(HistorySurvey.ofContent(site.archive(), history, BackupSite.SILENT).problems())
                 .isEmpty();
         assertThat(site.restore("", Goal.NEWEST)).isEqualTo(successor.state());
     }
@@ -307,7 +307,7 @@ class ContinuousBackupTest {
                         .isEqualTo("hour" + (hour - 4));
             }
             String history = site.archive().histories().getFirst();
-            assertThat(Survey.ofNames(site.archive(), history).problems()).isEmpty();
+            assertThat(HistorySurvey.ofNames(site.archive(), history).problems()).isEmpty();
         }
         site.target.refuses = () -> false;
         leader.work();

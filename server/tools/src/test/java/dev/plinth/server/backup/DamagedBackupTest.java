@@ -11,7 +11,7 @@ import dev.plinth.server.backup.BackupSite.Member;
 import dev.plinth.server.backup.archive.Archive;
 import dev.plinth.server.backup.archive.KeyFile;
 import dev.plinth.tools.backup.Goal;
-import dev.plinth.tools.backup.Survey;
+import dev.plinth.tools.backup.HistorySurvey;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -61,9 +61,9 @@ class DamagedBackupTest {
         Objects.requireNonNull(site.target.objects.get(name))[at] ^= 1;
     }
 
-    private Survey verify() throws IOException {
+    private HistorySurvey verify() throws IOException {
         Archive archive = site.archive();
-        return Survey.ofContent(archive, archive.histories().getFirst(), BackupSite.SILENT);
+        return HistorySurvey.ofContent(archive, archive.histories().getFirst(), BackupSite.SILENT);
     }
 
     private void useKeys(String text) throws IOException {

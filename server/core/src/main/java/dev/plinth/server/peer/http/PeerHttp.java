@@ -109,41 +109,41 @@ public final class PeerHttp {
             request.headers().set(HttpHeaderNames.CONTENT_LENGTH, body.readableBytes());
         }
         headers.accept(request.headers());
-        CompletableFuture<Response> answer = new CompletableFuture<>();
+        CompletableFuture<Response> result = new CompletableFuture<>();
         EventLoop loop = dialer.nextLoop();
-        var connecting = dialer.connect(url, loop, new Receiver(answer, bytesMax));
+        var connecting = dialer.connect(url, loop, new Receiver(result, bytesMax));
         connecting.addListener(done -> {
             if (done.isSuccess()) {
                 var _ = connecting.channel().writeAndFlush(request);
             } else {
                 request.release();
-                answer.completeExceptionally(done.cause());
+                result.completeExceptionally(done.cause());
             }
         });
         var timeout =
                 loop.schedule(
                         () -> {
-                            answer.completeExceptionally(
+                            result.completeExceptionally(
                                     new TimeoutException("no answer from " + url + path));
                         },
                         timeoutNanos,
                         TimeUnit.NANOSECONDS);
         var _ =
-                answer.whenComplete((_, _) -> {
+                result.whenComplete((_, _) -> {
                     timeout.cancel(false);
                     var _ = connecting.channel().close();
                 });
-        return answer;
+        return result;
     }
 
     private static final class Receiver extends SimpleChannelInboundHandler<HttpObject> {
-        private final CompletableFuture<Response> answer;
+        private final CompletableFuture<Response> result;
         private final int bytesMax;
         private final ByteArrayOutputStream body = new ByteArrayOutputStream();
         private @Nullable HttpResponse head;
 
-        Receiver(CompletableFuture<Response> answer, int bytesMax) {
-            this.answer = answer;
+        Receiver(CompletableFuture<Response> result, int bytesMax) {
+            this.result = result;
             this.bytesMax = bytesMax;
         }
 
@@ -165,19 +165,19 @@ public final class PeerHttp {
             }
             HttpResponse known = head;
             if (part instanceof LastHttpContent && known != null) {
-                answer.complete(
+                result.complete(
                         new Response(known.status().code(), known.headers(), body.toByteArray()));
             }
         }
 
         @Override
         public void channelInactive(ChannelHandlerContext context) {
-            answer.completeExceptionally(new IOException("connection closed before the answer"));
+            result.completeExceptionally(new IOException("connection closed before the answer"));
         }
 
         @Override
         public void exceptionCaught(ChannelHandlerContext context, Throwable cause) {
-            answer.completeExceptionally(cause);
+            result.completeExceptionally(cause);
         }
     }
 }

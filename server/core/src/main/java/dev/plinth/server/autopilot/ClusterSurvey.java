@@ -16,12 +16,12 @@ import org.jspecify.annotations.Nullable;
  * @param withoutAutopilot members that responded but have no report: etcd, or Plinth without the
  *     flag
  */
-record Survey(
+record ClusterSurvey(
         boolean hasQuorum,
         long appliedIndex,
         Map<Long, Report> reports,
         Set<Long> withoutAutopilot) {
-    static final Survey WITHOUT_QUORUM = new Survey(false, 0, Map.of(), Set.of());
+    static final ClusterSurvey WITHOUT_QUORUM = new ClusterSurvey(false, 0, Map.of(), Set.of());
 
     /** A member that is further behind refuses its own clients' writes. */
     private static final long LAG_MAX = 5000;

@@ -10,7 +10,7 @@ import java.util.stream.IntStream;
  *
  * @param states by ordinal; a pod that did not respond is missing
  */
-record Survey(PodNames names, SortedMap<Integer, PodState> states) {
+record PodSurvey(PodNames names, SortedMap<Integer, PodState> states) {
     List<PodState.Running> running() {
         return states.values().stream()
                 .filter(PodState.Running.class::isInstance)

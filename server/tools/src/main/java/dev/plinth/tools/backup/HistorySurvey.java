@@ -23,23 +23,23 @@ import org.jspecify.annotations.Nullable;
  * @param problems missing and damaged objects
  * @param bytes the stored size of the history
  */
-public record Survey(String history, List<Span> spans, List<String> problems, long bytes) {
+public record HistorySurvey(String history, List<Span> spans, List<String> problems, long bytes) {
     /** Every moment from {@code first} to {@code last} can be restored. */
     public record Span(Moment first, Moment last, int copies) {}
 
     /** Judges a history by the names of its objects. */
-    public static Survey ofNames(Archive archive, String history) throws IOException {
+    public static HistorySurvey ofNames(Archive archive, String history) throws IOException {
         return of(archive, history, null);
     }
 
     /** Reads and checks every object of a history. */
-    public static Survey ofContent(Archive archive, String history, Replay.Observer observer)
+    public static HistorySurvey ofContent(Archive archive, String history, Replay.Observer observer)
             throws IOException {
         return of(archive, history, observer);
     }
 
-    private static Survey of(Archive archive, String history, Replay.@Nullable Observer reader)
-            throws IOException {
+    private static HistorySurvey of(
+            Archive archive, String history, Replay.@Nullable Observer reader) throws IOException {
         // In this order, because a member may be writing: a copy's object comes after its content.
         List<Copy> copies = archive.copies(history);
         List<Archive.Part> parts = archive.parts(history);
@@ -71,7 +71,7 @@ public record Survey(String history, List<Span> spans, List<String> problems, lo
         if (!copies.isEmpty()) {
             findGaps(copies, pieces, problems);
         }
-        return new Survey(history, spans, problems, bytes);
+        return new HistorySurvey(history, spans, problems, bytes);
     }
 
     private static void check(
