@@ -71,6 +71,10 @@
     <!-- Only the modules for other projects publish Javadoc. They set this to false. -->
     <maven.javadoc.skip>true</maven.javadoc.skip>
 
+    <!-- Where the vulnerability scan gets its data. faults.feed is the deprecated name. -->
+    <faults.feed>https://nvd.nist.gov/feeds/json/cve/2.0/nvdcve-2.0-{0}.json.gz</faults.feed>
+    <vulnerabilities.feed>${faults.feed}</vulnerabilities.feed>
+
     <!-- More JVM options for all tests, for the command line: -Dtest.args=-Dplinth.crashes=10000 -->
     <test.args></test.args>
     <!-- Unit tests end too soon to gain from the optimizing compiler. Long campaigns do: -Dtest.compiler= -->
@@ -366,6 +370,39 @@
                 <reflowLongStrings>false</reflowLongStrings>
               </googleJavaFormat>
             </java>
+          </configuration>
+        </plugin>
+        <plugin>
+          <groupId>org.owasp</groupId>
+          <artifactId>dependency-check-maven</artifactId>
+          <version>13.0.0</version>
+          <executions>
+            <execution>
+              <phase>verify</phase>
+              <goals>
+                <goal>check</goal>
+              </goals>
+            </execution>
+          </executions>
+          <configuration>
+            <scanDirectory>
+              <directory>${project.basedir}/target/dist/lib</directory>
+            </scanDirectory>
+            <failBuildOnCVSS>0</failBuildOnCVSS>
+            <suppressionFile>${project.basedir}/.ci/false-alarms.xml</suppressionFile>
+            <nvdDatafeedUrl>${vulnerabilities.feed}</nvdDatafeedUrl>
+            <!-- These connect to other servers, and some send them the names of the libraries. -->
+            <ossIndexAnalyzerEnabled>false</ossIndexAnalyzerEnabled>
+            <centralAnalyzerEnabled>false</centralAnalyzerEnabled>
+            <knownExploitedEnabled>false</knownExploitedEnabled>
+            <hostedSuppressionsEnabled>false</hostedSuppressionsEnabled>
+            <retireJsAnalyzerEnabled>false</retireJsAnalyzerEnabled>
+            <nodeAuditAnalyzerEnabled>false</nodeAuditAnalyzerEnabled>
+            <yarnAuditAnalyzerEnabled>false</yarnAuditAnalyzerEnabled>
+            <pnpmAuditAnalyzerEnabled>false</pnpmAuditAnalyzerEnabled>
+            <!-- Needs .NET, and would only examine the Windows libraries in JNA's jar. -->
+            <assemblyAnalyzerEnabled>false</assemblyAnalyzerEnabled>
+            <versionCheckEnabled>false</versionCheckEnabled>
           </configuration>
         </plugin>
       </plugins>
@@ -780,43 +817,23 @@
         and fails if it lists one. docs/contributing.md explains how to do this without internet access.
       -->
       <id>vulnerabilities</id>
-      <properties>
-        <vulnerabilities.feed>https://nvd.nist.gov/feeds/json/cve/2.0/nvdcve-2.0-{0}.json.gz</vulnerabilities.feed>
-      </properties>
       <build>
         <plugins>
           <plugin>
             <groupId>org.owasp</groupId>
             <artifactId>dependency-check-maven</artifactId>
-            <version>13.0.0</version>
-            <executions>
-              <execution>
-                <phase>verify</phase>
-                <goals>
-                  <goal>check</goal>
-                </goals>
-              </execution>
-            </executions>
-            <configuration>
-              <scanDirectory>
-                <directory>${project.basedir}/target/dist/lib</directory>
-              </scanDirectory>
-              <failBuildOnCVSS>0</failBuildOnCVSS>
-              <suppressionFile>${project.basedir}/.ci/false-alarms.xml</suppressionFile>
-              <nvdDatafeedUrl>${vulnerabilities.feed}</nvdDatafeedUrl>
-              <!-- These connect to other servers, and some send them the names of the libraries. -->
-              <ossIndexAnalyzerEnabled>false</ossIndexAnalyzerEnabled>
-              <centralAnalyzerEnabled>false</centralAnalyzerEnabled>
-              <knownExploitedEnabled>false</knownExploitedEnabled>
-              <hostedSuppressionsEnabled>false</hostedSuppressionsEnabled>
-              <retireJsAnalyzerEnabled>false</retireJsAnalyzerEnabled>
-              <nodeAuditAnalyzerEnabled>false</nodeAuditAnalyzerEnabled>
-              <yarnAuditAnalyzerEnabled>false</yarnAuditAnalyzerEnabled>
-              <pnpmAuditAnalyzerEnabled>false</pnpmAuditAnalyzerEnabled>
-              <!-- Needs .NET, and would only examine the Windows libraries in JNA's jar. -->
-              <assemblyAnalyzerEnabled>false</assemblyAnalyzerEnabled>
-              <versionCheckEnabled>false</versionCheckEnabled>
-            </configuration>
+          </plugin>
+        </plugins>
+      </build>
+    </profile>
+    <profile>
+      <!-- The deprecated name of "vulnerabilities". Maven 3 ignores an unknown profile, so the scan would seem to pass. -->
+      <id>faults</id>
+      <build>
+        <plugins>
+          <plugin>
+            <groupId>org.owasp</groupId>
+            <artifactId>dependency-check-maven</artifactId>
           </plugin>
         </plugins>
       </build>
