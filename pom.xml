@@ -39,9 +39,9 @@
     <project.build.outputTimestamp>2026-01-01T00:00:00Z</project.build.outputTimestamp>
     <maven.compiler.release>25</maven.compiler.release>
 
-    <netty.version>4.2.18.Final</netty.version>
-    <protobuf.version>4.36.2</protobuf.version>
-    <grpc.version>1.85.1</grpc.version>
+    <netty.version>4.2.22.Final</netty.version>
+    <protobuf.version>4.37.1</protobuf.version>
+    <grpc.version>1.86.0</grpc.version>
     <!-- The newest code generator of gRPC that can be downloaded for Linux. Its code works with grpc.version. -->
     <grpc.generator.version>1.83.1</grpc.generator.version>
     <error-prone.version>2.50.0</error-prone.version>
@@ -49,11 +49,11 @@
     <jspecify.version>1.0.1</jspecify.version>
     <bouncycastle.version>1.87</bouncycastle.version>
     <bcrypt.version>0.10.2</bcrypt.version>
-    <nimbus.version>10.10</nimbus.version>
+    <nimbus.version>10.11.1</nimbus.version>
     <snakeyaml.version>3.2</snakeyaml.version>
     <junit.version>5.14.4</junit.version>
     <assertj.version>3.27.7</assertj.version>
-    <archunit.version>1.5.0</archunit.version>
+    <archunit.version>1.5.1</archunit.version>
     <hdrhistogram.version>2.2.2</hdrhistogram.version>
     <kubernetes-client.version>27.0.1</kubernetes-client.version>
     <jmh.version>1.37</jmh.version>
@@ -61,10 +61,10 @@
     <fray.version>0.9.2</fray.version>
     <jazzer.version>0.30.0</jazzer.version>
     <lincheck.version>3.7</lincheck.version>
-    <opentelemetry.version>1.67.0</opentelemetry.version>
+    <opentelemetry.version>1.69.1</opentelemetry.version>
     <aircompressor.version>2.0.3</aircompressor.version>
     <tink.version>1.24.0</tink.version>
-    <aws.version>2.59.7</aws.version>
+    <aws.version>2.61.4</aws.version>
     <slf4j.version>2.0.18</slf4j.version>
     <jetcd.version>0.8.7</jetcd.version>
 
