@@ -17,10 +17,13 @@ import dev.plinth.tools.cli.Flag;
 import dev.plinth.tools.cli.ParsedFlags;
 import dev.plinth.tools.cli.ToolFailure;
 import dev.plinth.tools.text.Console;
+import dev.plinth.tools.text.TimeText;
 import dev.plinth.tools.text.WorkProgress;
+import dev.plinth.walio.io.Clock;
+
 import java.io.IOException;
-import java.time.DateTimeException;
-import java.time.OffsetDateTime;
+import java.time.Instant;
+import java.time.ZoneId;
 import java.util.List;
 import java.util.Map;
 
@@ -39,7 +42,9 @@ final class BackupSource implements Replay.Observer {
             List.of(
                     Flag.number("to-revision", 0, "the last state with this revision"),
                     Flag.text(
-                            "to-time", "", "the state at this time, such as 2026-12-24T18:00:00Z"));
+                            "to-time",
+                            "",
+                            "the state at this time, such as 2026-12-24T18:00:00Z, the output of date, or \"5m ago\""));
 
     /** What a command does with the backup. */
     interface Work {
@@ -47,13 +52,15 @@ final class BackupSource implements Replay.Observer {
     }
 
     private final Console console;
+    private final Clock clock;
     private final ParsedFlags flags;
     private final Archive archive;
     private final WorkProgress progress;
 
     private BackupSource(
-            Console console, ParsedFlags flags, Archive archive, WorkProgress progress) {
-        this.console = console;
+            UtilContext context, ParsedFlags flags, Archive archive, WorkProgress progress) {
+        this.console = context.console();
+        this.clock = context.clock();
         this.flags = flags;
         this.archive = archive;
         this.progress = progress;
@@ -79,7 +86,7 @@ final class BackupSource implements Replay.Observer {
                         keyFile.isEmpty() ? null : KeyFile.read(context.path(keyFile), libraries);
                 blamed = "";
                 Archive archive = new Archive(target, libraries, keys);
-                work.run(new BackupSource(context.console(), flags, archive, progress));
+                work.run(new BackupSource(context, flags, archive, progress));
             }
         } catch (IOException | DatabaseException | StoreCorruptedException e) {
             throw failure(blamed, e);
@@ -125,18 +132,13 @@ final class BackupSource implements Replay.Observer {
         if (!flags.isGiven("to-time")) {
             return Goal.NEWEST;
         }
-        // Also what date --rfc-3339 prints, and the zone without a colon, as in the server's log.
-        String text =
-                flags.text("to-time")
-                        .strip()
-                        .replaceFirst(" ", "T")
-                        .replaceFirst("([+-]\\d\\d)(\\d\\d)$", "$1:$2");
+        String text = flags.text("to-time");
         try {
-            return new Goal(Goal.ANY, OffsetDateTime.parse(text).toInstant().toEpochMilli());
-        } catch (DateTimeException | ArithmeticException _) {
-            throw ToolFailure.arguments(
-                    "--to-time must have a date, a time and a zone, such as 2026-12-24T18:00:00Z or"
-                            + " 2026-12-24T19:00:00+01:00");
+            Instant now = Instant.ofEpochMilli(clock.wallMillis());
+            return new Goal(
+                    Goal.ANY, TimeText.parse(text, now, ZoneId.systemDefault()).toEpochMilli());
+        } catch (IllegalArgumentException e) {
+            throw ToolFailure.arguments("--to-time \"" + text + "\": " + e.getMessage());
         }
     }
 
