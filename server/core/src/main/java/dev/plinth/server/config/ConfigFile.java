@@ -4,6 +4,18 @@ import static java.nio.charset.StandardCharsets.UTF_16BE;
 import static java.nio.charset.StandardCharsets.UTF_16LE;
 import static java.nio.charset.StandardCharsets.UTF_8;
 
+import org.jspecify.annotations.Nullable;
+import org.snakeyaml.engine.v2.api.LoadSettings;
+import org.snakeyaml.engine.v2.api.lowlevel.Compose;
+import org.snakeyaml.engine.v2.exceptions.Mark;
+import org.snakeyaml.engine.v2.exceptions.MarkedYamlEngineException;
+import org.snakeyaml.engine.v2.exceptions.YamlEngineException;
+import org.snakeyaml.engine.v2.nodes.MappingNode;
+import org.snakeyaml.engine.v2.nodes.Node;
+import org.snakeyaml.engine.v2.nodes.NodeTuple;
+import org.snakeyaml.engine.v2.nodes.ScalarNode;
+import org.snakeyaml.engine.v2.nodes.SequenceNode;
+
 import java.nio.ByteBuffer;
 import java.nio.CharBuffer;
 import java.nio.charset.Charset;
@@ -17,25 +29,15 @@ import java.util.Objects;
 import java.util.Optional;
 import java.util.Set;
 import java.util.TreeMap;
-import org.jspecify.annotations.Nullable;
-import org.snakeyaml.engine.v2.api.LoadSettings;
-import org.snakeyaml.engine.v2.api.lowlevel.Compose;
-import org.snakeyaml.engine.v2.exceptions.Mark;
-import org.snakeyaml.engine.v2.exceptions.MarkedYamlEngineException;
-import org.snakeyaml.engine.v2.exceptions.YamlEngineException;
-import org.snakeyaml.engine.v2.nodes.MappingNode;
-import org.snakeyaml.engine.v2.nodes.Node;
-import org.snakeyaml.engine.v2.nodes.NodeTuple;
-import org.snakeyaml.engine.v2.nodes.ScalarNode;
-import org.snakeyaml.engine.v2.nodes.SequenceNode;
+import java.util.concurrent.TimeUnit;
 
 /**
  * Reads {@code --config-file}, which is YAML or JSON. Keys are the names of the flags in any case.
  * As in etcd, unknown keys are ignored (we name them in the log), and the last one of duplicate
- * keys counts. There are some differences from the command line: durations are in nanoseconds,
- * settings for TLS, discovery and sockets are in nested maps, and a few flags are not available.
- * Unlike etcd, we also accept numbers and booleans in quotes, and unquoted text that looks like one
- * of them.
+ * keys counts. There are some differences from the command line: etcd's durations are in
+ * nanoseconds, settings for TLS, discovery and sockets are in nested maps, and a few flags are not
+ * available. Unlike etcd, we also accept numbers and booleans in quotes, and unquoted text that
+ * looks like one of them.
  */
 public final class ConfigFile {
     /** Not available in a file. */
@@ -337,7 +339,7 @@ public final class ConfigFile {
     private void set(String key, String name, Node value) throws ConfigException {
         GoFlag flag = Objects.requireNonNull(values.table().find(name));
         try {
-            String text = text(flag, value);
+            String text = isOwnDuration(flag) ? ownDuration(flag, value) : text(flag, value);
             // As in etcd, an empty text leaves a choice at its default.
             if (!text.isEmpty() || !(flag.type() instanceof FlagSyntax.Choice)) {
                 values.set(flag, text);
@@ -358,8 +360,37 @@ public final class ConfigFile {
                                             key,
                                             line(value),
                                             e.getMessage(),
-                                            accepted(flag.type())));
+                                            accepted(flag)));
         }
+    }
+
+    private static boolean isOwnDuration(GoFlag flag) {
+        return flag.group() == GoFlag.Group.PLINTH && flag.type() instanceof FlagSyntax.Time;
+    }
+
+    /**
+     * Our own durations have a unit, as on the command line. Files for earlier releases have
+     * nanoseconds, so a number still works, unless it is so small that it must mean another unit.
+     */
+    private String ownDuration(GoFlag flag, Node node) {
+        if (!(node instanceof ScalarNode scalar)) {
+            throw new IllegalArgumentException("not a single value");
+        }
+        Object value = YamlValues.of(scalar);
+        if (value == null || YamlValues.asWhole(value).isEmpty()) {
+            return GoDuration.format(GoDuration.parseNanos(scalar.getValue()));
+        }
+        String text = text(flag, node);
+        long nanos = GoDuration.parseNanos(text);
+        boolean isLong = GoDuration.parseNanos(flag.defaultText()) >= TimeUnit.HOURS.toNanos(1);
+        if (nanos > 0 && nanos < (isLong ? TimeUnit.SECONDS : TimeUnit.MILLISECONDS).toNanos(1)) {
+            throw new IllegalArgumentException(
+                    "missing unit in duration \"" + scalar.getValue() + "\"");
+        }
+        if (nanos != 0) {
+            values.note(flag.name(), line(node), "has no unit, and is read as " + text);
+        }
+        return text;
     }
 
     private static String text(GoFlag flag, Node node) {
@@ -404,8 +435,8 @@ public final class ConfigFile {
         return new IllegalArgumentException("\"" + scalar.getValue() + "\" does not fit");
     }
 
-    private static String accepted(FlagSyntax type) {
-        return switch (type) {
+    private static String accepted(GoFlag flag) {
+        return switch (flag.type()) {
             case FlagSyntax.Bool() -> "true or false, also yes, no, on, off";
             case FlagSyntax.Whole(var min, var max) ->
                     String.format(
@@ -413,7 +444,10 @@ public final class ConfigFile {
                             "a whole number from %d to %d, as 8000000000, 8_000_000_000 or 8e9",
                             min,
                             max);
-            case FlagSyntax.Time() -> "nanoseconds as a number, 5000000000 or 5e9 for 5s";
+            case FlagSyntax.Time() ->
+                    isOwnDuration(flag)
+                            ? "a number with the unit ms, s, m or h, such as 72h or 1m30s"
+                            : "nanoseconds as a number, 5000000000 or 5e9 for 5s";
             case FlagSyntax.Choice(var words) -> String.join(", ", words);
             case FlagSyntax.Urls() -> "URLs separated by commas";
             case FlagSyntax.Gates() -> "Name=true,Name=false";

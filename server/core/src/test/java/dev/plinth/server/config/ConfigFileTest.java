@@ -3,10 +3,12 @@ package dev.plinth.server.config;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import java.nio.charset.StandardCharsets;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
+
+import java.nio.charset.StandardCharsets;
+import java.util.List;
 
 class ConfigFileTest {
     private static FlagValues read(String text) throws ConfigException {
@@ -92,6 +94,42 @@ class ConfigFileTest {
         assertThatThrownBy(() -> read(text))
                 .isInstanceOf(ConfigException.class)
                 .hasMessageStartingWith(message);
+    }
+
+    @Test
+    void ownDurationsTakeUnitsAndRefuseNumbersThatLackOne() throws Exception {
+        List<String> own =
+                FlagTable.standard().all().stream()
+                        .filter(flag -> flag.group() == GoFlag.Group.PLINTH)
+                        .filter(flag -> flag.type() instanceof FlagSyntax.Time)
+                        .map(GoFlag::name)
+                        .toList();
+        assertThat(own).contains("backup-retention", "scrub-interval", "autopilot-interval");
+        for (String name : own) {
+            FlagValues values = read(name + ": 1m30s");
+            assertThat(values.nanos(name)).isEqualTo(90_000_000_000L);
+            assertThat(values.keyNotes()).isEmpty();
+            assertThat(read(name + ": 0").nanos(name)).isZero();
+            for (String bare : List.of("72", "'72'", "1.5", "259200")) {
+                assertThatThrownBy(() -> read(name + ": " + bare))
+                        .hasMessageContaining(name + " (line 1): ")
+                        .hasMessageContaining("missing unit")
+                        .hasMessageContaining("such as 72h");
+            }
+        }
+    }
+
+    @Test
+    void ownDurationInNanosecondsStillWorksAndIsNamed() throws Exception {
+        FlagValues values = read("backup-retention: 259200000000000");
+        assertThat(values.text("backup-retention")).isEqualTo("72h0m0s");
+        assertThat(values.keyNotes().getFirst().problem()).contains("72h0m0s");
+        assertThat(read("backup-interval: 2e8").text("backup-interval")).isEqualTo("200ms");
+        // Three days in milliseconds.
+        assertThatThrownBy(() -> read("backup-retention: 259200000"))
+                .hasMessageContaining("missing unit");
+        assertThat(read("grpc-keepalive-timeout: 72").nanos("grpc-keepalive-timeout"))
+                .isEqualTo(72);
     }
 
     @Test
