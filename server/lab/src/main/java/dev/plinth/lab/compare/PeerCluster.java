@@ -7,13 +7,16 @@ import dev.plinth.lab.conditions.LoopbackCertificate;
 import dev.plinth.lab.conditions.ResourceLimits;
 import dev.plinth.server.ports.FreePorts;
 import dev.plinth.tools.cluster.Folders;
+
 import io.netty.handler.ssl.SslContext;
+
+import org.jspecify.annotations.Nullable;
+
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
-import org.jspecify.annotations.Nullable;
 
 /**
  * A cluster under test, with all members on this machine. Resource usage is the sum of all members.
@@ -92,7 +95,7 @@ final class PeerCluster implements AutoCloseable {
                     new PeerProcess(name, i + 1, folder, logs, clientPort, advertised, clientTls));
             limits.add(
                     ResourceLimits.create(
-                            ResourceLimits.MOUNT, conditions, PeerProcess.deviceOf(folder)));
+                            ResourceLimits.MOUNT, conditions, ResourceLimits.deviceOf(folder)));
         }
     }
 

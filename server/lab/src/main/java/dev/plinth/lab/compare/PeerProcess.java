@@ -1,20 +1,23 @@
 package dev.plinth.lab.compare;
 
+import dev.plinth.lab.conditions.ResourceLimits;
 import dev.plinth.tools.cluster.MemberProcess;
 import dev.plinth.walio.io.Disk;
 import dev.plinth.walio.io.DiskFile;
 import dev.plinth.walio.io.LinuxDisk;
 import dev.plinth.walio.io.OpenFlag;
+
 import io.grpc.netty.NettyChannelBuilder;
 import io.netty.handler.ssl.SslContext;
+
+import org.jspecify.annotations.Nullable;
+
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
-import java.util.Locale;
 import java.util.stream.Stream;
-import org.jspecify.annotations.Nullable;
 
 /**
  * A server under test: a new member on loopback, with its resource usage according to the kernel.
@@ -61,7 +64,7 @@ final class PeerProcess extends MemberProcess {
                 logs.resolve(name + number + ".log"),
                 clientPort);
         this.name = name;
-        this.deviceStatistics = deviceOf(folder).resolve("stat");
+        this.deviceStatistics = ResourceLimits.deviceOf(folder).resolve("stat");
         this.advertisedPeerPort = advertisedPeerPort;
         this.clientTls = clientTls;
     }
@@ -141,15 +144,6 @@ final class PeerProcess extends MemberProcess {
 
     void stop() {
         stop(STOP_LIMIT);
-    }
-
-    /** Where the kernel describes the folder's block device. */
-    static Path deviceOf(Path folder) throws IOException {
-        long device = ((Number) Files.getAttribute(folder, "unix:dev")).longValue();
-        // Linux distributes both numbers over the bits like this.
-        long major = (device >>> 8) & 0xfff;
-        long minor = (device & 0xff) | ((device >>> 12) & 0xfff00);
-        return Path.of(String.format(Locale.ROOT, "/sys/dev/block/%d:%d", major, minor));
     }
 
     String name() {

@@ -1,10 +1,16 @@
 package dev.plinth.lab.conditions;
 
+import org.jspecify.annotations.Nullable;
+
+import java.io.FileOutputStream;
 import java.io.IOException;
+import java.io.OutputStream;
+import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Locale;
 
 /**
  * The control groups that limit the CPU time and the disk writes of one member, as a container
@@ -20,6 +26,11 @@ public final class ResourceLimits implements AutoCloseable {
     private final Path mount;
     private final boolean isVersion2;
     private final List<Path> groups = new ArrayList<>();
+
+    /** Null if writes have no limit. */
+    private @Nullable Path writeLimit;
+
+    private String disk = "";
 
     private ResourceLimits(Path mount) {
         this.mount = mount;
@@ -40,7 +51,8 @@ public final class ResourceLimits implements AutoCloseable {
                 limits.limitCpu(conditions.milliCores() * PERIOD_MICROS / 1000);
             }
             if (conditions.diskWrites() > 0) {
-                limits.limitWrites(wholeDisk(device), conditions.diskWrites());
+                limits.prepareWriteLimit(wholeDisk(device));
+                limits.limitWrites(conditions.diskWrites());
             }
             return limits;
         } catch (IOException e) {
@@ -50,6 +62,15 @@ public final class ResourceLimits implements AutoCloseable {
                             .formatted(mount, e),
                     e);
         }
+    }
+
+    /** Where the kernel describes the folder's block device. */
+    public static Path deviceOf(Path folder) throws IOException {
+        long device = ((Number) Files.getAttribute(folder, "unix:dev")).longValue();
+        // Linux distributes both numbers over the bits like this.
+        long major = (device >>> 8) & 0xfff;
+        long minor = (device & 0xff) | ((device >>> 12) & 0xfff00);
+        return Path.of(String.format(Locale.ROOT, "/sys/dev/block/%d:%d", major, minor));
     }
 
     /** Linux throttles disks, not partitions. Returns the disk's numbers as MAJOR:MINOR. */
@@ -71,13 +92,23 @@ public final class ResourceLimits implements AutoCloseable {
         }
     }
 
-    private void limitWrites(String disk, int perSecond) throws IOException {
-        if (isVersion2) {
-            Files.writeString(group("io").resolve("io.max"), disk + " wiops=" + perSecond);
-        } else {
-            Files.writeString(
-                    group("blkio").resolve("blkio.throttle.write_iops_device"),
-                    disk + " " + perSecond);
+    private void prepareWriteLimit(String numbers) throws IOException {
+        disk = numbers;
+        writeLimit =
+                isVersion2
+                        ? group("io").resolve("io.max")
+                        : group("blkio").resolve("blkio.throttle.write_iops_device");
+    }
+
+    /** Changes the limit of disk writes, if the conditions had one. */
+    public void limitWrites(int perSecond) throws IOException {
+        if (writeLimit != null) {
+            // Unlike a channel, a stream is not closed by an interrupt.
+            try (OutputStream out = new FileOutputStream(writeLimit.toFile())) {
+                out.write(
+                        (disk + (isVersion2 ? " wiops=" : " ") + perSecond)
+                                .getBytes(StandardCharsets.US_ASCII));
+            }
         }
     }
 

@@ -14,19 +14,25 @@ import dev.plinth.lab.torture.faults.ErrorCheck;
 import dev.plinth.lab.torture.faults.FaultLog;
 import dev.plinth.lab.torture.faults.FaultRunner;
 import dev.plinth.lab.torture.faults.Flood;
+import dev.plinth.lab.torture.faults.Unevenness;
 import dev.plinth.lab.torture.history.ChangeLog;
 import dev.plinth.lab.torture.history.Operation;
 import dev.plinth.lab.torture.history.StoreCheck;
 import dev.plinth.lab.torture.history.Violation;
 import dev.plinth.lab.torture.history.Violations;
 import dev.plinth.lab.torture.traffic.ChangeWatcher;
+import dev.plinth.lab.torture.traffic.HandoverTraffic;
 import dev.plinth.lab.torture.traffic.Housekeeper;
+import dev.plinth.lab.torture.traffic.Itinerary;
 import dev.plinth.lab.torture.traffic.LeaseTraffic;
 import dev.plinth.lab.torture.traffic.RecordingClient;
 import dev.plinth.lab.torture.traffic.Traffic;
 import dev.plinth.lab.torture.traffic.TrafficContext;
 import dev.plinth.lab.torture.upkeep.AutopilotCheck;
 import dev.plinth.lab.torture.upkeep.BackupCheck;
+
+import org.jspecify.annotations.Nullable;
+
 import java.io.IOException;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -36,7 +42,6 @@ import java.util.Locale;
 import java.util.SplittableRandom;
 import java.util.function.Consumer;
 import java.util.function.LongSupplier;
-import org.jspecify.annotations.Nullable;
 
 /** Runs one cluster with traffic and faults, and judges the result. */
 final class TortureRound {
@@ -44,6 +49,11 @@ final class TortureRound {
     private static final int CLIENTS_PER_MEMBER = 8;
 
     private static final int CLIENTS_MIN = 8;
+
+    /** Further clients of the round's traffic, which change members after each call. */
+    private static final int ROAMERS = 6;
+
+    private static final int HANDOVER_CLIENTS = 4;
 
     /** Deadline for half of the clients, which give up early as most programs do. */
     private static final Duration CALL_LIMIT = Duration.ofSeconds(2);
@@ -95,11 +105,17 @@ final class TortureRound {
             long latestNanos) {}
 
     /**
-     * What the user has turned on in the members.
+     * What the user has turned on.
      *
      * @param backupTool the launcher that restores the backup; null for no backup
+     * @param delayMax of a link between members; zero for even links and disks
+     * @param limitsDisks whether disks are uneven too
      */
-    record Features(boolean hasAutopilot, @Nullable String backupTool) {}
+    record Features(
+            boolean hasAutopilot,
+            @Nullable String backupTool,
+            Duration delayMax,
+            boolean limitsDisks) {}
 
     TortureRound(
             RoundPlan plan,
@@ -136,6 +152,7 @@ final class TortureRound {
                         upkeep,
                         plan.smallDisk(),
                         plan.isSecure(),
+                        features.limitsDisks() && programs.size() > 1,
                         guardian,
                         deaths::died)) {
             long start = System.nanoTime();
@@ -158,7 +175,7 @@ final class TortureRound {
                 }
                 // Leases must hold under any load.
                 Traffic leases = new LeaseTraffic(stage, LeaseTraffic.Habit.STEADY);
-                List<Thread> threads = startThreads(cluster, traffic, leases, clock);
+                List<Thread> threads = startThreads(cluster, traffic, leases, stage);
                 disturb(cluster, traffic, clock);
                 isStopping = true;
                 for (Thread thread : threads) {
@@ -184,9 +201,10 @@ final class TortureRound {
 
     /** Injects the faults, and returns when the round's time is up and all are undone. */
     private void disturb(TortureCluster cluster, Traffic traffic, LongSupplier clock)
-            throws InterruptedException {
+            throws IOException, InterruptedException {
         boolean defragments = !features.hasAutopilot();
-        try (Housekeeper _ = new Housekeeper(cluster.members(), log, defragments, random.split())) {
+        try (Housekeeper _ = new Housekeeper(cluster.members(), log, defragments, random.split());
+                Unevenness _ = new Unevenness(cluster, features.delayMax(), random.split())) {
             FaultRunner faults =
                     new FaultRunner(
                             cluster, disturbances, violations, clock, progress, length.toNanos());
@@ -232,12 +250,22 @@ final class TortureRound {
     }
 
     private List<Thread> startThreads(
-            TortureCluster cluster, Traffic traffic, Traffic leases, LongSupplier clock) {
+            TortureCluster cluster, Traffic traffic, Traffic leases, TrafficContext stage) {
+        LongSupplier clock = stage.clock();
         int size = cluster.members().size();
         List<Thread> threads =
                 startCallers(
                         cluster, traffic, Math.max(CLIENTS_MIN, CLIENTS_PER_MEMBER * size), clock);
         threads.addAll(startCallers(cluster, leases, size, clock));
+        if (size > 1) {
+            List<Itinerary.Stop> stops = new ArrayList<>();
+            for (TortureMember member : cluster.members()) {
+                stops.add(new Itinerary.Stop(member.name(), connect(member, CALL_LIMIT)));
+            }
+            threads.addAll(startRoamers(stops, traffic, ROAMERS, clock));
+            threads.addAll(
+                    startRoamers(stops, new HandoverTraffic(stage), HANDOVER_CLIENTS, clock));
+        }
         int callerCount = threads.size();
         for (TortureMember member : cluster.members()) {
             MemoryCheck check =
@@ -264,25 +292,40 @@ final class TortureRound {
         for (int i = 0; i < count; i++) {
             TortureMember member = cluster.members().get(i % cluster.members().size());
             PlinthClient client =
-                    member.clientBuilder()
-                            .retry(RetryPolicy.NONE)
-                            .defaultDeadline(
-                                    i / cluster.members().size() % 2 == 0
-                                            ? CALL_LIMIT
-                                            : PATIENT_LIMIT)
-                            .build();
-            clients.add(client);
+                    connect(
+                            member,
+                            i / cluster.members().size() % 2 == 0 ? CALL_LIMIT : PATIENT_LIMIT);
             RecordingClient caller = caller(member, client, clock);
             threads.add(Thread.ofVirtual().start(() -> call(caller, traffic)));
         }
         return threads;
     }
 
-    private synchronized RecordingClient caller(
-            TortureMember member, PlinthClient client, LongSupplier clock) {
+    private List<Thread> startRoamers(
+            List<Itinerary.Stop> stops, Traffic traffic, int count, LongSupplier clock) {
+        List<Thread> threads = new ArrayList<>();
+        for (int i = 0; i < count; i++) {
+            RecordingClient caller = caller(stops, clock);
+            threads.add(Thread.ofVirtual().start(() -> call(caller, traffic)));
+        }
+        return threads;
+    }
+
+    private PlinthClient connect(TortureMember member, Duration deadline) {
+        PlinthClient client =
+                member.clientBuilder().retry(RetryPolicy.NONE).defaultDeadline(deadline).build();
+        clients.add(client);
+        return client;
+    }
+
+    private RecordingClient caller(TortureMember member, PlinthClient client, LongSupplier clock) {
+        return caller(List.of(new Itinerary.Stop(member.name(), client)), clock);
+    }
+
+    private synchronized RecordingClient caller(List<Itinerary.Stop> stops, LongSupplier clock) {
         RecordingClient caller =
                 new RecordingClient(
-                        callers.size() + 1, member.name(), client, random.split(), clock);
+                        callers.size() + 1, new Itinerary(stops), random.split(), clock);
         callers.add(caller);
         return caller;
     }

@@ -3,6 +3,7 @@ package dev.plinth.lab.torture;
 import dev.plinth.lab.torture.cluster.MemberProgram;
 import dev.plinth.lab.torture.cluster.ProcessGuardian;
 import dev.plinth.lab.torture.cluster.SmallDisk;
+import dev.plinth.lab.torture.cluster.TortureMember;
 import dev.plinth.lab.torture.faults.Fault;
 import dev.plinth.lab.torture.traffic.TrafficKind;
 import dev.plinth.tools.cli.Command;
@@ -13,6 +14,7 @@ import dev.plinth.tools.cli.ToolFailure;
 import dev.plinth.tools.cluster.Folders;
 import dev.plinth.tools.text.Console;
 import dev.plinth.tools.text.ProcessWords;
+
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -74,6 +76,10 @@ public final class TortureTool {
                                 "peer",
                                 "",
                                 "NAME=COMMAND of another program that some members of each cluster run, such as etcd=/usr/bin/etcd"),
+                        Flag.duration(
+                                "max-delay",
+                                "30ms",
+                                "Longest of the changing delays between two members; 0 makes links and disks even"),
                         Flag.text("dir", "plinth-torture", "Folder for data, logs and reports"),
                         Flag.bool(
                                 "tls",
@@ -132,7 +138,7 @@ public final class TortureTool {
                 Duration.ofNanos(flags.nanos("round-time")),
                 new RoundPlan.Choices(
                         members(flags), shapes(flags), kinds(flags), flags.isOn("tls")),
-                features(flags, program),
+                features(flags, program, folder),
                 program,
                 peers(flags),
                 folder,
@@ -140,19 +146,35 @@ public final class TortureTool {
                 planFlags(flags));
     }
 
-    private TortureRound.Features features(ParsedFlags flags, MemberProgram program)
+    private TortureRound.Features features(ParsedFlags flags, MemberProgram program, Path folder)
             throws ToolFailure {
         if (flags.isOn("autopilot") && !program.has("--autopilot")) {
             throw ToolFailure.error("--autopilot: the members' program does not have this flag");
         }
-        if (!flags.isOn("backup")) {
-            return new TortureRound.Features(flags.isOn("autopilot"), null);
-        }
-        if (!program.has("--backup-url") || !flags.texts("peer").isEmpty()) {
+        boolean hasBackup = flags.isOn("backup");
+        if (hasBackup && (!program.has("--backup-url") || !flags.texts("peer").isEmpty())) {
             throw ToolFailure.error(
                     "--backup needs members that all have --backup-url, and so excludes --peer");
         }
-        return new TortureRound.Features(flags.isOn("autopilot"), launcher());
+        Duration delayMax = Duration.ofNanos(flags.nanos("max-delay"));
+        if (delayMax.isNegative()) {
+            throw ToolFailure.error("--max-delay must not be negative");
+        }
+        return new TortureRound.Features(
+                flags.isOn("autopilot"),
+                hasBackup ? launcher() : null,
+                delayMax,
+                delayMax.isPositive() && canLimitDisks(folder));
+    }
+
+    private boolean canLimitDisks(Path folder) {
+        try {
+            TortureMember.newDiskLimit(folder).close();
+            return true;
+        } catch (IOException e) {
+            console.println("disks keep their full speed: " + e.getMessage());
+            return false;
+        }
     }
 
     /** Skips full disks if this machine cannot provide a small one. */
@@ -183,6 +205,9 @@ public final class TortureTool {
                 text.append(" --").append(name).append(' ');
                 text.append(value.contains(" ") ? "'" + value + "'" : value);
             }
+        }
+        if (flags.isGiven("max-delay")) {
+            text.append(" --max-delay ").append(flags.nanos("max-delay") / 1000).append("us");
         }
         for (String name : List.of("tls", "autopilot", "backup")) {
             text.append(flags.isOn(name) ? " --" + name : "");

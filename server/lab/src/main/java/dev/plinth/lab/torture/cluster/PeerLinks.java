@@ -6,13 +6,15 @@ import java.util.Map;
 import java.util.Set;
 
 /**
- * Which members can reach each other. Data sent over a cut link waits in the connection's buffers
- * and arrives when the link heals, as after somebody unplugged a cable for a while. Thread-safe.
+ * Which members can reach each other, and how fast. Data sent over a cut link waits in the
+ * connection's buffers and arrives when the link heals, as after somebody unplugged a cable for a
+ * while. Thread-safe.
  */
 public final class PeerLinks {
     private record Link(String from, String to) {}
 
     private final Set<Link> cut = new HashSet<>();
+    private final Map<Link, Long> delays = new HashMap<>();
     private final Map<String, String> nameOfId = new HashMap<>();
 
     /**
@@ -37,6 +39,20 @@ public final class PeerLinks {
         notifyAll();
     }
 
+    /** Delays the data that is sent from now on. */
+    public synchronized void delay(String from, String to, long nanos) {
+        delays.put(new Link(from, to), nanos);
+    }
+
+    /** The delay of a link. The parameters are those of {@link #awaitOpen}. */
+    synchronized long delayNanos(String fromId, String to, boolean isBack) {
+        return delays.getOrDefault(link(fromId, to, isBack), 0L);
+    }
+
+    private Link link(String fromId, String to, boolean isBack) {
+        return isBack ? new Link(to, name(fromId)) : new Link(name(fromId), to);
+    }
+
     synchronized void healAll() {
         cut.clear();
         notifyAll();
@@ -49,11 +65,7 @@ public final class PeerLinks {
      */
     synchronized void awaitOpen(String fromId, String to, boolean isBack)
             throws InterruptedException {
-        while (true) {
-            String from = name(fromId);
-            if (!cut.contains(isBack ? new Link(to, from) : new Link(from, to))) {
-                return;
-            }
+        while (cut.contains(link(fromId, to, isBack))) {
             wait();
         }
     }

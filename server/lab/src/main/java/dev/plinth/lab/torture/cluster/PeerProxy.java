@@ -1,5 +1,7 @@
 package dev.plinth.lab.torture.cluster;
 
+import org.jspecify.annotations.Nullable;
+
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;
 import java.io.InputStream;
@@ -9,12 +11,13 @@ import java.net.InetSocketAddress;
 import java.net.ServerSocket;
 import java.net.Socket;
 import java.nio.charset.StandardCharsets;
+import java.util.Arrays;
 import java.util.List;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.TimeUnit;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
-import org.jspecify.annotations.Nullable;
 
 /**
  * Forwards connections from the other members to one member, as long as the {@link PeerLinks}
@@ -138,6 +141,7 @@ final class PeerProxy implements AutoCloseable {
                 connection.end(true);
                 return;
             }
+            TimeUnit.NANOSECONDS.sleep(network.delayNanos(connection.sender, member, false));
             network.awaitOpen(connection.sender, member, false);
             connection.server.connect(
                     new InetSocketAddress(InetAddress.getLoopbackAddress(), targetPort));
@@ -175,13 +179,13 @@ final class PeerProxy implements AutoCloseable {
     }
 
     private void pump(Connection connection, Socket from, Socket to, boolean isBack) {
-        byte[] buffer = new byte[BUFFER_BYTES];
+        DelayLine line = new DelayLine();
+        Thread reader = Thread.ofVirtual().start(() -> read(connection, from, line, isBack));
         try {
-            InputStream in = from.getInputStream();
             OutputStream out = to.getOutputStream();
-            for (int count = in.read(buffer); count >= 0; count = in.read(buffer)) {
+            for (byte[] bytes = line.take(); bytes.length > 0; bytes = line.take()) {
                 network.awaitOpen(connection.sender, member, isBack);
-                out.write(buffer, 0, count);
+                out.write(bytes);
             }
         } catch (IOException _) {
             // One side disconnected, so close both.
@@ -189,6 +193,31 @@ final class PeerProxy implements AutoCloseable {
             Thread.currentThread().interrupt();
         }
         connection.end(false);
+        reader.interrupt();
+    }
+
+    private void read(Connection connection, Socket from, DelayLine line, boolean isBack) {
+        byte[] buffer = new byte[BUFFER_BYTES];
+        try {
+            int count;
+            do {
+                count = readOrEnd(from, buffer);
+                line.add(
+                        Arrays.copyOf(buffer, count),
+                        network.delayNanos(connection.sender, member, isBack));
+            } while (count > 0);
+        } catch (InterruptedException _) {
+            // The connection has ended.
+        }
+    }
+
+    /** Returns 0 if the connection has ended. */
+    private static int readOrEnd(Socket from, byte[] buffer) {
+        try {
+            return Math.max(0, from.getInputStream().read(buffer));
+        } catch (IOException _) {
+            return 0;
+        }
     }
 
     private void closePort() {

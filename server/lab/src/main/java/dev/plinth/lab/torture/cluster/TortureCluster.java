@@ -4,6 +4,9 @@ import dev.plinth.client.ClusterMember;
 import dev.plinth.client.EtcdException;
 import dev.plinth.server.ports.FreePorts;
 import dev.plinth.tools.cluster.MemberProcess;
+
+import org.jspecify.annotations.Nullable;
+
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -12,7 +15,6 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
 import java.util.function.BiConsumer;
-import org.jspecify.annotations.Nullable;
 
 /** A new cluster of processes that reach each other through proxies. */
 public final class TortureCluster implements AutoCloseable {
@@ -40,6 +42,7 @@ public final class TortureCluster implements AutoCloseable {
      * @param programs one for each member
      * @param smallDisk index of the member whose disk can be filled, or {@link #NONE}
      * @param isSecure whether clients and peers use TLS
+     * @param limitsDisks whether {@link TortureMember#limitDiskWrites} shall work
      * @param onDeath receives the member that exited on its own, and the end of its log
      */
     public TortureCluster(
@@ -49,6 +52,7 @@ public final class TortureCluster implements AutoCloseable {
             Upkeep upkeep,
             int smallDisk,
             boolean isSecure,
+            boolean limitsDisks,
             ProcessGuardian guardian,
             BiConsumer<TortureMember, String> onDeath)
             throws IOException, InterruptedException {
@@ -82,6 +86,9 @@ public final class TortureCluster implements AutoCloseable {
                                 tls));
             }
             for (TortureMember member : members) {
+                if (limitsDisks) {
+                    member.prepareDiskLimit(folder);
+                }
                 member.start(members, "new", flags(member));
             }
             MemberProcess.awaitAll(

@@ -6,8 +6,13 @@ import dev.plinth.client.EtcdException;
 import dev.plinth.client.PlinthClient;
 import dev.plinth.client.Range;
 import dev.plinth.client.RetryPolicy;
+import dev.plinth.lab.conditions.Conditions;
+import dev.plinth.lab.conditions.ResourceLimits;
 import dev.plinth.tools.cluster.Folders;
 import dev.plinth.tools.cluster.MemberProcess;
+
+import org.jspecify.annotations.Nullable;
+
 import java.io.IOException;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -15,7 +20,6 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.locks.ReentrantLock;
 import java.util.function.Consumer;
-import org.jspecify.annotations.Nullable;
 
 /**
  * A member process, and the faults that can be injected into it. Whoever injects a fault holds
@@ -23,6 +27,10 @@ import org.jspecify.annotations.Nullable;
  */
 public final class TortureMember extends MemberProcess implements AutoCloseable {
     static final int LOG_LINES = 15;
+
+    /** More writes per second than any disk takes. */
+    private static final int FULL_SPEED = 100_000_000;
+
     private static final Duration RESPONSE_LIMIT = Duration.ofSeconds(2);
 
     /** Includes connecting, and perhaps a handshake with a member that has just started. */
@@ -49,6 +57,9 @@ public final class TortureMember extends MemberProcess implements AutoCloseable 
     private final Consumer<String> onDeath;
     private final @Nullable SmallDisk disk;
     private final @Nullable ClusterTls tls;
+
+    /** Null if the speed of the disk cannot be changed. */
+    private volatile @Nullable ResourceLimits diskLimit;
 
     /** Replaced each time the member comes back. */
     private volatile PlinthClient client;
@@ -155,7 +166,33 @@ public final class TortureMember extends MemberProcess implements AutoCloseable 
         if (tls != null) {
             all.addAll(tls.flags());
         }
-        start(command, cluster, all);
+        ResourceLimits limit = diskLimit;
+        start(limit == null ? command : limit.apply(command), cluster, all);
+    }
+
+    /** Makes {@link #limitDiskWrites} work from the next start on. */
+    void prepareDiskLimit(Path folder) throws IOException {
+        diskLimit = newDiskLimit(folder);
+    }
+
+    /**
+     * Creates a limit for the disk of a folder, at full speed.
+     *
+     * @throws IOException with the reason if this machine or user cannot have one
+     */
+    public static ResourceLimits newDiskLimit(Path folder) throws IOException {
+        return ResourceLimits.create(
+                ResourceLimits.MOUNT,
+                new Conditions(false, 0, FULL_SPEED, Duration.ZERO),
+                ResourceLimits.deviceOf(folder));
+    }
+
+    /** Limits the member's disk writes per second, if it was prepared for that; 0 for no limit. */
+    public void limitDiskWrites(int perSecond) throws IOException {
+        ResourceLimits limit = diskLimit;
+        if (limit != null) {
+            limit.limitWrites(perSecond == 0 ? FULL_SPEED : perSecond);
+        }
     }
 
     @Override
@@ -307,6 +344,14 @@ public final class TortureMember extends MemberProcess implements AutoCloseable 
     public void close() {
         client.close();
         kill();
+        ResourceLimits limit = diskLimit;
+        try {
+            if (limit != null) {
+                limit.close();
+            }
+        } catch (IOException _) {
+            // An empty control group limits nothing.
+        }
     }
 
     @Override

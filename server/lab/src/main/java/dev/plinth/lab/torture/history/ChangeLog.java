@@ -1,11 +1,13 @@
 package dev.plinth.lab.torture.history;
 
+import org.jspecify.annotations.Nullable;
+
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Locale;
 import java.util.Map;
-import org.jspecify.annotations.Nullable;
+import java.util.function.BooleanSupplier;
 
 /**
  * The history of the store as watchers reported it: which keys each revision changed. Every member
@@ -99,8 +101,18 @@ public final class ChangeLog {
     /** Waits until a watcher has reported a revision; returns false if that takes too long. */
     public synchronized boolean await(String watcher, long revision, long millisMax)
             throws InterruptedException {
+        return await(() -> position(watcher) >= revision, millisMax);
+    }
+
+    /** Likewise, for whichever watcher is first. */
+    public synchronized boolean awaitAny(long revision, long millisMax)
+            throws InterruptedException {
+        return await(() -> last() >= revision, millisMax);
+    }
+
+    private boolean await(BooleanSupplier isDone, long millisMax) throws InterruptedException {
         long limit = System.nanoTime() + millisMax * 1_000_000;
-        while (position(watcher) < revision) {
+        while (!isDone.getAsBoolean()) {
             long left = (limit - System.nanoTime()) / 1_000_000;
             if (left <= 0) {
                 return false;
@@ -120,6 +132,12 @@ public final class ChangeLog {
     public synchronized long reportedAt(long revision) {
         Reported reported = get(revision);
         return reported == null ? Long.MAX_VALUE : reported.time;
+    }
+
+    /** The first watcher that reported a revision; empty if none did. */
+    public synchronized String reporter(long revision) {
+        Reported reported = get(revision);
+        return reported == null ? "" : reported.watcher;
     }
 
     private @Nullable Reported get(long revision) {

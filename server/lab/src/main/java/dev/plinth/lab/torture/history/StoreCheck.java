@@ -2,6 +2,9 @@ package dev.plinth.lab.torture.history;
 
 import dev.plinth.lab.torture.history.Operation.Change;
 import dev.plinth.lab.torture.history.Operation.Outcome;
+
+import org.jspecify.annotations.Nullable;
+
 import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.Comparator;
@@ -12,7 +15,6 @@ import java.util.Locale;
 import java.util.Map;
 import java.util.NavigableMap;
 import java.util.TreeMap;
-import org.jspecify.annotations.Nullable;
 
 /**
  * Checks whether a history is strictly serializable: whether the calls could have run one at a
@@ -102,6 +104,7 @@ public final class StoreCheck {
             Operation each = operations.get(i);
             if (each.outcome() == Outcome.DONE) {
                 checkTime(i);
+                checkEvents(each);
                 if (each.isWrite()) {
                     recordWrite(each);
                 } else {
@@ -193,6 +196,23 @@ public final class StoreCheck {
                             "the revision of a write was seen before the write began",
                             before,
                             each));
+        }
+    }
+
+    /** Rule 4 for events: a call reflects every change that a watcher had got before it began. */
+    private void checkEvents(Operation call) {
+        long unseen = call.isWrite() ? call.revision() : call.revision() + 1;
+        if (!call.mayBeStale() && log.reportedAt(unseen) < call.begin()) {
+            violations.add(
+                    Violation.of(
+                            "a call reflects earlier watch events",
+                            String.format(
+                                    Locale.ROOT,
+                                    "the watcher at %s had reported revision %d at %.3f s, before the call began",
+                                    log.reporter(unseen),
+                                    unseen,
+                                    log.reportedAt(unseen) / 1e9),
+                            call));
         }
     }
 

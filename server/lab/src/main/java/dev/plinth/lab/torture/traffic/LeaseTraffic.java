@@ -3,6 +3,7 @@ package dev.plinth.lab.torture.traffic;
 import dev.plinth.client.EtcdException;
 import dev.plinth.client.Lease;
 import dev.plinth.lab.torture.history.LeaseLedger;
+
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
@@ -49,6 +50,7 @@ public final class LeaseTraffic implements Traffic {
     private final Habit habit;
     private final TrafficContext stage;
     private final Map<Integer, List<Lease>> live = new ConcurrentHashMap<>();
+    private final Map<Long, String> granters = new ConcurrentHashMap<>();
     private final LeaseLedger ledger = new LeaseLedger();
 
     public LeaseTraffic(TrafficContext stage, Habit habit) {
@@ -71,6 +73,7 @@ public final class LeaseTraffic implements Traffic {
                 long sent = caller.now();
                 Duration ttl = caller.client().leases().renewOnce(lease.id());
                 ledger.acknowledged(lease.id(), caller.member(), sent, ttl);
+                caller.moveOn();
                 return true;
             }
             own.remove(lease);
@@ -81,9 +84,13 @@ public final class LeaseTraffic implements Traffic {
             return true;
         } catch (EtcdException.LeaseNotFound _) {
             own.remove(lease);
-            ledger.seenGone(lease.id(), caller.now());
+            // As in etcd, a deposed leader may not know a lease that its successor has granted.
+            if (caller.member().equals(granters.get(lease.id()))) {
+                ledger.seenGone(lease.id(), caller.now());
+            }
             return true;
         } catch (EtcdException _) {
+            caller.failed();
             // Mostly give up, since a later renewal would hide that the last one was forgotten.
             if (random.nextInt(4) > 0) {
                 own.remove(lease);
@@ -99,11 +106,19 @@ public final class LeaseTraffic implements Traffic {
             int seconds = caller.random().nextInt(TTL_MIN, TTL_MAX + 1);
             lease = caller.client().leases().grant(Duration.ofSeconds(seconds));
         } catch (EtcdException _) {
+            caller.failed();
             return false;
         }
+        granters.put(lease.id(), caller.member());
         ledger.acknowledged(lease.id(), caller.member(), sent, lease.ttl());
         own.add(lease);
-        return caller.put(ROOT + "%016x".formatted(lease.id()), lease.id());
+        caller.moveOn();
+        return caller.put(keyOf(lease), lease.id());
+    }
+
+    /** The key of a lease. It must be gone at the end of the round. */
+    static String keyOf(Lease lease) {
+        return ROOT + "%016x".formatted(lease.id());
     }
 
     @Override

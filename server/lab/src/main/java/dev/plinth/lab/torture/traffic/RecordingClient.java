@@ -19,6 +19,7 @@ import dev.plinth.lab.torture.history.Observation;
 import dev.plinth.lab.torture.history.Operation;
 import dev.plinth.lab.torture.history.Operation.Change;
 import dev.plinth.lab.torture.history.Operation.Outcome;
+
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Locale;
@@ -28,8 +29,8 @@ import java.util.function.ToLongFunction;
 import java.util.random.RandomGenerator;
 
 /**
- * A client that talks to one member. It makes one call at a time and records each one: what the
- * client saw, and what the call should change. Not thread-safe.
+ * A client that turns to another member after each call, if it has several. It makes one call at a
+ * time and records each one: what the client saw, and what the call should change. Not thread-safe.
  */
 public final class RecordingClient {
     /** For keys that stay until they are deleted. */
@@ -39,8 +40,7 @@ public final class RecordingClient {
     private static final long CLIENT_STEP = 1_000_000_000_000L;
 
     private final int number;
-    private final String member;
-    private final PlinthClient client;
+    private final Itinerary itinerary;
     private final RandomGenerator random;
     private final LongSupplier clock;
     private final List<Operation> history = new ArrayList<>();
@@ -53,14 +53,9 @@ public final class RecordingClient {
      * @param clock nanoseconds since the start of the round
      */
     public RecordingClient(
-            int number,
-            String member,
-            PlinthClient client,
-            RandomGenerator random,
-            LongSupplier clock) {
+            int number, Itinerary itinerary, RandomGenerator random, LongSupplier clock) {
         this.number = number;
-        this.member = member;
-        this.client = client;
+        this.itinerary = itinerary;
         this.random = random;
         this.clock = clock;
         this.lastValue = number * CLIENT_STEP;
@@ -75,13 +70,37 @@ public final class RecordingClient {
         return number;
     }
 
-    /** Name of the member that this client talks to. */
+    /** Name of the member that this client calls next. */
     String member() {
-        return member;
+        return stop().member();
     }
 
     PlinthClient client() {
-        return client;
+        return stop().client();
+    }
+
+    Itinerary.Stop stop() {
+        return itinerary.current();
+    }
+
+    /** Chooses one of the other members, if this client has several. */
+    Itinerary.Stop otherThan(String member) {
+        return itinerary.otherThan(member, now(), random);
+    }
+
+    void moveTo(Itinerary.Stop stop) {
+        itinerary.moveTo(stop);
+    }
+
+    /** Turns to another member. Recorded calls do that by themselves. */
+    void moveOn() {
+        moveTo(otherThan(member()));
+    }
+
+    /** Turns away from a member that has failed a call. Recorded calls do that by themselves. */
+    void failed() {
+        itinerary.failed(now());
+        moveOn();
     }
 
     RandomGenerator random() {
@@ -118,7 +137,7 @@ public final class RecordingClient {
                 what,
                 List.of(),
                 List.of(),
-                () -> client.kv().range(range),
+                () -> client().kv().range(range),
                 (result, begin) -> {
                     KeyVersion item = only(key, result);
                     recordSuccess(
@@ -149,7 +168,7 @@ public final class RecordingClient {
                 what,
                 List.of(),
                 List.of(),
-                () -> client.kv().range(Range.prefix(Bytes.of(prefix))),
+                () -> client().kv().range(Range.prefix(Bytes.of(prefix))),
                 (result, begin) -> {
                     List<KeyVersion> items = result.items().stream().map(KeyVersion::of).toList();
                     Observation observation =
@@ -174,7 +193,7 @@ public final class RecordingClient {
                 what,
                 changes,
                 () ->
-                        client.kv()
+                        client().kv()
                                 .put(
                                         Put.of(LongKeys.key(key), NumberedValues.of(value))
                                                 .lease(lease)),
@@ -195,7 +214,7 @@ public final class RecordingClient {
         return write(
                 "slowly put " + key + " = #" + value,
                 List.of(new Change(key, value, NO_LEASE)),
-                () -> client.kv().txn(txn),
+                () -> client().kv().txn(txn),
                 result -> result.header().revision());
     }
 
@@ -213,7 +232,7 @@ public final class RecordingClient {
         return write(
                 what,
                 changes,
-                () -> client.kv().txn(Txn.of(puts.toArray(Put[]::new))),
+                () -> client().kv().txn(Txn.of(puts.toArray(Put[]::new))),
                 result -> result.header().revision());
     }
 
@@ -246,7 +265,7 @@ public final class RecordingClient {
                         what,
                         List.of(),
                         changes,
-                        () -> client.kv().delete(LongKeys.key(key)),
+                        () -> client().kv().delete(LongKeys.key(key)),
                         (result, begin) -> {
                             boolean existed = result.deleted() > 0;
                             recordSuccess(
@@ -301,7 +320,7 @@ public final class RecordingClient {
                 what,
                 seen(seen),
                 List.of(change),
-                () -> client.kv().txn(txn),
+                () -> client().kv().txn(txn),
                 (result, begin) -> recordConditional(seen, change, what, begin, result));
     }
 
@@ -357,9 +376,12 @@ public final class RecordingClient {
             response = call.send();
         } catch (EtcdException e) {
             recordFailure(what, begin, observations, changes, e);
+            failed();
             return Optional.empty();
         }
-        return Optional.of(onResponse.handle(response, begin));
+        R result = onResponse.handle(response, begin);
+        moveOn();
+        return Optional.of(result);
     }
 
     private void recordSuccess(
@@ -372,7 +394,7 @@ public final class RecordingClient {
         history.add(
                 new Operation(
                         number,
-                        member,
+                        member(),
                         what,
                         begin,
                         now(),
@@ -398,7 +420,7 @@ public final class RecordingClient {
         history.add(
                 new Operation(
                         number,
-                        member,
+                        member(),
                         what,
                         begin,
                         now(),

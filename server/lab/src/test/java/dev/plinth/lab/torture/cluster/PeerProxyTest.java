@@ -4,6 +4,11 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import dev.plinth.server.harness.LoopbackPorts;
+
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.Timeout;
+
 import java.io.IOException;
 import java.io.InputStream;
 import java.net.ConnectException;
@@ -13,9 +18,6 @@ import java.net.Socket;
 import java.net.SocketException;
 import java.net.SocketTimeoutException;
 import java.nio.charset.StandardCharsets;
-import org.junit.jupiter.api.AfterEach;
-import org.junit.jupiter.api.Test;
-import org.junit.jupiter.api.Timeout;
 
 /** Runs a proxy between a peer that sends its id and a member that listens. */
 @Timeout(30)
@@ -116,6 +118,37 @@ class PeerProxyTest {
             network.heal("m1", "m2");
             taken.setSoTimeout(0);
             assertThat(read(taken.getInputStream(), 4)).isEqualTo("late");
+        }
+    }
+
+    @Test
+    void bytesAndTheEndKeepTheirOrderWhenTheDelayShrinks() throws IOException {
+        try (Socket peer = peer();
+                Socket taken = member.accept()) {
+            assertThat(read(taken.getInputStream(), HEAD.length())).isEqualTo(HEAD);
+            network.delay("m1", "m2", 50_000_000);
+            send(peer, "first");
+            send(taken, "back");
+            assertThat(read(peer.getInputStream(), 4)).isEqualTo("back");
+            network.delay("m1", "m2", 0);
+            send(peer, " second");
+            peer.shutdownOutput();
+            assertThat(read(taken.getInputStream(), 100)).isEqualTo("first second");
+        }
+    }
+
+    @Test
+    void eachDirectionHasItsOwnDelay() throws IOException {
+        network.delay("m2", "m1", Long.MAX_VALUE / 4);
+        try (Socket peer = peer();
+                Socket taken = member.accept()) {
+            assertThat(read(taken.getInputStream(), HEAD.length())).isEqualTo(HEAD);
+            send(taken, "late");
+            send(peer, "fast");
+            assertThat(read(taken.getInputStream(), 4)).isEqualTo("fast");
+            peer.setSoTimeout(100);
+            assertThatThrownBy(() -> peer.getInputStream().read())
+                    .isInstanceOf(SocketTimeoutException.class);
         }
     }
 }

@@ -4,10 +4,12 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.plinth.lab.torture.history.Operation.Change;
 import dev.plinth.lab.torture.history.Operation.Outcome;
+
+import org.junit.jupiter.api.Test;
+
 import java.util.ArrayList;
 import java.util.List;
 import java.util.TreeMap;
-import org.junit.jupiter.api.Test;
 
 /** Checks possible and impossible histories of a store. */
 class StoreCheckTest {
@@ -191,12 +193,12 @@ class StoreCheckTest {
     void measuresHowLateAWriteTookEffect() {
         values(8, 7);
         writeWithout(Outcome.UNKNOWN, 0, 10, 7);
-        write(250, 300, 8, 2);
+        write(150, 300, 8, 2);
         StoreCheck check = new StoreCheck(log, history, violations);
         check.run();
         assertThat(violations.first()).isEmpty();
         assertThat(check.lateWrites()).isOne();
-        assertThat(check.latestNanos()).isEqualTo(240);
+        assertThat(check.latestNanos()).isEqualTo(140);
     }
 
     @Test
@@ -317,5 +319,17 @@ class StoreCheckTest {
                 .singleElement()
                 .asString()
                 .contains("all watchers report the same changes");
+    }
+
+    @Test
+    void findsAReadThatMissesAnEventWhileTheWriteIsStillOpen() {
+        values(7);
+        write(0, 300, 7, 2);
+        read(150, 160, ABSENT, 1);
+        read(210, 220, ABSENT, 1);
+        assertThat(found())
+                .singleElement()
+                .asString()
+                .startsWith("a call reflects earlier watch events: the watcher at m1");
     }
 }

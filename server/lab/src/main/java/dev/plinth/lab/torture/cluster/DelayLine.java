@@ -1,0 +1,34 @@
+package dev.plinth.lab.torture.cluster;
+
+import java.util.concurrent.BlockingQueue;
+import java.util.concurrent.LinkedBlockingQueue;
+import java.util.concurrent.Semaphore;
+import java.util.concurrent.TimeUnit;
+
+/**
+ * The bytes on their way in one direction of a connection. They keep their order, also when the
+ * delay shrinks. One thread adds, and one takes.
+ */
+final class DelayLine {
+    /** The sender waits beyond this, as with a full window. */
+    private static final int WINDOW_BYTES = 1 << 20;
+
+    private record Piece(byte[] bytes, long dueNanos) {}
+
+    private final BlockingQueue<Piece> pieces = new LinkedBlockingQueue<>();
+    private final Semaphore window = new Semaphore(WINDOW_BYTES);
+
+    /** Adds bytes; none for the end of the connection. */
+    void add(byte[] bytes, long delayNanos) throws InterruptedException {
+        window.acquire(bytes.length);
+        pieces.add(new Piece(bytes, System.nanoTime() + delayNanos));
+    }
+
+    /** Waits until the next bytes are due. */
+    byte[] take() throws InterruptedException {
+        Piece piece = pieces.take();
+        TimeUnit.NANOSECONDS.sleep(piece.dueNanos - System.nanoTime());
+        window.release(piece.bytes.length);
+        return piece.bytes;
+    }
+}

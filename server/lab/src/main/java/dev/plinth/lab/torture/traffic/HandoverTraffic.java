@@ -1,0 +1,121 @@
+package dev.plinth.lab.torture.traffic;
+
+import dev.plinth.client.EtcdException;
+import dev.plinth.client.Lease;
+import dev.plinth.lab.torture.history.ChangeLog;
+import dev.plinth.lab.torture.traffic.Itinerary.Stop;
+
+import java.time.Duration;
+import java.util.Locale;
+
+/**
+ * Clients that learn something from one member, and at once ask another one about it: a watch
+ * event, a new lease, or the end of a lease. The checks of the history judge the reads.
+ */
+public final class HandoverTraffic implements Traffic {
+    private static final String PROMISE = "all members know of a lease at once";
+    private static final Duration TTL = Duration.ofSeconds(6);
+    private static final long PAUSE_MILLIS = 20;
+    private static final long EVENT_WAIT_MILLIS = 200;
+
+    private final TrafficContext stage;
+
+    public HandoverTraffic(TrafficContext stage) {
+        this.stage = stage;
+    }
+
+    @Override
+    public boolean step(RecordingClient caller) throws InterruptedException {
+        Thread.sleep(caller.random().nextLong(PAUSE_MILLIS));
+        if (caller.random().nextBoolean()) {
+            return followEvent(caller);
+        }
+        try {
+            followLease(caller);
+            return true;
+        } catch (EtcdException _) {
+            caller.failed();
+            return false;
+        }
+    }
+
+    private boolean followEvent(RecordingClient caller) throws InterruptedException {
+        ChangeLog log = stage.log();
+        long revision = log.last() + 1;
+        if (!log.awaitAny(revision, EVENT_WAIT_MILLIS)) {
+            return true;
+        }
+        caller.moveTo(caller.otherThan(log.reporter(revision)));
+        // The revision of any response shows whether it reflects the event.
+        return caller.get("handover").isPresent();
+    }
+
+    private void followLease(RecordingClient caller) {
+        Stop granter = caller.stop();
+        Stop other = caller.otherThan(granter.member());
+        long firstTerm = term(other);
+        long sent = caller.now();
+        Lease lease = granter.client().leases().grant(TTL);
+        caller.moveTo(other);
+        Use use = Use.values()[caller.random().nextInt(Use.values().length)];
+        if (!finds(caller, use, lease)) {
+            boolean isEarly = caller.now() < sent + lease.ttl().toNanos();
+            if (isEarly && (use == Use.PUT || isOneTerm(firstTerm, granter, other))) {
+                report(lease, granter.member() + " granted", use, other, "did not find it");
+            }
+            return;
+        }
+        caller.moveTo(granter);
+        lease.revoke();
+        caller.moveTo(other);
+        if (finds(caller, Use.TIME_TO_LIVE, lease) && isOneTerm(firstTerm, granter, other)) {
+            report(lease, granter.member() + " revoked", Use.TIME_TO_LIVE, other, "found it");
+        }
+    }
+
+    private enum Use {
+        RENEWAL,
+        TIME_TO_LIVE,
+        PUT
+    }
+
+    private static boolean finds(RecordingClient caller, Use use, Lease lease) {
+        try {
+            switch (use) {
+                case RENEWAL -> {
+                    var _ = caller.client().leases().renewOnce(lease.id());
+                }
+                case TIME_TO_LIVE -> {
+                    var _ = caller.client().leases().info(lease.id(), false);
+                }
+                case PUT -> {
+                    return caller.put(LeaseTraffic.keyOf(lease), lease.id())
+                            || !caller.history().getLast().error().contains("lease not found");
+                }
+            }
+            return true;
+        } catch (EtcdException.LeaseNotFound _) {
+            return false;
+        }
+    }
+
+    /**
+     * Whether one leader has handled all calls. As in etcd, a leader that does not know of its
+     * successor yet responds from its own leases.
+     */
+    private static boolean isOneTerm(long firstTerm, Stop granter, Stop other) {
+        return term(granter) == firstTerm && term(other) == firstTerm;
+    }
+
+    private static long term(Stop stop) {
+        return stop.client().maintenance().status().header().raftTerm();
+    }
+
+    private void report(Lease lease, String before, Use use, Stop at, String outcome) {
+        String call = use.name().toLowerCase(Locale.ROOT).replace('_', ' ');
+        stage.broken(
+                PROMISE,
+                "%s lease %016x; the following call (%s) at %s %s"
+                        .formatted(before, lease.id(), call, at.member(), outcome));
+    }
+}
