@@ -65,7 +65,7 @@
     <aircompressor.version>2.0.3</aircompressor.version>
     <tink.version>1.24.0</tink.version>
     <aws.version>2.61.4</aws.version>
-    <slf4j.version>2.0.18</slf4j.version>
+    <slf4j.version>2.0.20</slf4j.version>
     <jetcd.version>0.8.7</jetcd.version>
 
     <!-- Only the modules for other projects publish Javadoc. They set this to false. -->
@@ -141,12 +141,12 @@
       <dependency>
         <groupId>com.google.guava</groupId>
         <artifactId>guava</artifactId>
-        <version>33.6.0-jre</version>
+        <version>33.8.0-jre</version>
       </dependency>
       <dependency>
         <groupId>com.google.code.gson</groupId>
         <artifactId>gson</artifactId>
-        <version>2.14.0</version>
+        <version>2.15.0</version>
       </dependency>
       <dependency>
         <groupId>org.jspecify</groupId>

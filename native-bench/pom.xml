@@ -31,7 +31,7 @@
     <dependency>
       <groupId>net.java.dev.jna</groupId>
       <artifactId>jna</artifactId>
-      <version>5.18.1</version>
+      <version>5.19.1</version>
     </dependency>
     <dependency>
       <groupId>org.hdrhistogram</groupId>
