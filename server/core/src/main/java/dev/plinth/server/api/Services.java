@@ -3,6 +3,7 @@ package dev.plinth.server.api;
 import com.google.protobuf.Message;
 import com.google.protobuf.Parser;
 import com.google.protobuf.StringValue;
+
 import dev.plinth.api.etcdserverpb.AlarmRequest;
 import dev.plinth.api.etcdserverpb.AuthDisableRequest;
 import dev.plinth.api.etcdserverpb.AuthEnableRequest;
@@ -65,11 +66,13 @@ import dev.plinth.server.call.UnaryHandler;
 import dev.plinth.server.insight.InsightCalls;
 import dev.plinth.server.insight.InsightService;
 import dev.plinth.server.observe.Counter;
+
 import io.grpc.MethodDescriptor;
 import io.grpc.ServerCallHandler;
 import io.grpc.ServerInterceptors;
 import io.grpc.ServerServiceDefinition;
 import io.grpc.protobuf.services.HealthStatusManager;
+
 import java.util.List;
 import java.util.Set;
 import java.util.stream.Stream;
@@ -144,7 +147,7 @@ public final class Services {
                         context.state().alarms(),
                         context.state().member());
         this.context = context;
-        this.guard = new CallGuard(context.state().member());
+        this.guard = new CallGuard(context.state().member(), context.state().servesAsLearner());
         Callers identities =
                 new Callers(
                         context.state(),

@@ -55,6 +55,9 @@ import dev.plinth.server.threads.ThreadPools;
 import dev.plinth.server.tls.CertificateMetrics;
 import dev.plinth.walio.io.Clock;
 import dev.plinth.walio.io.Disk;
+
+import org.jspecify.annotations.Nullable;
+
 import java.io.IOException;
 import java.nio.file.Path;
 import java.security.SecureRandom;
@@ -63,7 +66,6 @@ import java.util.concurrent.ExecutorService;
 import java.util.concurrent.ScheduledExecutorService;
 import java.util.concurrent.TimeUnit;
 import java.util.stream.Stream;
-import org.jspecify.annotations.Nullable;
 
 /**
  * Creates and starts the parts of a member. Adds every part that must be stopped to the {@link
@@ -328,7 +330,8 @@ final class Assembly {
                     id -> transport.connectedSinceNanos(id).isPresent(),
                     new PeerHttp(peerPort.dialer()),
                     config.raft().requestTimeoutNanos(),
-                    new RejoinMark(disk, dir).wantsVote());
+                    config.cluster().learnersMax(),
+                    !config.isReplica() && new RejoinMark(disk, dir).wantsVote());
         } catch (IOException e) {
             throw new StartException("cannot access member directory: " + e.getMessage(), e);
         }
@@ -376,6 +379,7 @@ final class Assembly {
         sources.consensus(consensus);
         LocalMember local = consensus.member();
         sources.member(local, () -> local.leaderId() == local.memberId());
+        sources.replica(() -> config.isReplica() && local.isLearner());
     }
 
     /**

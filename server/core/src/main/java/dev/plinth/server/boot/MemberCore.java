@@ -1,6 +1,7 @@
 package dev.plinth.server.boot;
 
 import com.sun.management.OperatingSystemMXBean;
+
 import dev.plinth.raft.Bytes;
 import dev.plinth.raft.RaftException;
 import dev.plinth.server.activity.CallObservers;
@@ -48,6 +49,7 @@ import dev.plinth.server.storage.StorageVersionKeeper;
 import dev.plinth.server.storage.WalFiles;
 import dev.plinth.walio.LogCursor;
 import dev.plinth.walio.io.Clock;
+
 import java.lang.management.ManagementFactory;
 import java.util.concurrent.Executor;
 import java.util.concurrent.TimeUnit;
@@ -227,7 +229,8 @@ record MemberCore(
                         engine.alarms(),
                         auth,
                         quota,
-                        stored),
+                        stored,
+                        config.isReplica()),
                 cluster,
                 threads,
                 new ServiceLimits(

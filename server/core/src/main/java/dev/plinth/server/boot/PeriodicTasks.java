@@ -30,10 +30,12 @@ import dev.plinth.walio.io.Clock;
 import dev.plinth.walio.io.Disk;
 import dev.plinth.walio.io.Errno;
 import dev.plinth.walio.io.PosixException;
+
+import org.jspecify.annotations.Nullable;
+
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.util.concurrent.TimeUnit;
-import org.jspecify.annotations.Nullable;
 
 /**
  * Tasks that a member runs periodically, on one thread: it publishes its name and client URLs,
@@ -161,12 +163,12 @@ final class PeriodicTasks {
 
     /**
      * Takes the last step of a repair. A member whose files were damaged has rejoined as a learner.
-     * If it was a voter before, it now keeps asking until it is one again.
+     * If it was a voter before, and is no replica now, it keeps asking until it is one again.
      */
     private void addVoteRequest(Timers timers, LocalMember local) {
         RejoinMark mark = new RejoinMark(disk, dir);
         try {
-            if (mark.isSet() && !mark.wantsVote()) {
+            if (mark.isSet() && (!mark.wantsVote() || config.isReplica())) {
                 mark.clear();
             }
             if (mark.wantsVote()) {

@@ -4,10 +4,12 @@ import dev.plinth.pagestore.error.DatabaseException;
 import dev.plinth.server.error.EtcdError;
 import dev.plinth.server.member.LocalMember;
 import dev.plinth.server.member.RefusedException;
+
 import io.grpc.InternalMetadata;
 import io.grpc.Metadata;
 import io.grpc.ServerCall;
 import io.grpc.Status;
+
 import java.lang.System.Logger;
 import java.lang.System.Logger.Level;
 import java.nio.ByteBuffer;
@@ -16,8 +18,8 @@ import java.nio.charset.StandardCharsets;
 
 /**
  * The checks at the start of every call. The cluster must have agreed on a version, a learner only
- * supports a few methods, the metadata must be valid, and if the caller requires a leader, there
- * must be one, or an election that will soon bring one.
+ * supports a few methods unless it is a replica, the metadata must be valid, and if the caller
+ * requires a leader, there must be one, or an election that will soon bring one.
  */
 public final class CallGuard {
     /** Whether a learner may handle this request. */
@@ -51,8 +53,18 @@ public final class CallGuard {
 
     private final LocalMember member;
 
+    private final boolean servesAsLearner;
+
     public CallGuard(LocalMember member) {
+        this(member, /* servesAsLearner= */ false);
+    }
+
+    /**
+     * @param servesAsLearner whether the member is a replica
+     */
+    public CallGuard(LocalMember member, boolean servesAsLearner) {
         this.member = member;
+        this.servesAsLearner = servesAsLearner;
     }
 
     /**
@@ -73,7 +85,7 @@ public final class CallGuard {
         if (member.clusterVersion() == null) {
             throw RefusedException.of(EtcdError.NOT_CAPABLE);
         }
-        if (member.isLearner() && !allowedOnLearner) {
+        if (!allowedOnLearner && !servesAsLearner && member.isLearner()) {
             throw RefusedException.of(EtcdError.NOT_SUPPORTED_FOR_LEARNER);
         }
         byte[] version = headers.get(CLIENT_API_VERSION);

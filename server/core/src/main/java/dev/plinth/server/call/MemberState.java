@@ -7,6 +7,7 @@ import dev.plinth.server.apply.AlarmStore;
 import dev.plinth.server.apply.BackendQuota;
 import dev.plinth.server.auth.AuthStore;
 import dev.plinth.server.member.LocalMember;
+
 import java.util.function.Supplier;
 
 /**
@@ -19,6 +20,7 @@ import java.util.function.Supplier;
  * @param auth users, roles and tokens
  * @param quota limit for the size of the database
  * @param memory limits for the key index and the leases
+ * @param servesAsLearner whether it is a replica: it serves all calls even without a vote
  */
 public record MemberState(
         LocalMember member,
@@ -27,7 +29,8 @@ public record MemberState(
         AlarmStore alarms,
         AuthStore auth,
         BackendQuota quota,
-        StoreMemory memory) {
+        StoreMemory memory,
+        boolean servesAsLearner) {
     /** The leases. */
     public Lessor lessor() {
         return store.lessor();

@@ -1,5 +1,7 @@
 package dev.plinth.server.config;
 
+import org.jspecify.annotations.Nullable;
+
 import java.math.BigInteger;
 import java.net.InetAddress;
 import java.nio.file.Path;
@@ -11,7 +13,6 @@ import java.util.Locale;
 import java.util.Map;
 import java.util.OptionalLong;
 import java.util.Set;
-import org.jspecify.annotations.Nullable;
 
 /**
  * Converts the values of flags to a {@link ServerConfig} and rejects invalid combinations. The
@@ -286,6 +287,9 @@ public final class ConfigRules {
         Duration interval = Duration.ofNanos(flags.nanos("autopilot-interval"));
         if (interval.toMillis() < 10 || interval.compareTo(Duration.ofMinutes(1)) > 0) {
             throw new ConfigException("--autopilot-interval must be between 10ms and 1m");
+        }
+        if (flags.bool("replica") && flags.bool("become-voter")) {
+            throw new ConfigException("--replica and --become-voter exclude each other");
         }
         if (flags.bool("autopilot")) {
             return;

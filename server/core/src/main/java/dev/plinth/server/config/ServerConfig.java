@@ -1,9 +1,10 @@
 package dev.plinth.server.config;
 
+import org.jspecify.annotations.Nullable;
+
 import java.nio.file.Path;
 import java.util.List;
 import java.util.OptionalLong;
-import org.jspecify.annotations.Nullable;
 
 /**
  * All settings of a member, determined once from the flags, the environment and the config file.
@@ -34,6 +35,11 @@ public record ServerConfig(
     /** Whether the member scrubs its files and replaces itself if they are damaged. */
     public boolean repairsItself() {
         return flags.bool("auto-repair") || flags.bool("autopilot");
+    }
+
+    /** Whether the member serves all calls as a learner, and is meant to stay one. */
+    public boolean isReplica() {
+        return flags.bool("replica");
     }
 
     /** Returns these settings with other initial members and another cluster token. */

@@ -21,6 +21,9 @@ import dev.plinth.raft.SoftState;
  * unless it is an etcd. So until the election timeout, this member only votes for candidates that
  * say they do.
  *
+ * <p>A learner never campaigns, so raft lets it believe in its last leader for ever. Here it gives
+ * up a leader that is silent for the election timeout, as a voter does.
+ *
  * <p>Only the raft loop uses this.
  */
 final class EndedLeader {
@@ -37,6 +40,9 @@ final class EndedLeader {
 
     /** Ticks until this member campaigns; 0 if it does not plan to. */
     private int ticksLeft;
+
+    /** For how many ticks this learner has not heard from a leader. */
+    private int silentTicks;
 
     /**
      * @param isPreVote whether this member asks the others before it starts a new term. If not, it
@@ -77,6 +83,22 @@ final class EndedLeader {
         }
         ticksLeft--;
         return ticksLeft == 0 && isWithoutLeader(node);
+    }
+
+    /** A message has arrived. */
+    void heard(Message message) {
+        switch (message.type()) {
+            case APP, HEARTBEAT, SNAP -> silentTicks = 0;
+            default -> {}
+        }
+    }
+
+    /** Lets a learner forget a silent leader. Call this once per tick. */
+    void forgetIfSilent(RawNode node, ConfState members) {
+        if (members.learners().contains(node.basicStatus().id()) && ++silentTicks > electionTicks) {
+            silentTicks = 0;
+            node.forgetLeader();
+        }
     }
 
     /** Whether this member has given up its leader and an etcd would not have yet. */

@@ -5,6 +5,7 @@ import dev.plinth.raft.Message;
 import dev.plinth.raft.MessageType;
 import dev.plinth.raft.RawNode;
 import dev.plinth.walio.io.Clock;
+
 import java.util.ArrayList;
 import java.util.List;
 
@@ -56,6 +57,7 @@ final class PeerInput implements MessageReceiver {
         return inbox.offerFromPeer(_ -> {
             for (int i = 0; i < messages.size(); i++) {
                 Message message = messages.get(i);
+                endedLeader.heard(message);
                 if (message.type() == MessageType.PROP && publisher.status().isLeader()) {
                     forwarded.add(new Forwarded(message, receivedNanos));
                     forwardedEntries += message.entries().size();
@@ -155,6 +157,7 @@ final class PeerInput implements MessageReceiver {
     boolean tick(RawNode node, long nowNanos) {
         deliveries.tick(node, publisher.progress(), nowNanos);
         departure.tick(nowNanos);
+        endedLeader.forgetIfSilent(node, publisher.members());
         return endedLeader.tick(node);
     }
 }

@@ -3,6 +3,7 @@ package dev.plinth.server.doctor;
 import dev.plinth.server.doctor.Diagnosis.Severity;
 import dev.plinth.server.doctor.MetricsPage.Reading;
 import dev.plinth.server.observe.SafeText;
+
 import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.List;
@@ -42,7 +43,11 @@ public final class Examination {
         examination.certificates();
         examination.load();
         examination.findings.sort(worstFirst());
-        return new Checkup(vitals.member(), vitals.version(), examination.findings);
+        return new Checkup(
+                vitals.member(),
+                vitals.version(),
+                examination.findings,
+                vitals.metrics().value("plinth_server_is_replica") > 0);
     }
 
     /** Orders findings by their level, then by their topic. */

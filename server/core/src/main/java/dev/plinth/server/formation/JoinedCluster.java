@@ -10,6 +10,9 @@ import dev.plinth.server.peer.RemoteCluster.Described;
 import dev.plinth.server.peer.RemoteCluster.MemberVersions;
 import dev.plinth.server.peer.http.PeerUrl;
 import dev.plinth.server.storage.WalMetadata;
+
+import org.jspecify.annotations.Nullable;
+
 import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.HashMap;
@@ -17,7 +20,6 @@ import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.TreeSet;
-import org.jspecify.annotations.Nullable;
 
 /**
  * Joins an existing cluster that already lists this member. It asks the others for the list of
@@ -51,6 +53,7 @@ public final class JoinedCluster {
             ClusterPlan plan = describedPlan(remote);
             String version = compatibleVersion(plan.existing(), plan.identity().memberId(), remote);
             requireAllowedLearners(plan.existing());
+            requireNoVoteForReplica(plan);
             return new ClusterPlan(plan.identity(), List.of(), plan.existing(), version);
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt();
@@ -214,6 +217,16 @@ public final class JoinedCluster {
         long learners = existing.stream().filter(ClusterMember::isLearner).count();
         if (learners > config.cluster().learnersMax()) {
             throw new StartException("membership: too many learner members in cluster");
+        }
+    }
+
+    private void requireNoVoteForReplica(ClusterPlan plan) throws StartException {
+        long own = plan.identity().memberId();
+        if (config.isReplica()
+                && plan.existing().stream()
+                        .anyMatch(each -> each.id() == own && !each.isLearner())) {
+            throw new StartException(
+                    "--replica: this member was added as a voter; remove it and add it again with \"member add --learner\", or start it without --replica");
         }
     }
 }

@@ -12,6 +12,7 @@ import dev.plinth.server.member.StartException;
 import dev.plinth.server.peer.RemoteCluster;
 import dev.plinth.server.peer.http.PeerUrl;
 import dev.plinth.server.storage.WalMetadata;
+
 import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.List;
@@ -34,6 +35,10 @@ public final class NewCluster {
      *     one was a member before
      */
     public ClusterPlan plan(RemoteCluster remote) throws StartException {
+        if (config.isReplica()) {
+            throw new StartException(
+                    "a replica cannot found a cluster: add it with \"member add --learner\", and start it with --initial-cluster-state=existing");
+        }
         ClusterPlan plan = founded();
         requireNotBootstrapped(plan.identity().memberId(), remote);
         return plan;

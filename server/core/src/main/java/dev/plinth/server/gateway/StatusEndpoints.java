@@ -19,17 +19,20 @@ import dev.plinth.server.member.LocalMember;
 import dev.plinth.server.member.RefusedException;
 import dev.plinth.server.observe.Metrics;
 import dev.plinth.server.observe.TextForm;
+
 import io.netty.handler.codec.http.HttpHeaders;
 import io.netty.handler.codec.http.HttpMethod;
 import io.netty.handler.codec.http.HttpResponseStatus;
 import io.netty.handler.codec.http.QueryStringDecoder;
+
+import org.jspecify.annotations.Nullable;
+
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.Consumer;
-import org.jspecify.annotations.Nullable;
 
 /** The fixed paths: health, liveness, readiness, version, metrics. Nothing here blocks. */
 public final class StatusEndpoints {
@@ -279,15 +282,16 @@ public final class StatusEndpoints {
                                     ? "alarm activated: CORRUPT"
                                     : null);
             case DISK_STALL -> result.accept(watchdog.complaint());
-            case "non_learner" -> result.accept(isVoter() ? null : "not supported for learner");
+            case "non_learner" ->
+                    result.accept(servesAllCalls() ? null : "not supported for learner");
             default -> throw new IllegalStateException(check);
         }
     }
 
     /** A member that joins is not in its own list of members until it has nearly caught up. */
-    private boolean isVoter() {
+    private boolean servesAllCalls() {
         return member.members().stream().anyMatch(each -> each.id() == member.memberId())
-                && !member.isLearner();
+                && (state.servesAsLearner() || !member.isLearner());
     }
 
     /** Collects the results of the checks, and responds after the last one. */

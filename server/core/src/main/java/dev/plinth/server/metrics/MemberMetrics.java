@@ -13,6 +13,7 @@ import dev.plinth.server.observe.Metrics;
 import dev.plinth.server.storage.BackendSlot;
 import dev.plinth.server.storage.WalEntryLog;
 import dev.plinth.walio.WriteAheadLog;
+
 import java.nio.file.Path;
 import java.util.LinkedHashMap;
 import java.util.Map;
@@ -205,5 +206,13 @@ public final class MemberMetrics {
 
     private static double flag(boolean value) {
         return value ? 1 : 0;
+    }
+
+    /** Adds whether this member is a replica. */
+    public void replica(BooleanSupplier isReplica) {
+        metrics.gauge(
+                "plinth_server_is_replica",
+                "1 if this member is a learner that serves all calls, otherwise 0.",
+                () -> flag(isReplica.getAsBoolean()));
     }
 }

@@ -4,6 +4,7 @@ import com.google.gson.JsonElement;
 import com.google.gson.JsonObject;
 import com.google.gson.JsonParseException;
 import com.google.gson.JsonParser;
+
 import dev.plinth.server.cluster.MemberIds;
 import dev.plinth.server.cluster.MemberJson;
 import dev.plinth.server.member.ClusterCalls;
@@ -15,6 +16,9 @@ import dev.plinth.server.peer.http.PeerHeaders;
 import dev.plinth.server.peer.http.PeerHttp;
 import dev.plinth.server.peer.http.RequestBody;
 import dev.plinth.server.peer.http.WholeBody;
+
+import org.jspecify.annotations.Nullable;
+
 import java.nio.charset.StandardCharsets;
 import java.util.ArrayList;
 import java.util.Collection;
@@ -24,7 +28,6 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.function.LongPredicate;
-import org.jspecify.annotations.Nullable;
 
 /**
  * Lets a member with damaged files rejoin with a new id and become a voter again. This is not part
@@ -59,6 +62,7 @@ public final class RejoinEndpoint implements PeerRouter.Endpoint {
     private final LongPredicate isReached;
     private final PeerHttp http;
     private final long timeoutNanos;
+    private final long learnersMax;
     private final boolean wantsVote;
 
     /** Peer URLs of members that were removed here but could not be added again yet. */
@@ -70,6 +74,7 @@ public final class RejoinEndpoint implements PeerRouter.Endpoint {
      * @param isReached whether another member is connected
      * @param http asks members for confirmation
      * @param timeoutNanos how long to wait for a confirmation
+     * @param learnersMax maximum number of learners
      * @param wantsVote whether this member was repaired and wants to become a voter again
      */
     public RejoinEndpoint(
@@ -78,12 +83,14 @@ public final class RejoinEndpoint implements PeerRouter.Endpoint {
             LongPredicate isReached,
             PeerHttp http,
             long timeoutNanos,
+            long learnersMax,
             boolean wantsVote) {
         this.member = member;
         this.cluster = cluster;
         this.isReached = isReached;
         this.http = http;
         this.timeoutNanos = timeoutNanos;
+        this.learnersMax = learnersMax;
         this.wantsVote = wantsVote;
     }
 
@@ -216,6 +223,11 @@ public final class RejoinEndpoint implements PeerRouter.Endpoint {
     private @Nullable String refusal(List<ClusterMember> members, ClusterMember former) {
         if (former.id() == member.memberId() || isReached.test(former.id())) {
             return "member %s is running".formatted(MemberIds.text(former.id()));
+        }
+        // The member would be removed, and could then not be added again.
+        if (members.stream().filter(each -> each.isLearner() && each.id() != former.id()).count()
+                >= learnersMax) {
+            return "there is no room for another learner; raise --max-learners on all members";
         }
         return EnoughOthers.refusal(
                 members, former.id(), id -> id == member.memberId() || isReached.test(id));

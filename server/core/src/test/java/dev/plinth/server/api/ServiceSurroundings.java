@@ -2,6 +2,7 @@ package dev.plinth.server.api;
 
 import com.google.protobuf.InvalidProtocolBufferException;
 import com.google.protobuf.MessageLite;
+
 import dev.plinth.api.etcdserverpb.AuthEnableRequest;
 import dev.plinth.api.etcdserverpb.AuthRoleAddRequest;
 import dev.plinth.api.etcdserverpb.AuthUserAddRequest;
@@ -43,7 +44,9 @@ import dev.plinth.server.observe.Metrics;
 import dev.plinth.server.testing.FakeMember;
 import dev.plinth.server.testing.QuietLog;
 import dev.plinth.walio.io.LinuxDisk;
+
 import io.grpc.Metadata;
+
 import java.nio.file.Path;
 import java.security.SecureRandom;
 import java.util.Random;
@@ -111,7 +114,8 @@ final class ServiceSurroundings implements AutoCloseable {
                         new AlarmStore(backend),
                         auth,
                         new BackendQuota(-1, () -> 0),
-                        StoreMemory.unbounded(store));
+                        StoreMemory.unbounded(store),
+                        /* servesAsLearner= */ false);
         callers = new Callers(state, 1, threads);
         context =
                 new ServiceContext(

@@ -5,7 +5,9 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import dev.plinth.server.error.EtcdError;
 import dev.plinth.server.testing.FakeMember;
+
 import io.grpc.Metadata;
+
 import org.junit.jupiter.api.Test;
 
 final class CallGuardTest {
@@ -22,5 +24,15 @@ final class CallGuardTest {
         member.isElecting = false;
         assertThatThrownBy(() -> guard.check(false, headers))
                 .hasMessage(EtcdError.NO_LEADER.name());
+    }
+
+    @Test
+    void onlyAReplicaServesAllCallsAsALearner() {
+        FakeMember member = new FakeMember();
+        member.learner = true;
+        assertThatThrownBy(() -> new CallGuard(member, false).check(false, new Metadata()))
+                .hasMessage(EtcdError.NOT_SUPPORTED_FOR_LEARNER.name());
+        assertThatCode(() -> new CallGuard(member, true).check(false, new Metadata()))
+                .doesNotThrowAnyException();
     }
 }

@@ -15,6 +15,7 @@ import dev.plinth.server.peer.http.PeerHttp;
 import dev.plinth.server.peer.http.PeerIdentity;
 import dev.plinth.server.testing.FakeMember;
 import dev.plinth.server.testing.QuietLog;
+
 import io.netty.buffer.Unpooled;
 import io.netty.channel.EventLoopGroup;
 import io.netty.channel.MultiThreadIoEventLoopGroup;
@@ -26,13 +27,15 @@ import io.netty.handler.codec.http.DefaultLastHttpContent;
 import io.netty.handler.codec.http.FullHttpResponse;
 import io.netty.handler.codec.http.HttpMethod;
 import io.netty.handler.codec.http.HttpVersion;
+
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.Test;
+
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.TimeUnit;
-import org.junit.jupiter.api.AfterEach;
-import org.junit.jupiter.api.Test;
 
 /** Checks how each path of the peer port answers a request without headers or body. */
 @SuppressWarnings("NullAway") // no request here gets as far as a membership change
@@ -183,6 +186,6 @@ class PeerRouterTest {
                             throw RefusedException.of(EtcdError.USER_NAME_EMPTY);
                         }),
                 new HashEndpoint(member, _ -> new HashResult(1, 0, 1, 1), Runnable::run),
-                new RejoinEndpoint(member, null, _ -> false, new PeerHttp(dialer), 1, false));
+                new RejoinEndpoint(member, null, _ -> false, new PeerHttp(dialer), 1, 1, false));
     }
 }

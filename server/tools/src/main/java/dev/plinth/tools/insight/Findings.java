@@ -7,6 +7,7 @@ import dev.plinth.server.doctor.Diagnosis;
 import dev.plinth.server.doctor.Diagnosis.Severity;
 import dev.plinth.server.doctor.Examination;
 import dev.plinth.server.observe.SafeText;
+
 import java.util.ArrayList;
 import java.util.HashSet;
 import java.util.LinkedHashMap;
@@ -102,7 +103,9 @@ record Findings(Severity level, List<Shared> findings) {
                             "Add a member, or remove one."));
         }
         for (Member member : members) {
-            if (member.getIsLearner()) {
+            // One that was not examined has a finding for that, and may be a replica.
+            Checkup checkup = examined.get(MemberIds.text(member.getID()));
+            if (member.getIsLearner() && checkup != null && !checkup.isReplica()) {
                 findings.add(
                         Diagnosis.of(
                                 Severity.NOTE,
@@ -112,7 +115,14 @@ record Findings(Severity level, List<Shared> findings) {
                                         + MemberIds.text(member.getID())));
             }
         }
-        findings.add(Diagnosis.fine("members", examined.size() + " examined", 0));
+        long replicas = examined.values().stream().filter(Checkup::isReplica).count();
+        String among =
+                replicas == 0
+                        ? ""
+                        : replicas == 1
+                                ? ", 1 of them a replica"
+                                : ", " + replicas + " of them replicas";
+        findings.add(Diagnosis.fine("members", examined.size() + " examined" + among, 0));
         Map<String, List<String>> versions = new TreeMap<>();
         examined.forEach((id, checkup) ->
                 versions.computeIfAbsent(checkup.version(), _ -> new ArrayList<>())

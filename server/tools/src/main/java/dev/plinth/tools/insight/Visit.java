@@ -17,14 +17,17 @@ import dev.plinth.tools.client.CallFailure;
 import dev.plinth.tools.client.ClientSettings;
 import dev.plinth.tools.client.EtcdClient;
 import dev.plinth.tools.client.PageConnection;
+
 import io.grpc.Status;
+
+import org.jspecify.annotations.Nullable;
+
 import java.io.IOException;
 import java.time.Instant;
 import java.util.List;
 import java.util.Map;
 import java.util.regex.Pattern;
 import java.util.stream.Collectors;
-import org.jspecify.annotations.Nullable;
 
 /**
  * What one endpoint has told the doctor.
@@ -32,7 +35,7 @@ import org.jspecify.annotations.Nullable;
  * @param checkup null if the endpoint could not be examined
  * @param failure why not
  * @param isRefused whether it has responded, but refuses this user
- * @param members the cluster as the endpoint knows it; empty for a learner, which does not tell
+ * @param members the cluster as the endpoint knows it; empty for a learner that is no replica
  */
 record Visit(
         String endpoint,
@@ -51,12 +54,7 @@ record Visit(
         try (EtcdClient client = EtcdClient.connect(settings.withEndpoints(List.of(endpoint)))) {
             StatusResponse status = Questions.status(client, flags);
             if (!status.getIsLearner()) {
-                members =
-                        client.call(
-                                        ClusterGrpc.getMemberListMethod(),
-                                        MemberListRequest.getDefaultInstance(),
-                                        Questions.deadline(flags, 0))
-                                .getMembersList();
+                members = members(client, flags);
             }
             Checkup checkup =
                     Questions.ask(
@@ -70,6 +68,8 @@ record Visit(
                         PageConnection.read(
                                 endpoint, "/metrics", settings, Questions.timeoutMillis(flags));
                 checkup = fromOutside(status, members, new String(page, UTF_8));
+            } else if (checkup.isReplica()) {
+                members = members(client, flags);
             }
             return new Visit(endpoint, checkup, "", false, members);
         } catch (CallFailure e) {
@@ -82,6 +82,14 @@ record Visit(
         } catch (IOException e) {
             return new Visit(endpoint, null, String.valueOf(e.getMessage()), true, members);
         }
+    }
+
+    private static List<Member> members(EtcdClient client, ParsedFlags flags) throws CallFailure {
+        return client.call(
+                        ClusterGrpc.getMemberListMethod(),
+                        MemberListRequest.getDefaultInstance(),
+                        Questions.deadline(flags, 0))
+                .getMembersList();
     }
 
     private static Checkup fromOutside(StatusResponse status, List<Member> members, String metrics)
