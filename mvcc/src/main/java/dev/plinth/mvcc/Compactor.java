@@ -13,14 +13,19 @@ import dev.plinth.mvcc.index.NewestRevisions;
 import dev.plinth.pagestore.Bucket;
 import dev.plinth.pagestore.ByteView;
 import dev.plinth.pagestore.Cursor;
+import dev.plinth.pagestore.ReadTransaction;
 import dev.plinth.pagestore.Scan;
 import dev.plinth.pagestore.WriteTransaction;
+import dev.plinth.pagestore.error.DatabaseException;
+
+import org.jspecify.annotations.Nullable;
+
 import java.util.ArrayDeque;
+import java.util.Arrays;
 import java.util.Objects;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.atomic.LongAdder;
-import org.jspecify.annotations.Nullable;
 
 /**
  * Deletes history after a compaction was accepted. Handles one compaction at a time, in small
@@ -33,6 +38,11 @@ import org.jspecify.annotations.Nullable;
  * entries that it sees. The last step also records in the same transaction that the compaction is
  * finished. After a crash in between, the database only says that it was accepted, and the next
  * start resumes it.
+ *
+ * <p>A compaction skips damaged pages, or the file would grow for ever. Those may keep outdated
+ * puts, so from there on it keeps all tombstones: without them, deleted keys would return if the
+ * index were built from the file. Such a compaction fails for its caller, and does not count as
+ * finished.
  *
  * <p>The same thread saves the index, because {@link SavedIndex} and a compaction must take turns.
  */
@@ -76,6 +86,12 @@ public final class Compactor {
         /** Whether something may already be deleted, so that no response can delay the rest. */
         private boolean hasBegun;
 
+        /** The first damaged page that the scan has met. */
+        private DatabaseException.@Nullable Corrupted damage;
+
+        /** Whether a damaged page has ended the last batch. */
+        private boolean isAtDamage;
+
         Job(long revision, long previous, boolean keepHash) {
             this.revision = revision;
             this.previous = previous;
@@ -98,6 +114,9 @@ public final class Compactor {
     private final ByteView value = new ByteView();
     private long notBeforeNanos;
     private boolean isPausing;
+
+    /** Whether the last compaction has left entries behind, which others do not hash. */
+    private boolean hasLeftovers;
 
     /** Null while the store is being replaced or closed. */
     private @Nullable SavedIndex saved;
@@ -182,16 +201,39 @@ public final class Compactor {
 
     /** Does one step of saving the index, if one is due. {@link #doWork} includes this. */
     public synchronized boolean saveIndexStep() {
-        if (saved == null || isInIndex() || !saved.hasWork()) {
+        if (saved == null || isInIndex() || !saved.hasWork() || backend().damage() != null) {
             return false;
         }
-        saved.step(store);
+        try {
+            saved.step(store);
+        } catch (DatabaseException.Corrupted e) {
+            // No revision may be deleted before this save has ended.
+            backend().stopWriting(e);
+        }
         return true;
+    }
+
+    /**
+     * Saves the index soon, so that the next start need not read a page that is known to be
+     * damaged.
+     */
+    public synchronized void saveIndexSoon() {
+        if (saved != null) {
+            saved.saveSoon();
+            wakeUp.run();
+        }
+    }
+
+    private Backend backend() {
+        return store.published().backend();
     }
 
     /** Saves the index if that shortens the next start. Call this after the last entry. */
     public synchronized void saveIndexForStart() {
-        if (saved != null && !isInIndex() && saved.isWorthSavingAtStop()) {
+        if (saved != null
+                && !isInIndex()
+                && saved.isWorthSavingAtStop()
+                && backend().damage() == null) {
             boolean isDone = false;
             while (!isDone) {
                 isDone = saved.step(store);
@@ -235,6 +277,17 @@ public final class Compactor {
         job.hasBegun = true;
         isPausing = false;
         notBeforeNanos = nowNanos + pauseNanos;
+        try {
+            step(job);
+        } catch (DatabaseException.Corrupted e) {
+            // The next compaction begins at the first entry again.
+            job.damage = e;
+            finish(job);
+        }
+        return 1;
+    }
+
+    private void step(Job job) {
         if (job.nextKey != null) {
             // Without a pause, the next step would get the lock before the waiting thread is awake.
             isPausing = compactIndex(job);
@@ -243,7 +296,6 @@ public final class Compactor {
         } else {
             isPausing = true;
         }
-        return 1;
     }
 
     /** Processes a few leaves. Returns whether another thread had to wait for that. */
@@ -252,6 +304,8 @@ public final class Compactor {
         boolean isInTheWay;
         now.backend().beginMaintenance();
         try {
+            // The index may contain a part of the entry that has failed.
+            now.backend().requireUndamaged();
             byte[] next = job.nextKey;
             for (int i = 0; next != null && i < LEAVES_PER_STEP; i++) {
                 next = now.index().compact(next, job.revision);
@@ -295,14 +349,41 @@ public final class Compactor {
             } finally {
                 backend.epochs().unpin(ticket);
             }
-            if (last[0]) {
+            if (last[0] && job.damage == null) {
                 Bucket meta = Objects.requireNonNull(write.bucket(SchemaBucket.META.nameBytes()));
                 meta.put(
                         MetaKeys.finishedCompactRevision(),
                         RevisionKey.encode(job.revision, 0, false));
             }
         });
-        return last[0];
+        return job.isAtDamage ? !skipDamage(job, backend) : last[0];
+    }
+
+    /** Moves to the next entry that can be read. Returns false if there is none. */
+    private static boolean skipDamage(Job job, Backend backend) {
+        job.isAtDamage = false;
+        try (ReadTransaction read = backend.flushedRead()) {
+            Bucket bucket = Objects.requireNonNull(read.bucket(SchemaBucket.KEY.nameBytes()));
+            byte[] from = Objects.requireNonNull(job.nextRevision);
+            Cursor cursor = bucket.cursor();
+            byte[] next = cursor.seekIntact(from) ? cursor.keyBytes() : null;
+            job.nextRevision = next;
+            return next != null && !Arrays.equals(next, from);
+        }
+    }
+
+    /**
+     * Moves to a key, or to the next entry for null. Returns false at the end and at a damaged
+     * page.
+     */
+    private static boolean move(Job job, Cursor cursor, byte @Nullable [] to) {
+        try {
+            return to == null ? cursor.next() : cursor.seek(to);
+        } catch (DatabaseException.Corrupted e) {
+            job.damage = Objects.requireNonNullElse(job.damage, e);
+            job.isAtDamage = true;
+            return false;
+        }
     }
 
     /** Returns whether no entries of the compaction are left after this batch. */
@@ -311,7 +392,7 @@ public final class Compactor {
         IndexReader index = pinned.index().newReader();
         Cursor cursor = job.scan.cursor(bucket);
         byte[] from = Objects.requireNonNull(job.nextRevision);
-        boolean more = cursor.seek(from);
+        boolean more = move(job, cursor, from);
         long bytes = 0;
         for (int i = 0; i < batchLimit && bytes < BYTES_PER_STEP_MAX; i++) {
             if (!more) {
@@ -330,11 +411,14 @@ public final class Compactor {
             hash(job, main, known);
             bytes += value.length();
             job.nextRevision = RevisionKey.encode(main, sub + 1, false);
-            if (!known) {
+            boolean isGuard =
+                    job.damage != null
+                            && RevisionKey.isTombstone(key.segment(), key.offset(), key.length());
+            if (!known && !isGuard) {
                 cursor.delete();
                 deletedEntries.increment();
             }
-            more = cursor.next();
+            more = move(job, cursor, null);
         }
         return !more;
     }
@@ -358,12 +442,18 @@ public final class Compactor {
 
     private void finish(Job job) {
         job.scan.close();
-        if (job.keepHash) {
+        DatabaseException.Corrupted damage = job.damage;
+        if (job.keepHash && damage == null && !hasLeftovers) {
             store.keepCompactionHash(job.revision, job.previous, job.crc.value());
         }
         synchronized (jobs) {
             jobs.remove(job);
         }
-        job.done.complete(null);
+        hasLeftovers = damage != null;
+        if (damage == null) {
+            job.done.complete(null);
+        } else {
+            job.done.completeExceptionally(damage);
+        }
     }
 }

@@ -7,13 +7,15 @@ import dev.plinth.mvcc.index.PieceLoader;
 import dev.plinth.mvcc.index.PieceWriter;
 import dev.plinth.mvcc.lease.Lessor;
 import dev.plinth.walio.io.SideFile;
+
+import org.jspecify.annotations.Nullable;
+
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
 import java.util.Map;
-import org.jspecify.annotations.Nullable;
 
 /**
  * Keeps the key index and the leases' keys in {@code db.index.N}, so that a start only reads the
@@ -102,6 +104,11 @@ final class SavedIndex implements AutoCloseable {
     /** The last revision that all of the saved index has. */
     long revision() {
         return saved.revision();
+    }
+
+    /** Makes a save due, however little has changed. */
+    void saveSoon() {
+        isOutdated = support.isAvailable();
     }
 
     /** Call this when a compaction has gone through the index. */

@@ -3,10 +3,13 @@ package dev.plinth.pagestore;
 import dev.plinth.pagestore.error.DatabaseException;
 import dev.plinth.pagestore.file.ScanWindow;
 import dev.plinth.pagestore.tree.BucketTree;
+import dev.plinth.pagestore.tree.IntactKeys;
 import dev.plinth.pagestore.tree.TreeCursor;
+
+import org.jspecify.annotations.Nullable;
+
 import java.lang.foreign.MemorySegment;
 import java.lang.foreign.ValueLayout;
-import org.jspecify.annotations.Nullable;
 
 /**
  * A position in a bucket that moves in key order. Belongs to one thread. Moving it allocates
@@ -51,6 +54,21 @@ public final class Cursor {
     public boolean seek(byte[] key) {
         bucket.transaction().requireOpen();
         return cursor.seek(key, key.length);
+    }
+
+    /**
+     * Like {@link #seek(byte[])}, but passes over damaged pages, so that a scan can continue after
+     * one. Only in a read transaction.
+     *
+     * @throws DatabaseException.Corrupted if the bucket's root is damaged
+     */
+    public boolean seekIntact(byte[] key) {
+        bucket.transaction().requireOpen();
+        if (bucket.tree().isWritable()) {
+            throw new IllegalStateException("only for a read transaction");
+        }
+        byte[] intact = IntactKeys.first(bucket.tree(), key);
+        return intact != null && seek(intact);
     }
 
     /** Like {@link #seek(byte[])}. */

@@ -10,6 +10,9 @@ import dev.plinth.pagestore.options.Options;
 import dev.plinth.pagestore.tree.TreeCounters;
 import dev.plinth.walio.io.Disk;
 import dev.plinth.walio.io.SideFile;
+
+import org.jspecify.annotations.Nullable;
+
 import java.io.IOException;
 import java.lang.foreign.Arena;
 import java.lang.foreign.MemorySegment;
@@ -19,7 +22,6 @@ import java.util.concurrent.atomic.LongAdder;
 import java.util.function.Consumer;
 import java.util.function.Function;
 import java.util.function.LongSupplier;
-import org.jspecify.annotations.Nullable;
 
 /**
  * An open database. Any thread.
@@ -83,7 +85,8 @@ public final class Database implements AutoCloseable {
 
     /**
      * Opens a database. If it does not exist and is opened for writing, creates it. Waits for the
-     * file lock as the options say.
+     * file lock as the options say. A commit drops the file's checksums, so opening it for writing
+     * first compares all pages with them.
      *
      * @throws DatabaseException.Invalid and its siblings if the file is not a page file
      */
@@ -330,6 +333,26 @@ public final class Database implements AutoCloseable {
     /** Whether this was opened by {@link #openWithChecksums}. */
     public boolean savesChecksums() {
         return savesChecksums;
+    }
+
+    /** Whether this file's checksums were found beside it when it was opened. */
+    public boolean hasFoundChecksums() {
+        return pageFile.savedSums().isLoaded();
+    }
+
+    /**
+     * Compares all pages with their checksums, if they have any. No write transaction may run
+     * meanwhile.
+     *
+     * @throws DatabaseException.Corrupted for the first damaged page
+     */
+    public void requireChecksums() {
+        state.pages()
+                .findDamage(
+                        _ -> true,
+                        damage -> {
+                            throw damage;
+                        });
     }
 
     /** Sets who is told, on the reader's thread, whenever a page does not have its checksum. */

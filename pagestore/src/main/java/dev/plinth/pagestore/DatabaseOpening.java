@@ -5,9 +5,11 @@ import dev.plinth.pagestore.file.PageFile;
 import dev.plinth.pagestore.format.Meta;
 import dev.plinth.pagestore.options.Options;
 import dev.plinth.walio.io.Disk;
+
+import org.jspecify.annotations.Nullable;
+
 import java.io.IOException;
 import java.nio.file.Path;
-import org.jspecify.annotations.Nullable;
 
 /** Finds the newest state in a file, checks it, and makes it durable before anyone relies on it. */
 final class DatabaseOpening {
@@ -52,12 +54,24 @@ final class DatabaseOpening {
         boolean isCut =
                 !options.readOnly() && Long.compareUnsigned(meta.highWaterMark(), pages) > 0;
         Meta start = isCut ? meta.withHighWaterMark(pages) : meta;
+        // Computing checksums reads all pages anyway, and nothing vouches for a stored free list.
+        boolean dropsFreelist = savesChecksums && !isCut && meta.isFreelistPersisted();
+        if (dropsFreelist) {
+            start = withoutFreelist(meta);
+        }
         Database database = new Database(pageFile, start, options, savesChecksums);
         try {
+            if (!options.readOnly() && !savesChecksums) {
+                // After the first commit, nothing could tell any more that a page is damaged.
+                database.requireChecksums();
+            }
             if (isCut) {
                 recoverCut(database, meta);
             } else {
                 database.prepare();
+            }
+            if (dropsFreelist) {
+                replaceMeta(database);
             }
             return database;
         } catch (RuntimeException | Error e) {
@@ -102,7 +116,24 @@ final class DatabaseOpening {
             refusal.addSuppressed(e);
             throw refusal;
         }
-        // Write a meta page that matches the file, for the next program that opens it.
+        replaceMeta(database);
+    }
+
+    private static Meta withoutFreelist(Meta meta) {
+        return new Meta(
+                meta.pageSize(),
+                meta.flags(),
+                meta.root(),
+                meta.rootSequence(),
+                Meta.NO_FREELIST,
+                meta.highWaterMark(),
+                meta.txid());
+    }
+
+    /**
+     * Writes a meta page that matches the opened state, for the next program that opens the file.
+     */
+    private static void replaceMeta(Database database) {
         try (WriteTransaction transaction = database.beginWrite()) {
             transaction.commit();
         }

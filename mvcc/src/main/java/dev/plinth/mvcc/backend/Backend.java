@@ -12,9 +12,13 @@ import dev.plinth.pagestore.PageScrub;
 import dev.plinth.pagestore.ReadTransaction;
 import dev.plinth.pagestore.Stats;
 import dev.plinth.pagestore.WriteTransaction;
+import dev.plinth.pagestore.error.DatabaseException;
 import dev.plinth.pagestore.options.Durability;
 import dev.plinth.pagestore.options.Options;
 import dev.plinth.walio.io.Disk;
+
+import org.jspecify.annotations.Nullable;
+
 import java.nio.charset.StandardCharsets;
 import java.util.Arrays;
 import java.util.Locale;
@@ -23,7 +27,6 @@ import java.util.concurrent.locks.ReentrantLock;
 import java.util.function.BiConsumer;
 import java.util.function.Consumer;
 import java.util.function.LongConsumer;
-import org.jspecify.annotations.Nullable;
 
 /**
  * etcd's database file with a write buffer in front.
@@ -72,6 +75,9 @@ public final class Backend implements AutoCloseable {
 
     /** Whether an entry has failed; see {@link #abandonEntry}. Also read without the lock. */
     private volatile boolean isAbandoned;
+
+    /** Why nothing more is written to the file; see {@link #damage}. Also used without the lock. */
+    private volatile DatabaseException.@Nullable Corrupted damage;
 
     private long applyingIndex;
     private long applyingTerm;
@@ -212,6 +218,38 @@ public final class Backend implements AutoCloseable {
         isAbandoned = true;
         inEntry = false;
         applyLock.unlock();
+    }
+
+    /**
+     * The damaged page that has stopped all writing to the file, because an entry or a flush needed
+     * it; null if there is none. Reads still work. Everything that needs a flush throws this
+     * exception. Any thread.
+     */
+    public DatabaseException.@Nullable Corrupted damage() {
+        return damage;
+    }
+
+    /** Sets {@link #damage}. If an entry has failed, call this before {@link #abandonEntry}. */
+    public void stopWriting(DatabaseException.Corrupted cause) {
+        if (damage == null) {
+            damage = cause;
+        }
+    }
+
+    /**
+     * Throws {@link #damage}, if there is any. Waits for the current entry, which may just be
+     * failing.
+     */
+    public void requireUndamaged() {
+        applyLock.lock();
+        try {
+            DatabaseException.Corrupted found = damage;
+            if (found != null) {
+                throw found;
+            }
+        } finally {
+            applyLock.unlock();
+        }
     }
 
     /**
@@ -414,6 +452,8 @@ public final class Backend implements AutoCloseable {
     @Nullable FlushBatch seal() {
         applyLock.lock();
         try {
+            // A snapshot or a hash of the file would lack acknowledged writes.
+            requireUndamaged();
             if (isAbandoned) {
                 return null;
             }

@@ -53,7 +53,7 @@ public final class Committer {
      * the callback of {@link #onWork} wakes it.
      */
     public long idleNanosMax(long nowNanos) {
-        int operations = backend.pendingOperations();
+        int operations = flushable();
         long idleNanos = operations < BUSY_OPERATIONS ? PAUSE_NANOS_MAX : BUSY_PAUSE_NANOS;
         if (operations > 0 && isPending) {
             idleNanos =
@@ -89,7 +89,7 @@ public final class Committer {
             checkPeriod = nowNanos / RECHECK_NANOS;
             backend.flusher().expireChecks();
         }
-        int operations = backend.pendingOperations();
+        int operations = flushable();
         if (operations == 0) {
             return 0;
         }
@@ -107,6 +107,10 @@ public final class Committer {
         int flushed = backend.flush();
         flushedBytes.addAndGet(bytes);
         return flushed;
+    }
+
+    private int flushable() {
+        return backend.damage() == null ? backend.pendingOperations() : 0;
     }
 
     /** Writes a few flushed pages ahead of their checkpoint. Returns 1 if it did, otherwise 0. */

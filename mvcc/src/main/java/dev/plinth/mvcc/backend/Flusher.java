@@ -4,11 +4,14 @@ import dev.plinth.mvcc.buffer.RevisionSegment;
 import dev.plinth.pagestore.Database;
 import dev.plinth.pagestore.ReadTransaction;
 import dev.plinth.pagestore.WriteTransaction;
+import dev.plinth.pagestore.error.DatabaseException;
+
+import org.jspecify.annotations.Nullable;
+
 import java.util.concurrent.locks.ReentrantLock;
 import java.util.function.Consumer;
 import java.util.function.LongConsumer;
 import java.util.function.Supplier;
-import org.jspecify.annotations.Nullable;
 
 /**
  * All writing to the file of a {@link Backend}: flushes, checkpoints, and the commits of compaction
@@ -72,10 +75,15 @@ final class Flusher {
     }
 
     private int flushLocked() {
-        FlushBatch failed = unfinished;
-        int operations = failed == null ? 0 : write(failed);
-        FlushBatch batch = backend.seal();
-        return batch == null ? operations : operations + write(batch);
+        try {
+            FlushBatch failed = unfinished;
+            int operations = failed == null ? 0 : write(failed);
+            FlushBatch batch = backend.seal();
+            return batch == null ? operations : operations + write(batch);
+        } catch (DatabaseException.Corrupted e) {
+            backend.stopWriting(e);
+            throw e;
+        }
     }
 
     private int write(FlushBatch batch) {
@@ -97,7 +105,8 @@ final class Flusher {
     void rewriteRevisions(Consumer<WriteTransaction> change) {
         flushLock.lock();
         try {
-            if (backend.isAbandoned()) {
+            if (backend.isAbandoned() || backend.damage() != null) {
+                backend.requireUndamaged();
                 throw new IllegalStateException("an entry has failed, so the file must not change");
             }
             try (WriteTransaction write = database.beginWrite()) {
@@ -185,7 +194,9 @@ final class Flusher {
             try {
                 if (!isClosed) {
                     try {
-                        flushLocked();
+                        if (backend.damage() == null) {
+                            flushLocked();
+                        }
                     } finally {
                         // Also after an error, so that another start in this process can open it.
                         generations.close();

@@ -4,10 +4,11 @@ import static dev.plinth.mvcc.index.IndexMemory.BYTE;
 import static dev.plinth.mvcc.index.IndexMemory.INT;
 import static dev.plinth.mvcc.index.IndexMemory.LONG;
 
+import org.jspecify.annotations.Nullable;
+
 import java.lang.foreign.Arena;
 import java.lang.foreign.MemorySegment;
 import java.util.Arrays;
-import org.jspecify.annotations.Nullable;
 
 /**
  * Fills an index with the revisions of a database. They arrive in order of revision, so the loader
@@ -214,7 +215,16 @@ public final class IndexLoader implements AutoCloseable {
                 if (!(tombstone && isDead)) { // a second tombstone in a row changes nothing
                     MemorySegment.copy(newest, 0, older, BYTE, 0, newest.length);
                     long main = batch.get(LONG, at);
-                    writer.next(older, 0, newest.length, main, batch.get(INT, at + 8), tombstone);
+                    // A compaction that has skipped a damaged page leaves gaps in the history.
+                    writer.next(
+                            older,
+                            0,
+                            newest.length,
+                            main,
+                            batch.get(INT, at + 8),
+                            tombstone,
+                            batch.get(LONG, at + 13),
+                            batch.get(LONG, at + 21));
                     newest = writer.copy();
                 }
             }

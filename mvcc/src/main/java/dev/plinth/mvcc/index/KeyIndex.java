@@ -1,9 +1,11 @@
 package dev.plinth.mvcc.index;
 
 import dev.plinth.mvcc.reclaim.Epochs;
+
+import org.jspecify.annotations.Nullable;
+
 import java.lang.foreign.MemorySegment;
 import java.util.function.IntBinaryOperator;
-import org.jspecify.annotations.Nullable;
 
 /**
  * Maps keys to their revisions. It is an ordered tree in native memory with one writer and any
@@ -285,7 +287,15 @@ public final class KeyIndex implements AutoCloseable {
         if (known) {
             long from = IndexNode.recordAt(s, IndexNode.entryAt(s, o, i));
             long to = IndexNode.entryAt(s, o, i + 1);
-            record.next(s, from, to, change.main, change.sub, change.tombstone);
+            record.next(
+                    s,
+                    from,
+                    to,
+                    change.main,
+                    change.sub,
+                    change.tombstone,
+                    change.create,
+                    change.version);
             if (used + record.length() - (to - from) <= TreeNodes.NODE_MAX_BYTES) {
                 return replaceRecord(ref, s, o, i, from, to);
             }

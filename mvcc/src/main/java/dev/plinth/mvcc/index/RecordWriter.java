@@ -52,9 +52,19 @@ final class RecordWriter {
     /**
      * Adds a revision to the record in {@code [from, to)}.
      *
+     * @param storedVersion counts, with {@code storedCreate}, if revisions before this one are
+     *     missing
      * @throws IllegalStateException if it is not greater than the newest one there
      */
-    void next(MemorySegment s, long from, long to, long main, int sub, boolean tombstone) {
+    void next(
+            MemorySegment s,
+            long from,
+            long to,
+            long main,
+            int sub,
+            boolean tombstone,
+            long storedCreate,
+            long storedVersion) {
         record.clear();
         cursor.open(s, from, to);
         if (main < cursor.main || (main == cursor.main && sub <= cursor.sub)) {
@@ -69,6 +79,10 @@ final class RecordWriter {
         }
         create = cursor.tombstone ? main : cursor.create;
         version = cursor.tombstone ? 1 : cursor.version + 1;
+        if (storedVersion > version) {
+            create = storedCreate;
+            version = storedVersion;
+        }
         int length = (int) (to - from);
         if (length > INLINE_MAX_BYTES) {
             newest(main, sub, tombstone, moveToBlock(s, from, length));

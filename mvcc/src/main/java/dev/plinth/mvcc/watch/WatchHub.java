@@ -1,6 +1,8 @@
 package dev.plinth.mvcc.watch;
 
 import dev.plinth.mvcc.buffer.Changes;
+import dev.plinth.pagestore.error.DatabaseException;
+
 import java.util.ArrayList;
 import java.util.Iterator;
 import java.util.LinkedHashSet;
@@ -302,13 +304,7 @@ public final class WatchHub {
         if (round.isEmpty()) {
             return 0;
         }
-        History.Slice slice =
-                history.read(
-                        from,
-                        wanted::concerns,
-                        EVENTS_PER_ROUND,
-                        BYTES_PER_ROUND,
-                        SCANNED_PER_ROUND);
+        History.Slice slice = readIntact(from, wanted);
         lock.lock();
         try {
             int moved = serve(round, wanted, slice);
@@ -317,6 +313,23 @@ public final class WatchHub {
         } finally {
             lock.unlock();
         }
+    }
+
+    /**
+     * Reads less and less until no damaged page is in the way. If {@code from} itself needs one,
+     * that revision counts as compacted: clients know how to recover from that, while Go's client
+     * hides the reason of any other cancellation. Watchers at later positions stay.
+     */
+    private History.Slice readIntact(long from, WatcherIndex wanted) {
+        for (int scannedMax = SCANNED_PER_ROUND; scannedMax > 0; scannedMax /= 2) {
+            try {
+                return history.read(
+                        from, wanted::concerns, EVENTS_PER_ROUND, BYTES_PER_ROUND, scannedMax);
+            } catch (DatabaseException.Corrupted _) {
+                // The database has told its listener.
+            }
+        }
+        return new History.Slice(List.of(), from, from + 1);
     }
 
     /**

@@ -2,8 +2,11 @@ package dev.plinth.pagestore.file;
 
 import dev.plinth.pagestore.error.DatabaseException;
 import dev.plinth.pagestore.format.PageHeader;
+
 import java.lang.foreign.MemorySegment;
 import java.nio.file.Path;
+import java.util.function.Consumer;
+import java.util.function.LongPredicate;
 
 /**
  * The tree pages of one committed state, read through a mapping of the file. Immutable; any thread.
@@ -102,6 +105,27 @@ public final class Pages {
         if (cache.needsFetch(page)) {
             cache.fetch(page * pageSize, pageSize);
             cache.fetch((page + 1) * pageSize, (runLength(validateRun(page)) - 1) * pageSize);
+        }
+    }
+
+    /** Whether pages have checksums, so that a reader can tell damaged ones from intact ones. */
+    public boolean hasChecksums() {
+        return !sums.isEmpty();
+    }
+
+    /** Compares each wanted page that has a checksum with it, and passes on the mismatches. */
+    public void findDamage(LongPredicate isWanted, Consumer<DatabaseException.Corrupted> found) {
+        for (long page = 2; page < readableEnd(); page++) {
+            if (isWanted.test(page) && !sums.matches(page, map, page * pageSize)) {
+                // An overflow page has no header, and so no keys that we could name.
+                boolean hasHeader = PageHeader.id(map, page * pageSize) == page;
+                found.accept(
+                        sums.damaged(
+                                page,
+                                hasHeader
+                                        ? map.asSlice(page * pageSize, pageSize)
+                                        : MemorySegment.NULL));
+            }
         }
     }
 

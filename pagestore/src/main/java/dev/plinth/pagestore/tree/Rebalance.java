@@ -1,5 +1,7 @@
 package dev.plinth.pagestore.tree;
 
+import dev.plinth.pagestore.error.DatabaseException;
+
 import java.util.List;
 
 /**
@@ -62,6 +64,9 @@ final class Rebalance {
 
     private void collapseRoot(PageNode node) {
         if (!node.isLeaf() && node.count() == 1) {
+            if (!isReadable(node, 0)) {
+                return;
+            }
             PageNode child = node.readChild(0);
             node.becomeOnlyChild(child);
             drop(child, sink);
@@ -71,6 +76,9 @@ final class Rebalance {
     private void mergeWithSibling(PageNode parent, PageNode node) {
         int index = parent.indexOf(node);
         int leftIndex = index == 0 ? 0 : index - 1;
+        if (!isReadable(parent, index == 0 ? 1 : leftIndex)) {
+            return;
+        }
         PageNode left = parent.readChild(leftIndex);
         PageNode right = parent.readChild(leftIndex + 1);
         if (left.isLeaf() != right.isLeaf()) {
@@ -78,6 +86,19 @@ final class Rebalance {
         }
         left.takeOver(right);
         removeFrom(parent, leftIndex + 1, right);
+    }
+
+    /** A small node is harmless, so a damaged neighbour need not fail the commit. */
+    private boolean isReadable(PageNode parent, int index) {
+        try {
+            var _ = parent.readChild(index);
+            return true;
+        } catch (DatabaseException.Corrupted e) {
+            if (!tree.pages.hasChecksums()) {
+                throw e;
+            }
+            return false;
+        }
     }
 
     private void removeFrom(PageNode parent, int index, PageNode child) {

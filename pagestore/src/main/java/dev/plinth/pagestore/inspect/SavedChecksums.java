@@ -1,0 +1,51 @@
+package dev.plinth.pagestore.inspect;
+
+import dev.plinth.pagestore.error.DatabaseException;
+import dev.plinth.pagestore.file.PageFile;
+import dev.plinth.pagestore.options.LockWait;
+import dev.plinth.pagestore.options.Options;
+import dev.plinth.walio.io.Clock;
+import dev.plinth.walio.io.Disk;
+
+import java.io.IOException;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.function.LongPredicate;
+
+/** Checks pages for tools that must also show or copy damaged ones, and can only warn. */
+public final class SavedChecksums {
+    private static final int WARNINGS_MAX = 20;
+
+    private SavedChecksums() {}
+
+    /**
+     * Describes the wanted pages that do not have the checksum that is saved beside the file. Finds
+     * none if the file has no checksums, cannot be opened, or is being written.
+     */
+    public static List<String> warnings(Disk disk, Path path, Clock clock, LongPredicate isWanted) {
+        List<String> warnings = new ArrayList<>();
+        long[] count = {0};
+        Options options =
+                Options.defaults().withReadOnly(true).withLockWait(LockWait.upTo(1, clock));
+        try (PageFile file = PageFile.open(disk, path, options)) {
+            file.savedSums().load(false);
+            if (file.savedSums().isLoaded()) {
+                file.pages(file.readMetas().active(path).highWaterMark())
+                        .findDamage(
+                                isWanted,
+                                damage -> {
+                                    if (++count[0] <= WARNINGS_MAX) {
+                                        warnings.add(String.valueOf(damage.getMessage()));
+                                    }
+                                });
+            }
+        } catch (IOException | DatabaseException _) {
+            // The tool reports it in its own words, if it cannot read the file either.
+        }
+        if (count[0] > WARNINGS_MAX) {
+            warnings.add(path + ": " + (count[0] - WARNINGS_MAX) + " more pages are damaged");
+        }
+        return warnings;
+    }
+}
