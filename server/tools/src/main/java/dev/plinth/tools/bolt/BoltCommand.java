@@ -3,6 +3,7 @@ package dev.plinth.tools.bolt;
 import dev.plinth.pagestore.error.DatabaseException;
 import dev.plinth.pagestore.format.Meta;
 import dev.plinth.pagestore.inspect.InspectedFile;
+import dev.plinth.pagestore.inspect.SavedChecksums;
 import dev.plinth.pagestore.surgery.MetaPage;
 import dev.plinth.tools.cli.Command;
 import dev.plinth.tools.cli.CommandFailure;
@@ -11,11 +12,13 @@ import dev.plinth.tools.cli.GoText;
 import dev.plinth.tools.cli.ToolCommand;
 import dev.plinth.walio.io.Disk;
 import dev.plinth.walio.io.FileStatus;
+
 import java.io.IOException;
 import java.io.PrintStream;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.function.LongPredicate;
 
 /** The common part of all commands: paths, output and error messages. */
 abstract class BoltCommand extends ToolCommand {
@@ -125,6 +128,14 @@ abstract class BoltCommand extends ToolCommand {
         } catch (RuntimeException | Error e) {
             file.close();
             throw e;
+        }
+    }
+
+    /** For commands that also show or copy damaged pages: names those among the wanted ones. */
+    final void warnOfDamage(LongPredicate isWanted) throws CommandFailure {
+        for (String warning :
+                SavedChecksums.warnings(disk(), source(), context.clock(), isWanted)) {
+            context.err().println("WARNING: " + warning);
         }
     }
 

@@ -9,6 +9,7 @@ import dev.plinth.tools.cli.ArgumentCount;
 import dev.plinth.tools.cli.Command;
 import dev.plinth.tools.cli.CommandFailure;
 import dev.plinth.tools.cli.Flag;
+
 import java.io.IOException;
 import java.nio.file.Path;
 import java.util.List;
@@ -51,7 +52,7 @@ final class CompactCommand extends BoltCommand {
         Options targetOptions =
                 flags().isOn("no-sync") ? options.withDurability(Durability.NEVER) : options;
         try (Database source = Database.open(disk(), from, options.withReadOnly(true));
-                Database target = Database.open(disk(), to, targetOptions)) {
+                Database target = openTarget(source, to, targetOptions)) {
             Compaction.copy(source, target, flags().number("tx-max-size"));
             report(disk().status(from).sizeBytes(), disk().status(to).sizeBytes());
         } catch (IOException e) {
@@ -59,6 +60,12 @@ final class CompactCommand extends BoltCommand {
         } catch (DatabaseException.Invalid e) {
             throw new CommandFailure(e.reason(), List.of("  " + e.getMessage()));
         }
+    }
+
+    /** A copy that ends at a damaged page would look complete, so it must not begin. */
+    private Database openTarget(Database source, Path to, Options options) {
+        source.requireChecksums();
+        return Database.open(disk(), to, options);
     }
 
     private void report(long before, long after) throws CommandFailure {

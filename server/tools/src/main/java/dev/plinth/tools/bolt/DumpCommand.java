@@ -5,6 +5,7 @@ import dev.plinth.pagestore.inspect.RawPages;
 import dev.plinth.tools.cli.ArgumentCount;
 import dev.plinth.tools.cli.Command;
 import dev.plinth.tools.cli.CommandFailure;
+
 import java.nio.file.Path;
 import java.util.Arrays;
 import java.util.List;
@@ -30,6 +31,7 @@ final class DumpCommand extends BoltCommand {
             throw new CommandFailure("page id required");
         }
         Path source = source();
+        warnOfDamage(ids::contains);
         try (RawPages pages = RawPages.open(disk(), source)) {
             for (int i = 0; i < ids.size(); i++) {
                 if (i > 0) {

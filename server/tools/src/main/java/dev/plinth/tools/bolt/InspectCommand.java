@@ -6,6 +6,7 @@ import dev.plinth.tools.cli.ArgumentCount;
 import dev.plinth.tools.cli.Command;
 import dev.plinth.tools.cli.CommandFailure;
 import dev.plinth.tools.cli.GoText;
+
 import java.util.List;
 
 /** {@code inspect}: prints the tree of buckets as JSON. */
@@ -21,6 +22,7 @@ final class InspectCommand extends BoltCommand {
 
     @Override
     void execute() throws CommandFailure {
+        warnOfDamage(_ -> true);
         try (InspectedFile file = inspect()) {
             BucketStructure structure = file.structure();
             print(structure, "");

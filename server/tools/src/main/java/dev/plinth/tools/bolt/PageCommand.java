@@ -7,6 +7,7 @@ import dev.plinth.tools.cli.ArgumentCount;
 import dev.plinth.tools.cli.Command;
 import dev.plinth.tools.cli.CommandFailure;
 import dev.plinth.tools.cli.Flag;
+
 import java.nio.file.Path;
 import java.util.List;
 import java.util.Locale;
@@ -47,6 +48,7 @@ final class PageCommand extends BoltCommand {
             throw new CommandFailure("invalid args: either use '--all' or 'pageid...'");
         }
         Path source = source();
+        warnOfDamage(page -> ids.isEmpty() || ids.contains(page));
         if (flags().isOn("all")) {
             printAll(source);
         } else {

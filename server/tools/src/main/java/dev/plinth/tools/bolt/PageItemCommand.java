@@ -9,6 +9,7 @@ import dev.plinth.tools.cli.Command;
 import dev.plinth.tools.cli.CommandFailure;
 import dev.plinth.tools.cli.Flag;
 import dev.plinth.tools.cli.GoNumbers;
+
 import java.nio.file.Path;
 import java.util.List;
 import java.util.Locale;
@@ -41,6 +42,7 @@ final class PageItemCommand extends BoltCommand {
                     "the --key-only or --value-only flag may be set, but not both");
         }
         Path source = source();
+        warnOfDamage(each -> each == page);
         try (RawPages pages = RawPages.open(disk(), source);
                 RawRun run = pages.read(page)) {
             requireItem(run, item);

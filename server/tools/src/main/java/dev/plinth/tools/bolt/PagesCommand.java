@@ -5,6 +5,7 @@ import dev.plinth.pagestore.inspect.InspectedFile;
 import dev.plinth.tools.cli.ArgumentCount;
 import dev.plinth.tools.cli.Command;
 import dev.plinth.tools.cli.CommandFailure;
+
 import java.util.Locale;
 
 /** {@code pages}: prints a table of all pages. */
@@ -30,6 +31,7 @@ final class PagesCommand extends BoltCommand {
 
     @Override
     void execute() throws CommandFailure {
+        warnOfDamage(_ -> true);
         try (InspectedFile file = inspectWithFreePages()) {
             out().println("ID       TYPE       ITEMS  OVRFLW");
             out().println("======== ========== ====== ======");

@@ -9,6 +9,7 @@ import dev.plinth.tools.cli.Command;
 import dev.plinth.tools.cli.CommandFailure;
 import dev.plinth.tools.cli.Flag;
 import dev.plinth.tools.cli.GoText;
+
 import java.io.IOException;
 import java.nio.file.Path;
 import java.util.List;
@@ -60,6 +61,8 @@ abstract class SurgeryCommand extends BoltCommand {
                                 + " already exists");
             }
             FileCopy.make(disk(), source, target());
+            // The copy has no checksums, so this is the last chance to tell.
+            warnOfDamage(_ -> true);
         } catch (IOException | SurgeryException | DatabaseException e) {
             throw new CommandFailure(prefix + " copy file failed: " + e.getMessage());
         }

@@ -1,13 +1,16 @@
 package dev.plinth.tools.dump;
 
 import com.google.protobuf.InvalidProtocolBufferException;
+
 import dev.plinth.pagestore.error.DatabaseException;
 import dev.plinth.pagestore.inspect.RawPages;
 import dev.plinth.pagestore.inspect.RawRun;
+import dev.plinth.pagestore.inspect.SavedChecksums;
 import dev.plinth.tools.cli.Command;
 import dev.plinth.tools.cli.CommandFailure;
 import dev.plinth.tools.cli.GoNumbers;
 import dev.plinth.tools.dump.BucketDecoder.RevisionBytes;
+
 import java.io.IOException;
 
 /**
@@ -33,6 +36,8 @@ final class ScanKeysCommand extends DumpDbCommand {
     @Override
     void dump() throws CommandFailure, IOException {
         long start = GoNumbers.parseInt(argument(1));
+        SavedChecksums.warnings(context().disk(), file(), context().clock(), _ -> true)
+                .forEach(context()::log);
         try (RawPages pages = RawPages.open(context().disk(), file())) {
             // The number of pages in use. It is unsigned, and may be damaged.
             long mark = pages.highWaterMark();

@@ -16,6 +16,7 @@ import dev.plinth.tools.cli.ParsedFlags;
 import dev.plinth.tools.cli.ToolFailure;
 import dev.plinth.tools.text.FileErrors;
 import dev.plinth.tools.text.WorkProgress;
+
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.NoSuchFileException;
@@ -97,6 +98,7 @@ final class DatabaseCommands {
             copy.toFile().deleteOnExit();
             try {
                 SnapshotCopy.copy(file, copy, true, context.console());
+                CopiedChecksums.require(context.disk(), file, copy);
                 result = hash(copy, flags);
             } catch (ToolFailure e) {
                 throw new ToolFailure(e.code(), e.text().replace(copy.toString(), file.toString()));

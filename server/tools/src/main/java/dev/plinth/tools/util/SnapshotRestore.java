@@ -20,6 +20,7 @@ import dev.plinth.tools.cli.Command;
 import dev.plinth.tools.cli.Flag;
 import dev.plinth.tools.cli.ParsedFlags;
 import dev.plinth.tools.cli.ToolFailure;
+
 import java.io.IOException;
 import java.lang.foreign.MemorySegment;
 import java.lang.foreign.ValueLayout;
@@ -117,12 +118,14 @@ final class SnapshotRestore {
             restore(
                     flags,
                     file,
-                    database ->
-                            SnapshotCopy.copy(
-                                    context.path(file),
-                                    database,
-                                    flags.isOn("skip-hash-check"),
-                                    context.console()));
+                    database -> {
+                        SnapshotCopy.copy(
+                                context.path(file),
+                                database,
+                                flags.isOn("skip-hash-check"),
+                                context.console());
+                        CopiedChecksums.require(context.disk(), context.path(file), database);
+                    });
         } catch (IOException e) {
             throw UtilContext.failure(e);
         }

@@ -13,6 +13,7 @@ import dev.plinth.tools.cli.ParsedFlags;
 import dev.plinth.tools.cli.ToolFailure;
 import dev.plinth.walio.LogState;
 import dev.plinth.walio.Replay;
+
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -103,6 +104,13 @@ final class VerifyCommand {
                                     + DamagedKeys.of(page)));
             // Damage that no checksum shows is reported when the file is opened for writing.
             read.check(CheckOptions.wholeFile(), _ -> {});
+            if (!database.hasFoundChecksums()) {
+                context.console()
+                        .error(
+                                "Warning: "
+                                        + file
+                                        + " has no checksums beside it that belong to it, so a changed value goes unnoticed; a member computes them when it starts");
+            }
         }
         if (!lines.isEmpty()) {
             throw ToolFailure.error(String.join("\n", lines));

@@ -4,10 +4,16 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import com.google.protobuf.ByteString;
+
 import dev.plinth.api.etcdserverpb.RangeRequest;
 import dev.plinth.server.harness.ClusterNode;
 import dev.plinth.server.harness.CommandRun;
 import dev.plinth.walio.peers.Launcher;
+
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
@@ -15,9 +21,6 @@ import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.stream.Stream;
-import org.junit.jupiter.api.AfterEach;
-import org.junit.jupiter.api.Test;
-import org.junit.jupiter.api.io.TempDir;
 
 /** Somebody replaces {@code balance=100} by {@code balance=900} in the file of a stopped member. */
 class ChangedValueIT {
@@ -81,6 +84,18 @@ class ChangedValueIT {
                 "accounts/main");
         assertFails(plinth("bolt", "check", file().toString()), "checksum mismatch");
         assertFails(plinth("util", "defrag", "--data-dir=" + dir.resolve("m0")), place);
+        assertFails(
+                plinth(
+                        "util",
+                        "migrate",
+                        "--data-dir=" + dir.resolve("m0"),
+                        "--target-version=3.6",
+                        "--force"),
+                place);
+        assertFails(plinth("util", "hashkv", file().toString()), place);
+        assertFails(plinth("util", "snapshot", "status", file().toString()), "checksum mismatch");
+        assertFails(plinth("dump-db", "hash", file().toString()), "checksum mismatch");
+        assertCopiesFailOrWarn(place);
 
         member.startAgain().process().awaitReady();
         String endpoint = "--endpoints=" + member.endpoint();
@@ -90,6 +105,46 @@ class ChangedValueIT {
         member.process().awaitLine("accounts/main");
         assertThat(plinth("ctl", endpoint, "get", "other/50").succeeded().stdout())
                 .startsWith("other/50");
+    }
+
+    private void assertCopiesFailOrWarn(String place) throws IOException {
+        Path output = dir.resolve("output");
+        Path renamed = Files.copy(file(), file().resolveSibling("db.before"));
+        for (Path source : List.of(file(), renamed)) {
+            assertFails(
+                    plinth(
+                            "util",
+                            "snapshot",
+                            "restore",
+                            source.toString(),
+                            "--skip-hash-check",
+                            "--data-dir=" + output),
+                    source + ": page ");
+        }
+        assertFails(plinth("bolt", "compact", "-o", output.toString(), file().toString()), place);
+        assertThat(output).doesNotExist();
+        assertThat(
+                        plinth(
+                                        "bolt",
+                                        "surgery",
+                                        "freelist",
+                                        "abandon",
+                                        file().toString(),
+                                        "--output=" + output)
+                                .succeeded()
+                                .stderr())
+                .contains(place);
+        assertThat(plinth("bolt", "inspect", file().toString()).succeeded().stderr())
+                .contains(place);
+    }
+
+    @Test
+    void verifySaysIfThereAreNoChecksums() throws IOException {
+        changedMember(1, List.of());
+        Files.deleteIfExists(file().resolveSibling("db.sums.0"));
+        Files.deleteIfExists(file().resolveSibling("db.sums.1"));
+        assertThat(plinth("util", "verify", "--data-dir=" + dir.resolve("m0")).succeeded().stderr())
+                .contains("has no checksums");
     }
 
     @Test
