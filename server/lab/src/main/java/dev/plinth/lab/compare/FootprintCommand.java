@@ -4,6 +4,7 @@ import com.google.protobuf.ByteString;
 import dev.plinth.api.etcdserverpb.KVGrpc;
 import dev.plinth.api.etcdserverpb.RangeRequest;
 import dev.plinth.lab.compare.Footprint.Resident;
+import dev.plinth.lab.conditions.OldGeneration;
 import dev.plinth.lab.load.ClosedLoop;
 import dev.plinth.lab.load.WatchFanOut;
 import dev.plinth.lab.load.Workload;

@@ -4,6 +4,7 @@ import dev.plinth.client.Bytes;
 import dev.plinth.client.PlinthClient;
 import dev.plinth.lab.conditions.Conditions;
 import dev.plinth.lab.conditions.LoopbackCertificate;
+import dev.plinth.lab.conditions.RunningCluster;
 import dev.plinth.lab.kubernetes.ClusterLoad;
 import dev.plinth.lab.kubernetes.RequestTimes;
 import dev.plinth.tools.cli.Command;

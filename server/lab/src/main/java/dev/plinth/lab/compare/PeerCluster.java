@@ -1,22 +1,22 @@
 package dev.plinth.lab.compare;
 
 import dev.plinth.api.etcdserverpb.StatusResponse;
+import dev.plinth.client.EtcdException;
+import dev.plinth.client.PlinthClient;
 import dev.plinth.lab.conditions.Conditions;
 import dev.plinth.lab.conditions.DelayedLinks;
 import dev.plinth.lab.conditions.LoopbackCertificate;
 import dev.plinth.lab.conditions.ResourceLimits;
 import dev.plinth.server.ports.FreePorts;
 import dev.plinth.tools.cluster.Folders;
-
 import io.netty.handler.ssl.SslContext;
-
-import org.jspecify.annotations.Nullable;
-
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.concurrent.TimeUnit;
+import org.jspecify.annotations.Nullable;
 
 /**
  * A cluster under test, with all members on this machine. Resource usage is the sum of all members.
@@ -26,18 +26,24 @@ final class PeerCluster implements AutoCloseable {
     private static final int PORTS_PER_MEMBER = 3;
 
     static final int STATUS_LIMIT_SECONDS = 30;
+    private static final long RETRY_MILLIS = 250;
 
     private final String name;
     private final List<PeerProcess> members = new ArrayList<>();
     private final List<ResourceLimits> limits = new ArrayList<>();
     private final FreePorts ports;
     private final Path logs;
+    private final Path folder;
+    private final Conditions conditions;
     private List<String> command = List.of();
     private @Nullable DelayedLinks links;
     private @Nullable LoopbackCertificate certificate;
     private @Nullable SslContext clientTls;
 
-    private PeerCluster(String name, FreePorts ports, Path logs) {
+    private PeerCluster(
+            String name, FreePorts ports, Path logs, Path folder, Conditions conditions) {
+        this.folder = folder;
+        this.conditions = conditions;
         this.name = name;
         this.ports = ports;
         this.logs = logs;
@@ -59,15 +65,16 @@ final class PeerCluster implements AutoCloseable {
     static PeerCluster start(
             String name, String command, Path folder, int members, Conditions conditions)
             throws IOException, InterruptedException {
-        FreePorts ports = FreePorts.reserve(PORTS_PER_MEMBER * members);
+        // The last ones are for a replica.
+        FreePorts ports = FreePorts.reserve(PORTS_PER_MEMBER * (members + 1));
         // In memory, so that a server's log does not count as bytes that it wrote to the disk.
         Path memory = Path.of("/dev/shm");
         Path logs =
                 Files.createTempDirectory(
                         Files.isWritable(memory) ? memory : folder, "plinth-bench-");
-        PeerCluster cluster = new PeerCluster(name, ports, logs);
+        PeerCluster cluster = new PeerCluster(name, ports, logs, folder, conditions);
         try {
-            cluster.prepare(folder, members, conditions);
+            cluster.prepare(members);
             cluster.launch(List.of(command.strip().split("\\s+")));
             PeerProcess.awaitReady(cluster.members);
             return cluster;
@@ -77,7 +84,7 @@ final class PeerCluster implements AutoCloseable {
         }
     }
 
-    private void prepare(Path folder, int count, Conditions conditions) throws IOException {
+    private void prepare(int count) throws IOException {
         if (conditions.isSecure()) {
             certificate = LoopbackCertificate.make(logs);
             clientTls = certificate.clientContext();
@@ -86,17 +93,46 @@ final class PeerCluster implements AutoCloseable {
             links = new DelayedLinks(conditions.roundTrip());
         }
         for (int i = 0; i < count; i++) {
-            int clientPort = ports.get(PORTS_PER_MEMBER * i);
-            int advertised = clientPort + (links == null ? 1 : 2);
-            if (links != null) {
-                links.forward(advertised, clientPort + 1);
-            }
-            members.add(
-                    new PeerProcess(name, i + 1, folder, logs, clientPort, advertised, clientTls));
-            limits.add(
-                    ResourceLimits.create(
-                            ResourceLimits.MOUNT, conditions, ResourceLimits.deviceOf(folder)));
+            prepareMember();
         }
+    }
+
+    private void prepareMember() throws IOException {
+        int i = members.size();
+        int clientPort = ports.get(PORTS_PER_MEMBER * i);
+        int advertised = clientPort + (links == null ? 1 : 2);
+        if (links != null) {
+            links.forward(advertised, clientPort + 1);
+        }
+        members.add(new PeerProcess(name, i + 1, folder, logs, clientPort, advertised, clientTls));
+        limits.add(
+                ResourceLimits.create(
+                        ResourceLimits.MOUNT, conditions, ResourceLimits.deviceOf(folder)));
+    }
+
+    /** Adds the cluster's only replica, and returns it when it serves. Not with TLS. */
+    PeerProcess addReplica() throws IOException, InterruptedException {
+        String leader = leader();
+        prepareMember();
+        PeerProcess replica = members.getLast();
+        long end = System.nanoTime() + TimeUnit.SECONDS.toNanos(STATUS_LIMIT_SECONDS);
+        try (PlinthClient client = PlinthClient.builder(leader).build()) {
+            while (true) {
+                try {
+                    var _ = client.cluster().addLearner(List.of(replica.peerUrl()));
+                    break;
+                } catch (EtcdException e) {
+                    // A cluster refuses changes until its members have been connected for a while.
+                    if (System.nanoTime() - end > 0) {
+                        throw new IOException(name + " takes no learner: " + e.getMessage(), e);
+                    }
+                    Thread.sleep(RETRY_MILLIS);
+                }
+            }
+        }
+        launch(replica, "--initial-cluster-state=existing", "--replica");
+        PeerProcess.awaitReady(List.of(replica));
+        return replica;
     }
 
     private void launch(List<String> words) throws IOException {
@@ -163,6 +199,11 @@ final class PeerCluster implements AutoCloseable {
             }
         }
         throw new IOException(name + " has no leader");
+    }
+
+    /** A member that does not lead. */
+    PeerProcess follower() throws IOException {
+        return members.get(leadingMember().equals(members.getFirst()) ? 1 : 0);
     }
 
     /** The leader's status, with its revision and the size of its database. */

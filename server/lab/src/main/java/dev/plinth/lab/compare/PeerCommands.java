@@ -13,6 +13,8 @@ public final class PeerCommands {
         return Stream.of(
                         CompareCommand.command(console),
                         GoClientCommand.command(console),
+                        RoundTripsCommand.command(console),
+                        ReplicaCommand.command(console),
                         FootprintCommand.command(console),
                         IdleCommand.command(console),
                         ScaleCommand.command(console),

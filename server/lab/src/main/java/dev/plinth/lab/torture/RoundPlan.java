@@ -16,6 +16,8 @@ import java.util.random.RandomGenerator;
  * user. A shorter round has the first faults of a longer one.
  *
  * @param number 1 for the first
+ * @param members all of them, including the replicas
+ * @param replicas how many of the last members are replicas
  * @param foreigners indexes of the members that run another program
  * @param smallDisk index of the member whose disk can be filled, or {@link TortureCluster#NONE}
  * @param isSecure whether clients and peers use TLS
@@ -23,6 +25,7 @@ import java.util.random.RandomGenerator;
 record RoundPlan(
         int number,
         int members,
+        int replicas,
         TrafficKind shape,
         MemberLimits limits,
         Set<Integer> foreigners,
@@ -42,6 +45,7 @@ record RoundPlan(
     /** What a plan may contain. */
     record Choices(
             List<Integer> members,
+            int replicas,
             List<TrafficKind> shapes,
             Set<Fault.Kind> faults,
             boolean isSecure) {}
@@ -59,23 +63,27 @@ record RoundPlan(
         List<Integer> sizes = choices.members();
         TrafficKind shape = shapes.get(index % shapes.size());
         // Takes the sizes in turn, and gets to every pair of traffic and size.
-        int members = sizes.get((index % shapes.size() + index / shapes.size()) % sizes.size());
+        int voters = sizes.get((index % shapes.size() + index / shapes.size()) % sizes.size());
+        int members = voters + choices.replicas();
         MemberLimits limits = MemberLimits.draw(random.split());
-        Set<Integer> foreigners = foreigners(members, hasForeigners, random.split());
+        Set<Integer> foreigners = foreigners(voters, hasForeigners, random.split());
         long trafficSeed = random.nextLong();
         List<Fault.Kind> kinds =
                 choices.faults().stream()
-                        .filter(kind -> kind.membersMin() <= members)
+                        .filter(kind ->
+                                kind.membersMin()
+                                        <= (kind == Fault.Kind.REPLACE ? voters : members))
                         .sorted()
                         .toList();
         int smallDisk = random.nextInt(members);
         return new RoundPlan(
                 number,
                 members,
+                choices.replicas(),
                 shape,
                 limits,
                 foreigners,
-                faults(kinds, members, smallDisk, length, random.split()),
+                faults(kinds, members, voters, smallDisk, length, random.split()),
                 kinds.contains(Fault.Kind.FULL_DISK) ? smallDisk : TortureCluster.NONE,
                 trafficSeed,
                 choices.isSecure());
@@ -95,6 +103,7 @@ record RoundPlan(
     private static List<Fault> faults(
             List<Fault.Kind> kinds,
             int members,
+            int voters,
             int smallDisk,
             Duration length,
             RandomGenerator random) {
@@ -120,7 +129,7 @@ record RoundPlan(
             double seconds = SHORTEST_SECONDS * Math.pow(longest / SHORTEST_SECONDS, share);
             double now = at;
             long others = ends.stream().filter(end -> end > now).count();
-            if (others + 1 > (members - 1) / 2) {
+            if (others + 1 > (voters - 1) / 2) {
                 // The cluster loses its majority. Keep that short: it finds few bugs while it
                 // cannot write.
                 seconds = Math.min(seconds, WITHOUT_MAJORITY_SECONDS_MAX);

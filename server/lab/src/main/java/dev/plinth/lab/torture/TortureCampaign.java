@@ -70,7 +70,11 @@ final class TortureCampaign {
                     duration,
                     roundTime,
                     new RoundPlan.Choices(
-                            choices.members(), choices.shapes(), others, choices.isSecure()),
+                            choices.members(),
+                            choices.replicas(),
+                            choices.shapes(),
+                            others,
+                            choices.isSecure()),
                     features,
                     program,
                     foreign,
@@ -157,10 +161,13 @@ final class TortureCampaign {
         say(
                 String.format(
                         Locale.ROOT,
-                        "round %d: %s, %d members%s, %d s; %s",
+                        "round %d: %s, %d members%s%s, %d s; %s",
                         number,
                         plan.shape().word(),
                         plan.members(),
+                        plan.replicas() == 0
+                                ? ""
+                                : " (the last " + plan.replicas() + " without a vote)",
                         plan.foreigners().isEmpty()
                                 ? ""
                                 : " " + programs.stream().map(MemberProgram::name).toList(),

@@ -30,9 +30,6 @@ import dev.plinth.lab.torture.traffic.Traffic;
 import dev.plinth.lab.torture.traffic.TrafficContext;
 import dev.plinth.lab.torture.upkeep.AutopilotCheck;
 import dev.plinth.lab.torture.upkeep.BackupCheck;
-
-import org.jspecify.annotations.Nullable;
-
 import java.io.IOException;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -42,6 +39,7 @@ import java.util.Locale;
 import java.util.SplittableRandom;
 import java.util.function.Consumer;
 import java.util.function.LongSupplier;
+import org.jspecify.annotations.Nullable;
 
 /** Runs one cluster with traffic and faults, and judges the result. */
 final class TortureRound {
@@ -148,6 +146,7 @@ final class TortureRound {
                 new TortureCluster(
                         folder,
                         programs,
+                        plan.replicas(),
                         plan.limits(),
                         upkeep,
                         plan.smallDisk(),
@@ -421,7 +420,18 @@ final class TortureRound {
             }
         }
         compareHashes(cluster, last, clock);
+        checkReplicas(cluster, stage);
         return isComplete;
+    }
+
+    private static void checkReplicas(TortureCluster cluster, TrafficContext stage) {
+        for (TortureMember replica : cluster.replicas()) {
+            PlinthClient client =
+                    replica.client().with(CallOptions.DEFAULT.withDeadline(QUIET_LIMIT));
+            if (!client.maintenance().status().isLearner()) {
+                stage.broken("a replica is not promoted", replica + " has a vote");
+            }
+        }
     }
 
     private void compareHashes(TortureCluster cluster, long revision, LongSupplier clock) {

@@ -14,7 +14,6 @@ import dev.plinth.tools.cli.ToolFailure;
 import dev.plinth.tools.cluster.Folders;
 import dev.plinth.tools.text.Console;
 import dev.plinth.tools.text.ProcessWords;
-
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -66,6 +65,10 @@ public final class TortureTool {
                                 "0s",
                                 "How long clients make calls in each round; 0 divides --duration"),
                         Flag.texts("members", "3,1,5", "Sizes of the clusters"),
+                        Flag.number(
+                                "replicas",
+                                0,
+                                "Replicas that each cluster has besides its --members"),
                         Flag.texts("traffic", words(TrafficKind.values()), "Kinds of traffic"),
                         Flag.texts("faults", words(Fault.Kind.values()), "Kinds of faults"),
                         Flag.text(
@@ -131,16 +134,21 @@ public final class TortureTool {
             throw ToolFailure.error("cannot make " + folder + ": " + e.getMessage());
         }
         MemberProgram program = program(flags);
+        List<MemberProgram> peers = peers(flags);
         return new TortureCampaign.Settings(
                 seed != 0 ? seed : new SecureRandom().nextInt(1, Integer.MAX_VALUE),
                 Math.toIntExact(flags.number("round")),
                 Duration.ofNanos(flags.nanos("duration")),
                 Duration.ofNanos(flags.nanos("round-time")),
                 new RoundPlan.Choices(
-                        members(flags), shapes(flags), kinds(flags), flags.isOn("tls")),
+                        members(flags),
+                        replicas(flags, program, peers),
+                        shapes(flags),
+                        kinds(flags),
+                        flags.isOn("tls")),
                 features(flags, program, folder),
                 program,
-                peers(flags),
+                peers,
                 folder,
                 flags.isOn("keep-going"),
                 planFlags(flags));
@@ -206,6 +214,9 @@ public final class TortureTool {
                 text.append(value.contains(" ") ? "'" + value + "'" : value);
             }
         }
+        if (flags.isGiven("replicas")) {
+            text.append(" --replicas ").append(flags.number("replicas"));
+        }
         if (flags.isGiven("max-delay")) {
             text.append(" --max-delay ").append(flags.nanos("max-delay") / 1000).append("us");
         }
@@ -224,6 +235,23 @@ public final class TortureTool {
             members.add(Integer.parseInt(word));
         }
         return members;
+    }
+
+    private static int replicas(ParsedFlags flags, MemberProgram program, List<MemberProgram> peers)
+            throws ToolFailure {
+        long replicas = flags.number("replicas");
+        if (replicas < 0 || replicas > 9) {
+            throw ToolFailure.error("--replicas takes a number from 0 to 9");
+        }
+        if (replicas > 0 && !program.has("--replica")) {
+            throw ToolFailure.error("--replicas: the members' program does not have --replica");
+        }
+        for (MemberProgram peer : peers) {
+            if (replicas > 1 && !peer.has("--max-learners")) {
+                throw ToolFailure.error("--replicas: " + peer.name() + " allows only one learner");
+            }
+        }
+        return (int) replicas;
     }
 
     private static List<TrafficKind> shapes(ParsedFlags flags) throws ToolFailure {

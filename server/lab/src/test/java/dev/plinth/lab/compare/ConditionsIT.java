@@ -3,6 +3,7 @@ package dev.plinth.lab.compare;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
+import dev.plinth.walio.peers.Launcher;
 import dev.plinth.walio.peers.Peers;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -90,5 +91,31 @@ class ConditionsIT {
         String restarted = measure(common + " --restarted --members=1");
         assertThat(figure(restarted, "CPU until ready, s")).isPositive();
         assertThat(figure(restarted, "first pages per second")).isPositive();
+    }
+
+    @Test
+    void roundTripsAreNoFewerThanEtcdsProtocolNeeds() {
+        String report = measure("round-trips --calls=3 --round-trip=20ms");
+        assertThat(report).startsWith("round trips, 3 members, 20 ms apart");
+        assertThat(figure(report, "put at a follower")).isGreaterThanOrEqualTo(2);
+        assertThat(figure(report, "event at a follower")).isGreaterThanOrEqualTo(1.5);
+        assertThat(figure(report, "get at the leader, busy")).isGreaterThanOrEqualTo(1);
+    }
+
+    @Test
+    void watchersOnAReplicaGetAllEvents() {
+        PeerCommandRun run =
+                PeerCommandRun.of(
+                        List.of(
+                                "replica",
+                                "--peer=plinth=" + Launcher.program() + " server",
+                                "--dir=" + dir,
+                                "--watchers=200",
+                                "--rounds=1",
+                                "--seconds=1",
+                                "--warm-up=100"));
+        assertThat(run.exitCode()).as(run.err()).isZero();
+        assertThat(run.out()).contains("on the replica");
+        assertThat(figure(run.out(), "leader's CPU per put, microseconds")).isPositive();
     }
 }

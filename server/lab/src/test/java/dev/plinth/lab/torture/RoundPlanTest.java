@@ -16,6 +16,7 @@ class RoundPlanTest {
     private static final RoundPlan.Choices ALL =
             new RoundPlan.Choices(
                     List.of(3, 1, 5),
+                    0,
                     Arrays.asList(TrafficKind.values()),
                     EnumSet.allOf(Fault.Kind.class),
                     false);

@@ -4,9 +4,6 @@ import dev.plinth.client.ClusterMember;
 import dev.plinth.client.EtcdException;
 import dev.plinth.server.ports.FreePorts;
 import dev.plinth.tools.cluster.MemberProcess;
-
-import org.jspecify.annotations.Nullable;
-
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -15,6 +12,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
 import java.util.function.BiConsumer;
+import org.jspecify.annotations.Nullable;
 
 /** A new cluster of processes that reach each other through proxies. */
 public final class TortureCluster implements AutoCloseable {
@@ -33,6 +31,7 @@ public final class TortureCluster implements AutoCloseable {
     private final FreePorts ports;
     private final List<String> flags;
     private final Upkeep upkeep;
+    private final int voterCount;
     private int generation = 1;
 
     /**
@@ -40,6 +39,7 @@ public final class TortureCluster implements AutoCloseable {
      *
      * @param folder empty or missing
      * @param programs one for each member
+     * @param replicaCount how many of the last members are replicas
      * @param smallDisk index of the member whose disk can be filled, or {@link #NONE}
      * @param isSecure whether clients and peers use TLS
      * @param limitsDisks whether {@link TortureMember#limitDiskWrites} shall work
@@ -48,6 +48,7 @@ public final class TortureCluster implements AutoCloseable {
     public TortureCluster(
             Path folder,
             List<MemberProgram> programs,
+            int replicaCount,
             MemberLimits limits,
             Upkeep upkeep,
             int smallDisk,
@@ -58,6 +59,7 @@ public final class TortureCluster implements AutoCloseable {
             throws IOException, InterruptedException {
         this.flags = flags(programs, limits);
         this.upkeep = upkeep;
+        this.voterCount = programs.size() - replicaCount;
         Files.createDirectories(folder);
         ClusterTls tls = isSecure ? new ClusterTls(folder) : null;
         disk = smallDisk == NONE ? null : new SmallDisk(folder.resolve("small-disk"), guardian);
@@ -85,17 +87,24 @@ public final class TortureCluster implements AutoCloseable {
                                 member.listenPort(),
                                 tls));
             }
-            for (TortureMember member : members) {
-                if (limitsDisks) {
+            if (limitsDisks) {
+                for (TortureMember member : members) {
                     member.prepareDiskLimit(folder);
                 }
-                member.start(members, "new", flags(member));
             }
-            MemberProcess.awaitAll(
-                    members,
-                    each -> each.awaitServing(Duration.ofSeconds(1)),
-                    START_LIMIT,
-                    TortureMember.LOG_LINES);
+            List<TortureMember> voters = members.subList(0, voterCount);
+            for (TortureMember member : voters) {
+                member.start(voters, "new", flags(member));
+            }
+            awaitServing(voters);
+            for (TortureMember replica : replicas()) {
+                var _ = changedMembers(replica, true);
+                replica.start(
+                        members.subList(0, members.indexOf(replica) + 1),
+                        "existing",
+                        flags(replica));
+                awaitServing(List.of(replica));
+            }
             for (TortureMember member : members) {
                 registerName(member);
             }
@@ -103,6 +112,15 @@ public final class TortureCluster implements AutoCloseable {
             close();
             throw e;
         }
+    }
+
+    private static void awaitServing(List<TortureMember> started)
+            throws IOException, InterruptedException {
+        MemberProcess.awaitAll(
+                started,
+                each -> each.awaitServing(Duration.ofSeconds(1)),
+                START_LIMIT,
+                TortureMember.LOG_LINES);
     }
 
     /** If versions differ, newer members must emulate the oldest one from the start. */
@@ -124,6 +142,10 @@ public final class TortureCluster implements AutoCloseable {
     /** An etcd keeps its large quota, since nobody would defragment it. */
     private List<String> flags(TortureMember member) {
         List<String> all = new ArrayList<>(flags);
+        all.add("--max-learners=" + (replicas().size() + 1));
+        if (replicas().contains(member)) {
+            all.add("--replica=true");
+        }
         if (member.program().has("--autopilot")) {
             all.addAll(upkeep.flags(members.indexOf(member)));
         }
@@ -141,6 +163,11 @@ public final class TortureCluster implements AutoCloseable {
 
     public List<TortureMember> members() {
         return members;
+    }
+
+    /** The members without a vote. */
+    public List<TortureMember> replicas() {
+        return members.subList(voterCount, members.size());
     }
 
     public PeerLinks network() {
@@ -235,7 +262,9 @@ public final class TortureCluster implements AutoCloseable {
                     if (found.isPresent() == isWanted) {
                         return now;
                     }
-                    if (isWanted) {
+                    if (isWanted && replicas().contains(member)) {
+                        var _ = asked.client().cluster().addLearner(List.of(member.peerUrl()));
+                    } else if (isWanted) {
                         var _ = asked.client().cluster().add(List.of(member.peerUrl()));
                     } else {
                         var _ = asked.client().cluster().remove(found.orElseThrow().id());

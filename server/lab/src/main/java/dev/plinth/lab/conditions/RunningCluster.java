@@ -1,4 +1,4 @@
-package dev.plinth.lab.compare;
+package dev.plinth.lab.conditions;
 
 import dev.plinth.client.PlinthClient;
 import dev.plinth.client.TlsConfig;
@@ -9,8 +9,8 @@ import java.util.List;
 import org.jspecify.annotations.Nullable;
 
 /** The flags that name a cluster which is running already. */
-final class RunningCluster {
-    static final Flag ENDPOINTS =
+public final class RunningCluster {
+    public static final Flag ENDPOINTS =
             Flag.texts(
                     "endpoints",
                     "",
@@ -22,14 +22,14 @@ final class RunningCluster {
             Flag.text("key", "", "Private key of the client certificate (PEM)");
 
     /** The flags for the connection. */
-    static final List<Flag> TLS = List.of(AUTHORITIES, CERTIFICATE, KEY);
+    public static final List<Flag> TLS = List.of(AUTHORITIES, CERTIFICATE, KEY);
 
     private final List<String> endpoints;
     private final @Nullable Path authorities;
     private final @Nullable Path certificate;
     private final @Nullable Path key;
 
-    RunningCluster(ParsedFlags flags) {
+    public RunningCluster(ParsedFlags flags) {
         endpoints = flags.texts(ENDPOINTS.name());
         authorities = flags.path(AUTHORITIES.name());
         certificate = flags.path(CERTIFICATE.name());
@@ -41,7 +41,7 @@ final class RunningCluster {
      *
      * @throws IllegalArgumentException if the flags contradict each other
      */
-    PlinthClient connect() {
+    public PlinthClient connect() {
         PlinthClient.Builder builder = PlinthClient.builder(endpoints.toArray(String[]::new));
         if (authorities != null || certificate != null || key != null) {
             builder.tls(new TlsConfig(authorities, certificate, key, null, false));

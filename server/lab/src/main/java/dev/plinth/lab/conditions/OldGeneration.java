@@ -1,4 +1,4 @@
-package dev.plinth.lab.compare;
+package dev.plinth.lab.conditions;
 
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
@@ -8,7 +8,7 @@ import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 
 /** Asks a Java process for the size of its old generation. */
-final class OldGeneration {
+public final class OldGeneration {
     private static final Pattern USED =
             Pattern.compile("(?:tenured|ParOldGen).*?used (\\d+)K", Pattern.CASE_INSENSITIVE);
 
@@ -19,7 +19,7 @@ final class OldGeneration {
      * Java or uses another garbage collector than Serial and Parallel, or if there is no {@code
      * jcmd}.
      */
-    static double usedBytes(long pid) throws IOException, InterruptedException {
+    public static double usedBytes(long pid) throws IOException, InterruptedException {
         Path tool = Path.of(System.getProperty("java.home"), "bin", "jcmd");
         if (!Files.isExecutable(tool)) {
             return Double.NaN;

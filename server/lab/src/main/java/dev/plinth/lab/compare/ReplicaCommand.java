@@ -1,0 +1,180 @@
+package dev.plinth.lab.compare;
+
+import dev.plinth.api.etcdserverpb.KVGrpc;
+import dev.plinth.api.etcdserverpb.PutRequest;
+import dev.plinth.api.etcdserverpb.WatchCreateRequest;
+import dev.plinth.lab.compare.ComparisonTable.Figure;
+import dev.plinth.lab.load.ClosedLoop;
+import dev.plinth.lab.load.PacedPuts;
+import dev.plinth.lab.load.WatchFanOut;
+import dev.plinth.lab.load.Workload;
+import dev.plinth.tools.cli.Command;
+import dev.plinth.tools.cli.CommandFailure;
+import dev.plinth.tools.cli.Flag;
+import dev.plinth.tools.cli.ParsedFlags;
+import dev.plinth.tools.load.Latencies;
+import dev.plinth.tools.text.Console;
+import java.io.IOException;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Locale;
+import java.util.Map;
+
+/** Measures what watchers on a replica cost the leader. */
+final class ReplicaCommand extends PeerMeasurement {
+    private static final int VOTERS = 3;
+    private static final int KEYS = 100;
+    private static final int STREAMS = 100;
+    private static final int CONNECTIONS = 10;
+    private static final int WARM_UP_CLIENTS = 8;
+
+    private enum Place {
+        NOWHERE("no watchers"),
+        REPLICA("on the replica"),
+        LEADER("on the leader");
+
+        private final String title;
+
+        Place(String title) {
+            this.title = title;
+        }
+    }
+
+    /** CPU time per put, in microseconds. */
+    private record Cost(double leader, double replica) {
+        static final List<Figure<Cost>> FIGURES =
+                List.of(
+                        new Figure<>("leader's CPU per put, microseconds", Cost::leader),
+                        new Figure<>("replica's CPU per put, microseconds", Cost::replica));
+    }
+
+    private final Workload.Requests requests = Workload.Requests.of(KEYS, PacedPuts.VALUE_BYTES);
+    private final Contest contest;
+    private final int watchers;
+    private final int rate;
+    private final int rounds;
+    private final int seconds;
+    private final int warmUpPuts;
+
+    private ReplicaCommand(Console console, ParsedFlags flags) throws CommandFailure {
+        super(console);
+        contest = new Contest(flags);
+        watchers = flags.count("watchers", KEYS);
+        rate = flags.count("rate", 1);
+        rounds = flags.count("rounds", 1);
+        seconds = flags.count("seconds", 1);
+        warmUpPuts = flags.count("warm-up", 1);
+    }
+
+    static Command command(Console console) {
+        Command command =
+                new Command("replica", "Measures what watchers on a replica cost the leader")
+                        .describe(
+                                """
+                                Starts three voters and a replica, and puts 100 keys at the leader at a steady rate. In interleaved
+                                rounds, these keys have no watchers, watchers on the replica, and watchers on the leader. A round
+                                ends when all events have arrived. Prints medians, (lowest-highest), and ratios to no watchers.
+
+                                Example:
+                                  plinth bench replica --peer 'plinth=./plinth server'\
+                                """)
+                        .flags(
+                                Contest.PEER.required(),
+                                Contest.DIR,
+                                Flag.count(
+                                        "watchers",
+                                        10_000,
+                                        "Watchers, spread evenly over the keys"),
+                                Flag.count("rate", 500, "Puts per second"),
+                                Flag.count("rounds", 5, "Measured rounds"),
+                                Flag.count("seconds", 3, "Length of a round"),
+                                Flag.count("warm-up", 30_000, "Puts before the first round"));
+        return runs(command, console, ReplicaCommand::new);
+    }
+
+    @Override
+    void run() throws IOException, InterruptedException {
+        for (String name : contest.names()) {
+            try (Contest.Running running = contest.start(List.of(name), VOTERS)) {
+                measure(running.peer(name));
+            }
+        }
+    }
+
+    private void measure(PeerCluster peer) throws IOException, InterruptedException {
+        PeerProcess replica = peer.addReplica();
+        progress(peer.name() + " warms up");
+        try (ClosedLoop loop = new ClosedLoop(peer.leader(), 1)) {
+            loop.run(KVGrpc.getPutMethod(), this::put, WARM_UP_CLIENTS, warmUpPuts)
+                    .requireNoFailure();
+        }
+        PeerProcess leader = peer.leadingMember();
+        Map<String, List<Cost>> costs = new LinkedHashMap<>();
+        // Round 0 is not counted, because the members compile their code for watchers in it.
+        for (int round = 0; round <= rounds; round++) {
+            for (Place place : Place.values()) {
+                progress(
+                        (round == 0 ? "warm-up" : "round " + round + " of " + rounds)
+                                + ", "
+                                + place.title);
+                Cost cost = round(leader, replica, place);
+                if (round > 0) {
+                    costs.computeIfAbsent(place.title, _ -> new ArrayList<>()).add(cost);
+                }
+            }
+        }
+        if (!peer.leadingMember().equals(leader)) {
+            throw new IOException("the leader has changed during the measurement");
+        }
+        print(
+                String.format(
+                        Locale.ROOT,
+                        "%s: %,d watchers of %d keys, %,d puts/s, %d rounds",
+                        peer.name(),
+                        watchers,
+                        KEYS,
+                        rate,
+                        rounds),
+                Cost.FIGURES,
+                costs);
+    }
+
+    private PutRequest put(long number) {
+        return PutRequest.newBuilder()
+                .setKey(requests.key(number % KEYS))
+                .setValue(requests.value())
+                .build();
+    }
+
+    private Cost round(PeerProcess leader, PeerProcess replica, Place place)
+            throws IOException, InterruptedException {
+        int count = place == Place.NOWHERE ? 0 : watchers;
+        try (WatchFanOut open =
+                new WatchFanOut(
+                        (place == Place.LEADER ? leader : replica).endpoint(),
+                        number ->
+                                WatchCreateRequest.newBuilder()
+                                        .setKey(requests.key(number % KEYS))
+                                        .build(),
+                        count,
+                        Math.min(count, STREAMS),
+                        CONNECTIONS)) {
+            double leaderBefore = leader.cpuSeconds();
+            double replicaBefore = replica.cpuSeconds();
+            Latencies done;
+            try (PacedPuts puts = new PacedPuts(leader.endpoint(), rate, this::put)) {
+                runFor(Duration.ofSeconds(seconds));
+                done = puts.nextPhase();
+            }
+            if (done.failures() > 0) {
+                throw new IOException("a put failed: " + done.firstError());
+            }
+            open.awaitEvents(done.count() * (count / KEYS));
+            return new Cost(
+                    (leader.cpuSeconds() - leaderBefore) * 1e6 / done.count(),
+                    (replica.cpuSeconds() - replicaBefore) * 1e6 / done.count());
+        }
+    }
+}

@@ -1,0 +1,152 @@
+package dev.plinth.lab.compare;
+
+import dev.plinth.client.EtcdException;
+import dev.plinth.client.PlinthClient;
+import dev.plinth.client.RetryPolicy;
+import dev.plinth.lab.compare.ComparisonTable.Figure;
+import dev.plinth.lab.conditions.Conditions;
+import dev.plinth.lab.load.SingleCalls;
+import dev.plinth.tools.cli.Command;
+import dev.plinth.tools.cli.CommandFailure;
+import dev.plinth.tools.cli.Flag;
+import dev.plinth.tools.cli.ParsedFlags;
+import dev.plinth.tools.text.Console;
+import java.io.IOException;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Locale;
+import java.util.Map;
+import java.util.concurrent.ExecutionException;
+import java.util.concurrent.ExecutorService;
+import java.util.concurrent.Executors;
+import java.util.concurrent.Future;
+
+/** Measures how many round trips between members a call takes. */
+final class RoundTripsCommand extends PeerMeasurement {
+    /** Frequent heartbeats would carry news that a call otherwise waits for. */
+    private static final int HEARTBEAT_MILLIS = 500;
+
+    private static final int ELECTION_MILLIS = 10 * HEARTBEAT_MILLIS;
+
+    /** One call. */
+    private record Sample(String line, double trips) {}
+
+    private final Conditions conditions;
+    private final Contest contest;
+    private final int members;
+    private final int calls;
+    private final boolean isAtReplica;
+
+    private RoundTripsCommand(Console console, ParsedFlags flags) throws CommandFailure {
+        super(console);
+        Duration roundTrip = Duration.ofNanos(flags.nanos("round-trip"));
+        if (roundTrip.toMillis() < 1 || roundTrip.toMillis() > HEARTBEAT_MILLIS) {
+            throw new CommandFailure("--round-trip must be between 1ms and 500ms");
+        }
+        conditions = new Conditions(false, 0, 0, roundTrip);
+        contest = new Contest(flags, conditions);
+        contest.addUnlessGiven("--heartbeat-interval", HEARTBEAT_MILLIS);
+        contest.addUnlessGiven("--election-timeout", ELECTION_MILLIS);
+        members = flags.count("members", 2);
+        calls = flags.count("calls", 1);
+        isAtReplica = flags.isOn("replica");
+    }
+
+    static Command command(Console console) {
+        Command command =
+                withPeers(
+                        "round-trips",
+                        "Measures how many round trips between members a call takes",
+                        """
+                        Puts distance between the members of each server's cluster, but not between them and the clients,
+                        and times single calls. The distance is so long that processor and disk hardly count, and so all
+                        servers are measured at once. "Busy" is beside four readers at the same member and a writer at the
+                        leader. An event counts from the start of a put at the leader. Prints medians in round trips,
+                        (lowest-highest), and ratios to the first peer.
+                        """);
+        command.flags(
+                Flag.count("members", 3, "Voters of each server's cluster"),
+                Flag.duration("round-trip", "80ms", "Time of a round trip between two members"),
+                Flag.count("calls", 11, "Calls for each figure; twice as many for the busy ones"),
+                Flag.bool(
+                        "replica",
+                        "Add a replica, and measure it instead of a follower. Only Plinth has replicas"));
+        return runs(command, console, RoundTripsCommand::new);
+    }
+
+    @Override
+    void run() throws IOException, InterruptedException {
+        Map<String, List<Sample>> samples = new LinkedHashMap<>();
+        progress("starting the clusters");
+        try (Contest.Running running = contest.start(members);
+                ExecutorService threads = Executors.newVirtualThreadPerTaskExecutor()) {
+            Map<String, Future<List<Sample>>> measured = new LinkedHashMap<>();
+            for (PeerCluster peer : running.peers()) {
+                measured.put(peer.name(), threads.submit(() -> measure(peer)));
+            }
+            for (Map.Entry<String, Future<List<Sample>>> peer : measured.entrySet()) {
+                try {
+                    samples.put(peer.getKey(), peer.getValue().get());
+                } catch (ExecutionException e) {
+                    threads.shutdownNow();
+                    throw new IOException(peer.getKey() + ": " + e.getCause(), e);
+                }
+            }
+        }
+        List<Figure<Sample>> figures =
+                samples.values().stream()
+                        .flatMap(List::stream)
+                        .map(Sample::line)
+                        .distinct()
+                        .map(line ->
+                                new Figure<Sample>(
+                                        line,
+                                        each -> each.line.equals(line) ? each.trips : Double.NaN))
+                        .toList();
+        print(
+                String.format(
+                        Locale.ROOT, "round trips, %d members%s", members, conditions.title()),
+                figures,
+                samples);
+    }
+
+    private List<Sample> measure(PeerCluster peer) throws IOException, InterruptedException {
+        PeerProcess leading = peer.leadingMember();
+        PeerProcess other = isAtReplica ? peer.addReplica() : peer.follower();
+        String at = isAtReplica ? " at a replica" : " at a follower";
+        List<Sample> samples = new ArrayList<>();
+        try (PlinthClient leader = connect(leading);
+                PlinthClient follower = connect(other)) {
+            progress(peer.name() + " warms up");
+            SingleCalls.warmUp(leader);
+            SingleCalls.warmUp(follower);
+            progress(peer.name() + " is measured");
+            SingleCalls timed = new SingleCalls(leader, conditions.roundTrip(), calls);
+            add(samples, "put" + at, timed.puts(follower));
+            add(samples, "get" + at, timed.gets(follower));
+            add(samples, "get" + at + ", busy", timed.busyGets(follower));
+            add(samples, "get at the leader, busy", timed.busyGets(leader));
+            add(samples, "event" + at, timed.events(follower));
+            add(samples, "put at the leader", timed.puts(leader));
+        } catch (EtcdException e) {
+            throw new IOException("a call failed: " + e.getMessage(), e);
+        }
+        if (!peer.leadingMember().equals(leading)) {
+            throw new IOException("the leader has changed during the measurement");
+        }
+        return samples;
+    }
+
+    private static PlinthClient connect(PeerProcess member) {
+        return PlinthClient.builder(member.endpoint())
+                .checksHealth(false)
+                .retry(RetryPolicy.NONE)
+                .build();
+    }
+
+    private static void add(List<Sample> samples, String line, List<Double> times) {
+        times.forEach(trips -> samples.add(new Sample(line, trips)));
+    }
+}
