@@ -35,7 +35,8 @@ tls:
   # Issues the certificates for which there is no existingSecret.
   certManager:
     enabled: false
-    # For example {name: my-ca, kind: ClusterIssuer}. If empty, the chart creates one CA for clients and one for peers.
+    # For example {name: my-ca, kind: ClusterIssuer}. Members then tell each other from clients by a name in their
+    # certificate. If empty, the chart creates one CA for clients and one for peers.
     issuerRef: {}
 
 persistence:
@@ -89,6 +90,9 @@ readinessProbe:
   timeoutSeconds: 5
   failureThreshold: 3
 
+# A deleted pod stops at once, unless the quorum needs it. Then it keeps running for up to this time.
+terminationGracePeriodSeconds: 1800
+
 podDisruptionBudget:
   enabled: true
   maxUnavailable: 1
@@ -103,6 +107,8 @@ priorityClassName: ""
 podLabels: {}
 podAnnotations: {}
 
+# OpenShift chooses the user and the groups, so the ids 65532 are left out there. auto asks the cluster.
+openShift: auto
 podSecurityContext:
   runAsNonRoot: true
   runAsUser: 65532
@@ -121,9 +127,14 @@ service:
   type: ClusterIP
   annotations: {}
 
-# Lets only members reach the peer port, on which users and passwords do not apply.
+# Lets only members reach the peer port, on which users and passwords do not apply. Policies add up, so a namespace's
+# default deny does not stop those who are admitted here.
 networkPolicy:
   enabled: true
+  # Who may reach the client port and the metrics port, as in the field "from" of a NetworkPolicy. For example
+  # [{namespaceSelector: {matchLabels: {kubernetes.io/metadata.name: shop}}}]. If empty, all pods of this namespace.
+  clientsFrom: []
+  metricsFrom: []
 
 # Needs the Prometheus operator.
 serviceMonitor:

@@ -1,3 +1,5 @@
+{{/* With "helm upgrade --reuse-values", a value that is newer than the release is missing. So those need a default here. */}}
+
 {{/* Kubernetes adds 11 characters to a StatefulSet's name for a label of at most 63. */}}
 {{- define "plinth.name" -}}
 {{- $name := ternary .Release.Name (printf "%s-plinth" .Release.Name) (contains "plinth" .Release.Name) -}}
@@ -38,6 +40,28 @@ labels:
 {{- else if .Values.auth.rootPassword -}}
 {{ include "plinth.name" . }}-root
 {{- end -}}
+{{- end -}}
+
+{{/* The name that only members have in their certificates, if clients get theirs from the same issuer. No wildcard of
+the client port's certificate covers it. */}}
+{{- define "plinth.memberName" -}}
+{{- $tls := .Values.tls -}}
+{{- if and $tls.peer.enabled (not $tls.peer.existingSecret) $tls.certManager.issuerRef -}}
+member.peer.{{ include "plinth.domain" . }}
+{{- end -}}
+{{- end -}}
+
+{{- define "plinth.podSecurityContext" -}}
+{{- $context := deepCopy (.Values.podSecurityContext | default dict) -}}
+{{- $asked := toString .Values.openShift -}}
+{{- if or (eq $asked "true") (and (ne $asked "false") (.Capabilities.APIVersions.Has "security.openshift.io/v1")) -}}
+  {{- range $id := list "runAsUser" "runAsGroup" "fsGroup" -}}
+    {{- if eq (get $context $id | int) 65532 -}}
+      {{- $_ := unset $context $id -}}
+    {{- end -}}
+  {{- end -}}
+{{- end -}}
+{{- toYaml $context -}}
 {{- end -}}
 
 {{/* Refuses values that contradict each other, or that would cut the members off from each other. */}}

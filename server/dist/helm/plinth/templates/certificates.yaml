@@ -67,6 +67,8 @@ spec:
     - {{ $name }}.{{ $.Release.Namespace }}.svc.{{ $.Values.clusterDomain }}
     - localhost
   ipAddresses: [127.0.0.1]
+    {{- else if include "plinth.memberName" $ }}
+    - {{ include "plinth.memberName" $ }}
     {{- end }}
   issuerRef:
     {{- $manager.issuerRef | default (dict "name" $ca) | toYaml | nindent 4 }}

@@ -9,7 +9,14 @@ spec:
       {{- include "plinth.selector" . | nindent 6 }}
   policyTypes: [Ingress]
   ingress:
-    - ports: [{port: 2379}, {port: 2381}]
+    {{- /* A rule whose "from" is empty admits everybody. */}}
+    {{- $namespace := list (dict "podSelector" dict) }}
+    - ports: [{port: 2379}]
+      from:
+        {{- .Values.networkPolicy.clientsFrom | default $namespace | toYaml | nindent 8 }}
+    - ports: [{port: 2381}]
+      from:
+        {{- .Values.networkPolicy.metricsFrom | default $namespace | toYaml | nindent 8 }}
     - ports: [{port: 2380}]
       from:
         - podSelector:

@@ -14,6 +14,9 @@ spec:
   podManagementPolicy: Parallel
   updateStrategy:
     type: RollingUpdate
+    # Without this, a pod that is deleted during an update comes back with the old settings.
+    rollingUpdate:
+      partition: 0
   minReadySeconds: 5
   selector:
     matchLabels:
@@ -32,10 +35,10 @@ spec:
       automountServiceAccountToken: true
       # A service named etcd would set ETCD_ variables, which the server takes as flags.
       enableServiceLinks: false
-      # A member that has to leave waits up to 45 seconds for its removal.
-      terminationGracePeriodSeconds: 60
+      # An update deletes a pod even if another one is down. Its member then keeps the quorum for this long.
+      terminationGracePeriodSeconds: {{ .Values.terminationGracePeriodSeconds | default 1800 | int }}
       securityContext:
-        {{- toYaml .Values.podSecurityContext | nindent 8 }}
+        {{- include "plinth.podSecurityContext" . | nindent 8 }}
       {{- range $field := list "imagePullSecrets" "nodeSelector" "tolerations" "topologySpreadConstraints" "priorityClassName" "affinity" }}
       {{- with get $.Values $field }}
       {{- dict $field . | toYaml | nindent 6 }}
@@ -82,6 +85,9 @@ spec:
             - --peer-trusted-ca-file=/etc/plinth/peer/ca.crt
             - --peer-client-cert-auth
             {{- end }}
+            {{- if and (include "plinth.memberName" .) (not (contains "-peer-cert-allowed-" (join " " .Values.extraArgs))) }}
+            - --peer-cert-allowed-hostname={{ include "plinth.memberName" . }}
+            {{- end }}
             {{- if $passwordSecret }}
             - --root-password-file=/etc/plinth/auth/root-password
             {{- end }}
@@ -121,6 +127,9 @@ spec:
           {{- range $probe, $path := dict "startupProbe" "/livez" "livenessProbe" "/livez" "readinessProbe" "/readyz" }}
           {{ $probe }}:
             {{- merge (dict "httpGet" (dict "path" $path "port" "metrics")) (get $.Values $probe) | toYaml | nindent 12 }}
+            {{- if ne $probe "readinessProbe" }}
+            terminationGracePeriodSeconds: 60
+            {{- end }}
           {{- end }}
           resources:
             {{- toYaml .Values.resources | nindent 12 }}

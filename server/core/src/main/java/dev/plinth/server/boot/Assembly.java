@@ -55,9 +55,6 @@ import dev.plinth.server.threads.ThreadPools;
 import dev.plinth.server.tls.CertificateMetrics;
 import dev.plinth.walio.io.Clock;
 import dev.plinth.walio.io.Disk;
-
-import org.jspecify.annotations.Nullable;
-
 import java.io.IOException;
 import java.nio.file.Path;
 import java.security.SecureRandom;
@@ -66,6 +63,7 @@ import java.util.concurrent.ExecutorService;
 import java.util.concurrent.ScheduledExecutorService;
 import java.util.concurrent.TimeUnit;
 import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Creates and starts the parts of a member. Adds every part that must be stopped to the {@link
@@ -261,7 +259,7 @@ final class Assembly {
                                 TimeUnit.SECONDS);
         shortenFirstElection(engine, consensus, transport, threads.timer());
         if (duties != null) {
-            duties.start(parts);
+            duties.start(parts, () -> !lifecycle.isToStartAgain() && !lifecycle.stopped().isDone());
         }
     }
 

@@ -213,7 +213,10 @@ public final class Bootstrap {
     private ClusterPlan awaitAdmission(StatefulPod waiting, DataDir dir, PeerPort peerPort)
             throws StartException {
         Admission admission = waiting.admission(disk, dir, new PeerHttp(peerPort.dialer()));
-        try (PeerPort.RejoinListener _ = peerPort.announce(admission)) {
+        List<ListenUrl> probed =
+                config.listeners().metrics().stream().filter(url -> !url.isSecure()).toList();
+        try (PeerPort.RejoinListener _ = peerPort.announce(admission);
+                PeerPort.RejoinListener _ = peerPort.announce(probed, admission.probes())) {
             return admission.await();
         }
     }
@@ -236,7 +239,7 @@ public final class Bootstrap {
                                 log)
                         .open(dir, plan, parts);
         if (pod != null) {
-            pod.opened(disk, dir, engine.membership().clusterId());
+            pod.opened(disk, dir, engine.membership());
         }
         // To open the store, all keys were sorted. That has left garbage in the old generation,
         // which otherwise would not be collected for a long time.

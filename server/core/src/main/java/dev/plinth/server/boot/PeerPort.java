@@ -254,9 +254,14 @@ final class PeerPort {
 
     /** Serves the peer port while there is no member yet, until the result is closed. */
     RejoinListener announce(PeerRequests requests) throws StartException {
+        return announce(config.listeners().peer(), requests);
+    }
+
+    /** The same at other URLs. */
+    RejoinListener announce(List<ListenUrl> urls, PeerRequests requests) throws StartException {
         List<PeerListener> listeners = new ArrayList<>();
         RejoinListener rejoin = () -> listeners.forEach(PeerListener::close);
-        for (ListenUrl url : config.listeners().peer()) {
+        for (ListenUrl url : urls) {
             try {
                 listeners.add(listen(url, requests));
             } catch (IOException e) {

@@ -26,6 +26,7 @@ public final class Admission implements PeerRequests {
     private static final long PAUSE_MILLIS_MIN = 250;
     private static final long PAUSE_MILLIS_MAX = 2000;
     private static final long PAUSE_MILLIS_GROWTH = 25;
+    private static final String NO_MEMBER = "this pod is not a member yet";
 
     private final Pod pod;
     private final PodReports reports;
@@ -52,12 +53,36 @@ public final class Admission implements PeerRequests {
     public RequestBody route(PeerExchange exchange) {
         return exchange.path().equals(PeerRoute.POD_PATH)
                 ? reports.respond(exchange, () -> state)
-                : RequestBody.ignored(() -> exchange.refuse(503, "this pod is not a member yet"));
+                : RequestBody.ignored(() -> exchange.refuse(503, NO_MEMBER));
     }
 
     @Override
     public Log log() {
         return pod.log();
+    }
+
+    /**
+     * Serves the probes meanwhile. Otherwise the kubelet would restart a pod that only waits, and
+     * hold it back for minutes each time.
+     */
+    public PeerRequests probes() {
+        return new PeerRequests() {
+            @Override
+            public RequestBody route(PeerExchange exchange) {
+                return RequestBody.ignored(() -> {
+                    if (exchange.path().equals("/livez")) {
+                        exchange.answer(200, PeerExchange.TEXT, "ok\n");
+                    } else {
+                        exchange.refuse(503, NO_MEMBER);
+                    }
+                });
+            }
+
+            @Override
+            public Log log() {
+                return pod.log();
+            }
+        };
     }
 
     /** Waits, however long it takes, until this pod may found the cluster or join it. */

@@ -1,7 +1,10 @@
 package dev.plinth.server.statefulset;
 
+import dev.plinth.server.cluster.MemberIds;
 import dev.plinth.server.config.InitialCluster;
 import dev.plinth.server.config.ServerConfig;
+import dev.plinth.server.member.ClusterMember;
+import dev.plinth.server.member.StartException;
 import dev.plinth.server.observe.Log;
 import java.util.List;
 import java.util.Map;
@@ -23,6 +26,36 @@ record Pod(ServerConfig config, PodNames names, Kubernetes kubernetes, Log log) 
         Map<String, List<String>> urls = new TreeMap<>();
         ordinals.forEach(ordinal -> urls.put(names.name(ordinal), List.of(names.url(ordinal))));
         return new InitialCluster(urls, new InitialCluster(urls, "").canonicalText());
+    }
+
+    /**
+     * The chart cannot see a change of peer TLS or of the domain if a tool such as Argo CD applies
+     * it. A pod that fails ends the rollout before it has cut the other members off too.
+     */
+    void requireSameUrl(long memberId, Map<Long, ClusterMember> members) throws StartException {
+        ClusterMember self = members.get(memberId);
+        String url = names.url(names.own());
+        String host = "://" + names.name(names.own()) + ".";
+        if (self == null
+                || self.peerUrls().contains(url)
+                || self.peerUrls().stream().noneMatch(each -> each.contains(host))) {
+            return;
+        }
+        String problem =
+                "the cluster knows this member as %s, but its flags say %s"
+                        .formatted(String.join(",", self.peerUrls()), url);
+        if (members.size() > 1) {
+            throw new StartException(
+                    problem
+                            + "; tls.peer.enabled and clusterDomain cannot change after the"
+                            + " installation, so set them back");
+        }
+        log.warn(
+                "no other pod can join",
+                "reason",
+                problem,
+                "remedy",
+                "plinth ctl member update " + MemberIds.text(memberId) + " --peer-urls " + url);
     }
 
     /** Why a member of this cluster must not run in this set. */

@@ -99,6 +99,7 @@ final class PodReports {
                 JsonArray removed = new JsonArray();
                 running.removed().forEach(id -> removed.add(MemberIds.text(id)));
                 json.add("removed", removed);
+                json.addProperty("isStopping", running.isStopping());
             }
         }
         return json.toString();
@@ -125,7 +126,9 @@ final class PodReports {
                     field(json, "isLeader").getAsBoolean(),
                     field(json, "index").getAsLong(),
                     MemberJson.readList(field(json, "members").toString()),
-                    removed);
+                    removed,
+                    // Earlier releases do not report this.
+                    json.has("isStopping") && field(json, "isStopping").getAsBoolean());
         } catch (JsonParseException
                 | IllegalArgumentException
                 | IllegalStateException

@@ -23,6 +23,7 @@ sealed interface PodState {
      * @param index the highest index that it knows to be committed
      * @param members the members, as far as it has applied the log
      * @param removed the ids whose removal is durable in its log
+     * @param isStopping whether it may stop at any moment
      */
     record Running(
             long clusterId,
@@ -30,6 +31,7 @@ sealed interface PodState {
             boolean isLeader,
             long index,
             List<ClusterMember> members,
-            Set<Long> removed)
+            Set<Long> removed,
+            boolean isStopping)
             implements PodState {}
 }

@@ -27,7 +27,7 @@ import org.jspecify.annotations.Nullable;
  * follower does nothing. While nothing changes, the leader only reads the set's size every two
  * seconds and the ConfigMap every minute.
  *
- * <p>One thread calls {@link #run}, and any thread {@link #state}.
+ * <p>One thread calls {@link #run}, and any thread the other methods.
  */
 final class Reconciler implements Runnable {
     private static final long IDLE_MILLIS = 2000;
@@ -56,6 +56,7 @@ final class Reconciler implements Runnable {
     private final Notice waiting;
     private final Notice leaderless;
     private int turnsUntilRecord;
+    private volatile boolean isStopping;
 
     /** The commit index at the previous turn. A member that has it is at most a turn behind. */
     private long recentIndex = Long.MAX_VALUE;
@@ -85,7 +86,22 @@ final class Reconciler implements Runnable {
                 member.leaderId() == member.memberId(),
                 member.committedIndex(),
                 member.members(),
-                peers.removedIds());
+                peers.removedIds(),
+                isStopping);
+    }
+
+    void reportStopping(boolean mayStopNow) {
+        isStopping = mayStopNow;
+    }
+
+    /** A learner never forgets its last leader, so the connection counts. */
+    boolean hasLeader() {
+        long leader = member.leaderId();
+        return leader == member.memberId() || isConnected(leader);
+    }
+
+    Set<Long> connected(PodState.Running own) {
+        return ids(own, each -> isConnected(each.id()));
     }
 
     /** Runs until the thread is interrupted. */
@@ -111,8 +127,7 @@ final class Reconciler implements Runnable {
         }
         turnsUntilRecord = 0;
         recentIndex = Long.MAX_VALUE;
-        // A learner never forgets its last leader, so the connection counts.
-        if (isConnected(member.leaderId())) {
+        if (hasLeader()) {
             leaderless.because("");
         } else {
             lookForLeader(own);
@@ -151,7 +166,7 @@ final class Reconciler implements Runnable {
         if (size == null) {
             return false;
         }
-        Set<Long> connected = ids(own, each -> isConnected(each.id()));
+        Set<Long> connected = connected(own);
         Set<Long> caughtUp = ids(own, this::isCaughtUp);
         recentIndex = own.index();
         PodSurvey nobody = new PodSurvey(pod.names(), new TreeMap<>());
@@ -228,8 +243,7 @@ final class Reconciler implements Runnable {
         }
     }
 
-    private PodSurvey survey(PodState.Running own, @Nullable SetSize size)
-            throws InterruptedException {
+    PodSurvey survey(PodState.Running own, @Nullable SetSize size) throws InterruptedException {
         Set<Integer> ordinals = new TreeSet<>();
         IntStream.range(0, pod.span(size)).forEach(ordinals::add);
         own.members().forEach(each -> ordinals.add(pod.names().ordinalOf(each)));

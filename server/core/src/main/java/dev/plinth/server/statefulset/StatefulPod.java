@@ -1,6 +1,7 @@
 package dev.plinth.server.statefulset;
 
 import dev.plinth.server.cluster.MemberIds;
+import dev.plinth.server.cluster.Membership;
 import dev.plinth.server.config.ConfigException;
 import dev.plinth.server.config.ListenUrl;
 import dev.plinth.server.config.ServerConfig;
@@ -21,7 +22,7 @@ import java.security.Security;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.CountDownLatch;
-import java.util.concurrent.TimeUnit;
+import java.util.function.BooleanSupplier;
 import java.util.function.Consumer;
 import java.util.random.RandomGenerator;
 import java.util.stream.IntStream;
@@ -34,12 +35,6 @@ import java.util.stream.IntStream;
 public final class StatefulPod {
     private static final Path SERVICE_ACCOUNT =
             Path.of("/var/run/secrets/kubernetes.io/serviceaccount");
-
-    /** The chart gives a pod a minute to stop. */
-    private static final long LEAVE_SECONDS_MAX = 45;
-
-    /** A pod that misses a scale-down takes its vote with it, so one failure is not enough. */
-    private static final int SIZE_ATTEMPTS = 3;
 
     /** They say who the members are, or would keep a part of the data outside of the volume. */
     private static final List<String> CONFLICTING_FLAGS =
@@ -133,15 +128,17 @@ public final class StatefulPod {
      * Call this when the member's files are open, and before it talks to others.
      *
      * @throws StartException if the set has another cluster. Old volumes could otherwise bring
-     *     their cluster back to life beside it
+     *     their cluster back to life beside it. Also if the member's peer URL has changed
      */
-    public void opened(Disk disk, DataDir dir, long clusterId) throws StartException {
+    public void opened(Disk disk, DataDir dir, Membership membership) throws StartException {
+        long clusterId = membership.clusterId();
         next = Next.CONTINUE;
         ended = new CountDownLatch(1);
         ClusterRecord record = pod.kubernetes().record();
         if (record != null && record.excludes(MemberIds.text(clusterId))) {
             throw new StartException(pod.otherCluster(MemberIds.text(clusterId), record));
         }
+        pod.requireSameUrl(membership.localId(), membership.view().members());
         try {
             new PodVolume(disk, dir, log).endFounding();
         } catch (IOException e) {
@@ -219,8 +216,12 @@ public final class StatefulPod {
             return exchange -> reports.respond(exchange, reconciler::state);
         }
 
-        /** Call this last, so that the whole member still runs while it leaves the cluster. */
-        public void start(RunningParts parts) {
+        /**
+         * Call this last, so that the whole member still runs while it leaves the cluster.
+         *
+         * @param isSignalled tells at the end whether a signal is its cause
+         */
+        public void start(RunningParts parts, BooleanSupplier isSignalled) {
             Thread thread =
                     Thread.ofPlatform()
                             .daemon()
@@ -236,28 +237,8 @@ public final class StatefulPod {
                         thread.interrupt();
                         thread.join();
                     });
-            parts.onClose("leaving the cluster", this::leave);
-        }
-
-        /**
-         * The signal is the same in a restart and when the set shrinks, so this asks the API
-         * server. A pod that has to leave keeps voting until the leader has removed it.
-         */
-        private void leave() throws InterruptedException {
-            SetSize size = null;
-            for (int i = 0; i < SIZE_ATTEMPTS && size == null && ended.getCount() > 0; i++) {
-                size = pod.kubernetes().size();
-            }
-            if (size == null || !size.excludes(pod.names().own())) {
-                return;
-            }
-            log.info(
-                    "the StatefulSet was scaled down; waiting to be removed",
-                    "replicas",
-                    size.wanted());
-            if (!ended.await(LEAVE_SECONDS_MAX, TimeUnit.SECONDS)) {
-                log.warn("stopping although the cluster has not removed this member");
-            }
+            Departure departure = new Departure(pod, reconciler, ended, random);
+            parts.onClose("leaving the cluster", () -> departure.await(isSignalled.getAsBoolean()));
         }
     }
 }

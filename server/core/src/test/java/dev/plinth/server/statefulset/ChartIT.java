@@ -2,30 +2,37 @@ package dev.plinth.server.statefulset;
 
 import static dev.plinth.server.statefulset.Release.list;
 import static dev.plinth.server.statefulset.Release.text;
+
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import com.google.gson.JsonElement;
 import com.google.gson.JsonObject;
+
+import dev.plinth.server.harness.CommandRun;
 import dev.plinth.server.harness.Namespaces;
 import dev.plinth.server.harness.ServerProcess;
 import dev.plinth.server.kubernetes.ApiServer;
 import dev.plinth.server.kubernetes.ControlPlaneMembers;
 import dev.plinth.server.testing.TestAuthority;
 import dev.plinth.walio.peers.Peers;
+
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.SortedMap;
-import org.junit.jupiter.api.Test;
-import org.junit.jupiter.api.io.TempDir;
 
 /**
  * Installs the chart on a real API server with the commands of docs/helm.md, and runs its {@link
  * Pods} under writes. The members have only the permissions that the chart gives them.
  */
 class ChartIT {
+    private static final String POD_NAMES = "*.db-plinth-headless.default.svc.cluster.local";
+    private static final String INSTALL = "helm install db server/dist/helm/plinth";
     private static final String UPGRADE = "helm upgrade db server/dist/helm/plinth --reuse-values ";
 
     @TempDir private Path dir;
@@ -131,6 +138,103 @@ class ChartIT {
         });
     }
 
+    /** {@link RolloutIT} shows that the controller really deletes pods in this order. */
+    @Test
+    void podThatTheQuorumNeedsStopsOnlyWhenAnotherIsBack() throws Exception {
+        inKubernetes((release, pods) -> {
+            release.run(INSTALL).succeeded();
+            try (ServiceClient client = new ServiceClient(pods, null, "")) {
+                SortedMap<String, Long> members = settle(pods, client);
+                pods.kill(0);
+                client.awaitWrites();
+                pods.signal(2);
+                client.awaitWrites();
+                pods.process(2).awaitStartLine("the quorum needs this pod");
+                client.awaitWrites();
+                pods.start(0);
+                pods.awaitEnd(2);
+                assertThat(settle(pods, client)).isEqualTo(members);
+
+                // Nobody waits for a release that is being removed.
+                pods.kill(0);
+                pods.signal(2);
+                pods.process(2).awaitStartLine("the quorum needs this pod");
+                release.run("helm uninstall db").succeeded();
+                pods.awaitEnd(2);
+            }
+        });
+    }
+
+    @Test
+    void podThatWaitsToJoinIsAliveButNotReady() throws Exception {
+        inKubernetes((release, pods) -> {
+            release.run(INSTALL).succeeded();
+            pods.start(1);
+            pods.process(1).awaitStartLine("waiting to become a member");
+            assertThat(pods.passes(1, "startupProbe")).isTrue();
+            assertThat(pods.passes(1, "livenessProbe")).isTrue();
+            assertThat(pods.passes(1, "readinessProbe")).isFalse();
+        });
+    }
+
+    /** Argo CD applies the output of {@code helm template}, whose {@code lookup} finds nothing. */
+    @Test
+    void memberRefusesPeerTlsThatWasTurnedOnWithoutHelm() throws Exception {
+        inKubernetes((release, pods) -> {
+            String apply = "helm template db server/dist/helm/plinth %s | kubectl apply -f -";
+            release.run(apply.formatted("")).succeeded();
+            try (ServiceClient client = new ServiceClient(pods, null, "")) {
+                SortedMap<String, Long> members = settle(pods, client);
+                createSecret(release, "peers", new TestAuthority(dir, "peers"), POD_NAMES);
+                release.run(
+                                apply.formatted(
+                                        "--set tls.peer.enabled=true,tls.peer.existingSecret=peers"))
+                        .succeeded();
+                pods.signal(2);
+                pods.awaitEnd(2);
+                pods.start(2);
+                pods.process(2).awaitStartLine("cannot change after the installation");
+                assertThat(pods.process(2).awaitExit()).isEqualTo(1);
+                client.awaitWrites();
+
+                release.run(apply.formatted("")).succeeded();
+                pods.awaitEnd(2);
+                assertThat(settle(pods, client)).isEqualTo(members);
+            }
+        });
+    }
+
+    @Test
+    void clientCertificateFromTheSameIssuerDoesNotOpenThePeerPort() throws Exception {
+        inKubernetes((release, pods) -> {
+            release.defineKind("cert-manager.io", "Certificate", "certificates");
+            release.run(
+                            INSTALL
+                                    + " --set replicaCount=2,tls.client.enabled=true,tls.peer.enabled=true"
+                                    + " --set tls.certManager.enabled=true,tls.certManager.issuerRef.name=own")
+                    .succeeded();
+            TestAuthority issuer = new TestAuthority(dir, "own");
+            issueAsAsked(release, "db-plinth-client", issuer);
+            issueAsAsked(release, "db-plinth-peer", issuer);
+            pods.follow();
+            pods.awaitReady();
+
+            TestAuthority.Identity app = issuer.issue("app", "app");
+            String host = "db-plinth-0" + POD_NAMES.substring(1);
+            CommandRun members =
+                    release.run(
+                            "curl -sS --cacert %s --cert %s --key %s --resolve %s:2380:%s https://%4$s:2380/members"
+                                    .formatted(
+                                            issuer.certificate(),
+                                            app.certificate(),
+                                            app.key(),
+                                            host,
+                                            pods.address(0)));
+            assertThat(members.stdout()).isEmpty();
+            pods.process(0).awaitStartLine("rejected connection");
+        });
+    }
+
     private void restoreBackup(Release release, Pods pods) throws IOException {
         pods.process(2).awaitStartLine("finished a full copy");
         release.run(UPGRADE + "--set replicaCount=0").succeeded();
@@ -189,18 +293,22 @@ class ChartIT {
                         """);
         release.typed("helm install", "--values " + values);
 
-        // Issues what cert-manager is asked for.
+        issueAsAsked(release, "db-plinth-peer", new TestAuthority(dir, "peers"));
+        return clients.certificate();
+    }
+
+    /** Does the work of cert-manager. */
+    private static void issueAsAsked(Release release, String certificate, TestAuthority authority) {
         JsonObject asked =
                 release.get(
-                        "/apis/cert-manager.io/v1/namespaces/default/certificates/db-plinth-peer");
+                        "/apis/cert-manager.io/v1/namespaces/default/certificates/" + certificate);
         createSecret(
                 release,
                 text(asked, "spec.secretName"),
-                new TestAuthority(dir, "peers"),
+                authority,
                 list(asked.get("spec"), "dnsNames").stream()
                         .map(JsonElement::getAsString)
                         .toArray(String[]::new));
-        return clients.certificate();
     }
 
     private static void createSecret(

@@ -2,15 +2,25 @@ package dev.plinth.server.statefulset;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import com.google.gson.Gson;
+import com.google.gson.JsonElement;
+
 import dev.plinth.server.config.ConfigRules;
 import dev.plinth.server.config.FlagParser;
 import dev.plinth.server.config.FlagTable;
 import dev.plinth.server.harness.CommandRun;
 import dev.plinth.walio.peers.Peers;
-import java.util.List;
+
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
+import org.snakeyaml.engine.v2.api.Load;
+import org.snakeyaml.engine.v2.api.LoadSettings;
+
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
 
 /** Runs the real helm on the chart, without a cluster. */
 class ChartValuesIT {
@@ -20,9 +30,52 @@ class ChartValuesIT {
                     + "backup.url=s3://a/b,backup.credentialsSecret=c,backup.encryptionSecret=d,"
                     + "autoCompaction.mode=revision,autoCompaction.retention=1000000";
 
-    private static CommandRun helm(String command, String values) {
+    private static CommandRun helm(String command, String values, String... more) {
         String chart = Release.TOP.resolve("server/dist/helm/plinth").toString();
-        return CommandRun.of(Peers.fromConda("helm").toString(), command, chart, "--set", values);
+        List<String> words = new ArrayList<>();
+        words.addAll(List.of(Peers.fromConda("helm").toString(), command, chart, "--set", values));
+        words.addAll(List.of(more));
+        return CommandRun.of(words.toArray(String[]::new));
+    }
+
+    /** The sources that the network policy admits, by port. */
+    private static Map<String, String> sources(String values) {
+        String policy =
+                helm("template", values, "-s", "templates/networkpolicy.yaml").succeeded().stdout();
+        Object yaml = new Load(LoadSettings.builder().build()).loadFromString(policy);
+        Map<String, String> sources = new HashMap<>();
+        for (JsonElement rule :
+                Release.list(Release.at(new Gson().toJsonTree(yaml), "spec"), "ingress")) {
+            for (JsonElement port : Release.list(rule, "ports")) {
+                sources.put(Release.text(port, "port"), Release.list(rule, "from").toString());
+            }
+        }
+        return sources;
+    }
+
+    @Test
+    void networkPolicyAdmitsTheNamespaceUnlessToldOtherwise() {
+        String namespace = "[{\"podSelector\":{}}]";
+        assertThat(sources("replicaCount=3"))
+                .containsEntry("2379", namespace)
+                .containsEntry("2381", namespace);
+        assertThat(sources("networkPolicy.clientsFrom[0].ipBlock.cidr=10.0.0.0/8"))
+                .containsEntry("2379", "[{\"ipBlock\":{\"cidr\":\"10.0.0.0/8\"}}]")
+                .containsEntry("2381", namespace);
+    }
+
+    @Test
+    void openShiftChoosesTheUser() {
+        String[] openShift = {"--api-versions", "security.openshift.io/v1"};
+        assertThat(helm("template", "replicaCount=3", openShift).succeeded().stdout())
+                .doesNotContain("65532")
+                .contains("runAsNonRoot: true");
+        assertThat(helm("template", "openShift=true").succeeded().stdout()).doesNotContain("65532");
+        assertThat(helm("template", "podSecurityContext.runAsUser=1234", openShift).stdout())
+                .contains("runAsUser: 1234");
+        assertThat(helm("template", "openShift=false", openShift).stdout())
+                .contains("runAsUser: 65532");
+        assertThat(helm("template", "replicaCount=3").stdout()).contains("fsGroup: 65532");
     }
 
     @Test

@@ -3,16 +3,19 @@ package dev.plinth.server.statefulset;
 import static dev.plinth.server.statefulset.Release.at;
 import static dev.plinth.server.statefulset.Release.list;
 import static dev.plinth.server.statefulset.Release.text;
+
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.google.gson.JsonElement;
 import com.google.gson.JsonObject;
+
 import dev.plinth.server.harness.CommandRun;
 import dev.plinth.server.harness.Http;
 import dev.plinth.server.harness.NameServer;
 import dev.plinth.server.harness.Namespaces;
 import dev.plinth.server.harness.ServerProcess;
 import dev.plinth.walio.peers.Launcher;
+
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.net.URI;
@@ -96,11 +99,15 @@ final class Pods implements AutoCloseable {
         }
     }
 
+    void kill(int ordinal) {
+        process(ordinal).kill();
+        awaitEnd(ordinal);
+    }
+
     /** Kills a pod, if it runs, and deletes its volume. */
     void loseVolume(int ordinal) {
         if (pods.containsKey(ordinal)) {
-            process(ordinal).kill();
-            awaitEnd(ordinal);
+            kill(ordinal);
         }
         CommandRun.of("rm", "-r", volume(ordinal).toString()).succeeded();
     }
@@ -153,6 +160,10 @@ final class Pods implements AutoCloseable {
         }
     }
 
+    boolean passes(int ordinal, String probe) {
+        return passes(pod(ordinal), probe);
+    }
+
     private static boolean passes(Pod pod, String probe) {
         JsonElement request = at(pod.container(), probe + ".httpGet");
         JsonElement port = named(list(pod.container(), "ports"), text(request, "port"));
@@ -168,12 +179,13 @@ final class Pods implements AutoCloseable {
         return Objects.requireNonNull(pods.get(ordinal));
     }
 
-    private void signal(int ordinal) {
+    /** Begins the deletion of a pod. */
+    void signal(int ordinal) {
         readyAddresses.remove(address(ordinal));
         process(ordinal).handle().destroy();
     }
 
-    private void awaitEnd(int ordinal) {
+    void awaitEnd(int ordinal) {
         Pod pod = pod(ordinal);
         readyAddresses.remove(pod.address());
         pod.process().awaitExit();
@@ -182,7 +194,7 @@ final class Pods implements AutoCloseable {
         pods.remove(ordinal);
     }
 
-    private void start(int ordinal) throws IOException {
+    void start(int ordinal) throws IOException {
         JsonObject set = release.statefulSet();
         JsonElement spec = at(set, "spec.template.spec");
         JsonElement container = at(spec, "containers.0");

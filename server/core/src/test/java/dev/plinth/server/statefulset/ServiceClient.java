@@ -3,6 +3,7 @@ package dev.plinth.server.statefulset;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.google.protobuf.ByteString;
+
 import dev.plinth.api.etcdserverpb.AuthGrpc;
 import dev.plinth.api.etcdserverpb.AuthenticateRequest;
 import dev.plinth.api.etcdserverpb.ClusterGrpc;
@@ -14,6 +15,7 @@ import dev.plinth.api.etcdserverpb.MoveLeaderRequest;
 import dev.plinth.api.etcdserverpb.PutRequest;
 import dev.plinth.api.etcdserverpb.RangeRequest;
 import dev.plinth.api.etcdserverpb.StatusRequest;
+
 import io.grpc.Channel;
 import io.grpc.ClientInterceptors;
 import io.grpc.ManagedChannel;
@@ -25,6 +27,9 @@ import io.grpc.netty.NettyChannelBuilder;
 import io.grpc.stub.AbstractStub;
 import io.grpc.stub.MetadataUtils;
 import io.netty.handler.ssl.SslContext;
+
+import org.jspecify.annotations.Nullable;
+
 import java.io.IOException;
 import java.nio.file.Path;
 import java.util.List;
@@ -37,7 +42,6 @@ import java.util.concurrent.Semaphore;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.locks.LockSupport;
 import java.util.stream.Collectors;
-import org.jspecify.annotations.Nullable;
 
 /** A client of the release's Service. It keeps writing new keys through the pods that are ready. */
 final class ServiceClient implements AutoCloseable {
@@ -104,13 +108,17 @@ final class ServiceClient implements AutoCloseable {
         var _ = KVGrpc.newBlockingStub(channel).withDeadlineAfter(5, TimeUnit.SECONDS).put(put);
     }
 
+    void awaitWrites() throws InterruptedException {
+        progress.drainPermits();
+        assertThat(progress.tryAcquire(WRITES_PER_STAGE, LIMIT_SECONDS, TimeUnit.SECONDS))
+                .as("writes go on")
+                .isTrue();
+    }
+
     /** Waits for further writes, and checks that each pod has all that were acknowledged. */
     void assertNothingLost() throws InterruptedException {
         if (!isStopping) {
-            progress.drainPermits();
-            assertThat(progress.tryAcquire(WRITES_PER_STAGE, LIMIT_SECONDS, TimeUnit.SECONDS))
-                    .as("writes go on")
-                    .isTrue();
+            awaitWrites();
         }
         Set<String> expected = Set.copyOf(acknowledged);
         RangeRequest all =

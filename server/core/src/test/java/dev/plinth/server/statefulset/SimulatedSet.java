@@ -324,7 +324,7 @@ final class SimulatedSet {
     private PodState.Running running(Data data) {
         boolean leads = hasLeader() && leaderId == data.id;
         return new PodState.Running(
-                clusterId, data.id, leads, 1, data.view.members(), data.view.removed());
+                clusterId, data.id, leads, 1, data.view.members(), data.view.removed(), false);
     }
 
     private @Nullable SetSize size() {
