@@ -1,22 +1,19 @@
 package dev.plinth.backup;
 
-import static java.nio.charset.StandardCharsets.UTF_8;
-
-import dev.plinth.server.backup.archive.Failures;
+import dev.plinth.server.backup.archive.S3Endpoint;
 import dev.plinth.server.backup.archive.S3Location;
-import java.io.ByteArrayInputStream;
+import dev.plinth.server.backup.archive.S3Location.GivenKey;
+import dev.plinth.server.outbound.ProxyVariables;
 import java.io.IOException;
 import java.io.UncheckedIOException;
-import java.nio.file.Files;
-import java.nio.file.Path;
-import java.security.GeneralSecurityException;
-import java.security.KeyStore;
-import java.security.cert.Certificate;
-import java.security.cert.CertificateFactory;
+import java.net.HttpURLConnection;
+import java.net.URI;
 import java.time.Duration;
-import java.util.Map;
-import javax.net.ssl.TrustManager;
-import javax.net.ssl.TrustManagerFactory;
+import java.time.InstantSource;
+import java.util.ArrayDeque;
+import java.util.Deque;
+import java.util.List;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import software.amazon.awssdk.auth.credentials.AwsBasicCredentials;
 import software.amazon.awssdk.auth.credentials.AwsCredentials;
@@ -32,41 +29,69 @@ import software.amazon.awssdk.services.s3.S3Client;
 import software.amazon.awssdk.services.s3.S3ClientBuilder;
 
 /**
- * Makes clients that take everything from an {@link S3Location}. By default, the SDK would search
+ * Makes a client that takes everything from an {@link S3Location}. By default, the SDK would search
  * the home directory and ask a cloud's metadata service for region, credentials and settings.
  */
-final class S3Clients {
-    private static final Duration CONNECT_TIMEOUT = Duration.ofSeconds(5);
-    private static final Duration READ_TIMEOUT = Duration.ofSeconds(30);
-
+final class S3Clients implements AutoCloseable {
     /** Also ends an upload whose bytes the server no longer accepts. */
     private static final Duration ATTEMPT_TIMEOUT = Duration.ofMinutes(2);
 
     private final S3Location location;
-    private final TrustManager @Nullable [] trusted;
+    private final Connections connections;
+    private final AccessKeys keys;
+    private final @Nullable BucketAddress address;
 
-    /** Fails if a file of the location is unusable. */
-    S3Clients(S3Location location) throws IOException {
+    /** The current key and the one before it, which a request under way may still have. */
+    private final Deque<GivenKey> used = new ArrayDeque<>();
+
+    /** That of the latest request. */
+    private volatile ProxyVariables.@Nullable Proxy proxy;
+
+    /** Made at the first request, because that takes a second, which must not delay a start. */
+    private @Nullable S3Client client;
+
+    /** Fails if a file of the location is unusable. Makes no request. */
+    S3Clients(S3Location location, InstantSource clock) throws IOException {
         this.location = location;
-        this.trusted = location.authorities() == null ? null : trust(location.authorities());
-        var _ = credentials();
+        this.connections = new Connections(location.proxies(), location.trust());
+        this.keys = AccessKeys.of(location.credentials(), connections, clock);
+        S3Endpoint endpoint = location.endpoint();
+        this.address = endpoint == null ? null : new BucketAddress(location, endpoint);
     }
 
-    S3Client make() {
-        UrlConnectionHttpClient.Builder http =
-                UrlConnectionHttpClient.builder()
-                        .connectionTimeout(CONNECT_TIMEOUT)
-                        .socketTimeout(READ_TIMEOUT);
-        TrustManager[] managers = trusted;
-        if (managers != null) {
-            http.tlsTrustManagersProvider(() -> managers);
+    /** The client, which knows where the bucket is. */
+    S3Client ready() {
+        S3Client ready = client();
+        if (address != null) {
+            address.find(ready);
         }
-        S3ClientBuilder client =
+        return ready;
+    }
+
+    /** What went wrong with a request, without secrets. */
+    String explain(RuntimeException failure) {
+        List<String> secrets;
+        synchronized (used) {
+            secrets = used.stream().flatMap(key -> Stream.of(key.token(), key.secret())).toList();
+        }
+        ProxyVariables.Proxy through = proxy;
+        return S3Errors.text(failure, secrets) + (through == null ? "" : "; proxy: " + through);
+    }
+
+    private synchronized S3Client client() {
+        if (client == null) {
+            client = make();
+        }
+        return client;
+    }
+
+    private S3Client make() {
+        S3ClientBuilder builder =
                 S3Client.builder()
-                        .httpClientBuilder(http)
+                        .httpClient(UrlConnectionHttpClient.create(this::connect))
                         .region(Region.of(location.region()))
                         .defaultsMode(DefaultsMode.STANDARD)
-                        .credentialsProvider(this::currentCredentials)
+                        .credentialsProvider(this::credentials)
                         // Many other servers know neither these checksums nor chunked uploads.
                         .requestChecksumCalculation(RequestChecksumCalculation.WHEN_REQUIRED)
                         .responseChecksumValidation(ResponseChecksumValidation.WHEN_REQUIRED)
@@ -75,83 +100,54 @@ final class S3Clients {
                                 all.defaultProfileFile(ProfileFile.aggregator().build())
                                         .retryStrategy(RetryMode.STANDARD)
                                         .apiCallAttemptTimeout(ATTEMPT_TIMEOUT));
-        if (location.endpoint() != null) {
-            client.endpointOverride(location.endpoint()).forcePathStyle(true);
+        S3Endpoint endpoint = location.endpoint();
+        if (endpoint == null) {
+            return builder.forcePathStyle(location.style() == S3Location.Style.PATH).build();
         }
-        return client.build();
+        // The SDK's rules see a server that is not Amazon's, and BucketAddress replaces its name.
+        URI standIn =
+                URI.create(
+                        new S3Endpoint(endpoint.scheme(), "localhost", endpoint.port(), "")
+                                .toString());
+        return builder.endpointOverride(standIn)
+                .forcePathStyle(true)
+                .endpointProvider(address)
+                .build();
     }
 
-    /** A file is read for each request, so that its key can be replaced. */
-    private AwsCredentials currentCredentials() {
+    private HttpURLConnection connect(URI uri) {
         try {
-            return credentials();
+            proxy = connections.proxyFor(uri.toURL());
+            return connections.open(uri);
         } catch (IOException e) {
             throw new UncheckedIOException(e.getMessage(), e);
         }
     }
 
-    private AwsCredentials credentials() throws IOException {
-        S3Location.GivenKey key =
-                switch (location.credentials()) {
-                    case S3Location.GivenKey given -> given;
-                    case S3Location.KeyInFile(Path file, String profile) -> read(file, profile);
-                };
+    private AwsCredentials credentials() {
+        GivenKey key;
+        try {
+            key = keys.current();
+        } catch (IOException e) {
+            throw new UncheckedIOException(e.getMessage(), e);
+        }
+        synchronized (used) {
+            if (!used.contains(key)) {
+                used.addFirst(key);
+                if (used.size() > 2) {
+                    used.removeLast();
+                }
+            }
+        }
         return key.token().isEmpty()
                 ? AwsBasicCredentials.create(key.id(), key.secret())
                 : AwsSessionCredentials.create(key.id(), key.secret(), key.token());
     }
 
-    private static S3Location.GivenKey read(Path file, String profile) throws IOException {
-        String text = new String(bytes(file), UTF_8).replace("\uFEFF", "");
-        Map<String, String> values;
-        try {
-            values =
-                    ProfileFile.builder()
-                            .type(ProfileFile.Type.CREDENTIALS)
-                            .content(new ByteArrayInputStream(text.getBytes(UTF_8)))
-                            .build()
-                            .profile(profile)
-                            .map(found -> found.properties())
-                            .orElse(Map.of());
-        } catch (RuntimeException e) {
-            throw new IOException(file + ": " + e.getMessage(), e);
-        }
-        String id = values.getOrDefault("aws_access_key_id", "");
-        String secret = values.getOrDefault("aws_secret_access_key", "");
-        if (id.isEmpty() || secret.isEmpty()) {
-            throw new IOException(
-                    "%s: expected aws_access_key_id and aws_secret_access_key below [%s]"
-                            .formatted(file, profile));
-        }
-        return new S3Location.GivenKey(id, secret, values.getOrDefault("aws_session_token", ""));
-    }
-
-    private static TrustManager[] trust(Path file) throws IOException {
-        try {
-            KeyStore store = KeyStore.getInstance(KeyStore.getDefaultType());
-            store.load(null, null);
-            for (Certificate authority :
-                    CertificateFactory.getInstance("X.509")
-                            .generateCertificates(new ByteArrayInputStream(bytes(file)))) {
-                store.setCertificateEntry(Integer.toString(store.size()), authority);
-            }
-            if (store.size() == 0) {
-                throw new IOException(file + " has no certificate");
-            }
-            TrustManagerFactory factory =
-                    TrustManagerFactory.getInstance(TrustManagerFactory.getDefaultAlgorithm());
-            factory.init(store);
-            return factory.getTrustManagers();
-        } catch (GeneralSecurityException e) {
-            throw new IOException(file + ": " + e.getMessage(), e);
-        }
-    }
-
-    private static byte[] bytes(Path file) throws IOException {
-        try {
-            return Files.readAllBytes(file);
-        } catch (IOException e) {
-            throw new IOException("cannot read " + file + ": " + Failures.reason(e), e);
+    @Override
+    public synchronized void close() {
+        if (client != null) {
+            client.close();
         }
     }
 }

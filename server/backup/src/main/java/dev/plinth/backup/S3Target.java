@@ -5,11 +5,15 @@ import dev.plinth.server.backup.archive.Target;
 import java.io.ByteArrayInputStream;
 import java.io.IOException;
 import java.nio.file.NoSuchFileException;
+import java.security.MessageDigest;
+import java.security.NoSuchAlgorithmException;
+import java.time.InstantSource;
 import java.util.ArrayList;
+import java.util.Base64;
 import java.util.Iterator;
 import java.util.List;
+import java.util.Optional;
 import java.util.function.Function;
-import org.jspecify.annotations.Nullable;
 import software.amazon.awssdk.core.sync.RequestBody;
 import software.amazon.awssdk.services.s3.S3Client;
 import software.amazon.awssdk.services.s3.model.CommonPrefix;
@@ -26,11 +30,8 @@ final class S3Target implements Target {
     private final String bucket;
     private final String prefix;
 
-    /** Made at the first request, because that takes a second, which must not delay a start. */
-    private @Nullable S3Client client;
-
     S3Target(S3Location location) throws IOException {
-        this.clients = new S3Clients(location);
+        this.clients = new S3Clients(location, InstantSource.system());
         this.bucket = location.bucket();
         this.prefix = location.prefix();
     }
@@ -42,13 +43,44 @@ final class S3Target implements Target {
                         () -> new ByteArrayInputStream(data, 0, length),
                         length,
                         "application/octet-stream");
-        var _ = call(name, s3 -> s3.putObject(put -> put.bucket(bucket).key(prefix + name), body));
+        String sum = md5(data, length);
+        var _ =
+                call(
+                        name,
+                        s3 ->
+                                s3.putObject(
+                                        put ->
+                                                put.bucket(bucket)
+                                                        .key(prefix + name)
+                                                        .contentMD5(sum),
+                                        body));
+    }
+
+    /** A bucket with Object Lock demands a checksum, and this is the one that all servers know. */
+    private static String md5(byte[] data, int length) throws IOException {
+        try {
+            MessageDigest digest = MessageDigest.getInstance("MD5");
+            digest.update(data, 0, length);
+            return Base64.getEncoder().encodeToString(digest.digest());
+        } catch (NoSuchAlgorithmException e) {
+            throw new IOException(e.getMessage(), e);
+        }
     }
 
     @Override
     public byte[] get(String name) throws IOException {
-        return call(name, s3 -> s3.getObjectAsBytes(get -> get.bucket(bucket).key(prefix + name)))
-                .asByteArrayUnsafe();
+        return call(name, s3 -> read(s3, name))
+                .orElseThrow(() -> new NoSuchFileException(url(name)));
+    }
+
+    private Optional<byte[]> read(S3Client s3, String name) {
+        try {
+            return Optional.of(
+                    s3.getObjectAsBytes(get -> get.bucket(bucket).key(prefix + name))
+                            .asByteArrayUnsafe());
+        } catch (NoSuchKeyException _) {
+            return Optional.empty();
+        }
     }
 
     @Override
@@ -94,27 +126,20 @@ final class S3Target implements Target {
     }
 
     private <T> T call(String name, Function<S3Client, T> request) throws IOException {
-        String url = "s3://" + bucket + "/" + prefix + name;
         try {
-            return request.apply(client());
-        } catch (NoSuchKeyException _) {
-            throw new NoSuchFileException(url);
+            return request.apply(clients.ready());
         } catch (RuntimeException e) {
-            throw new IOException(url + ": " + e.getMessage(), e);
+            // Without the cause, whose message may have secrets.
+            throw new IOException(url(name) + ": " + clients.explain(e));
         }
     }
 
-    private synchronized S3Client client() {
-        if (client == null) {
-            client = clients.make();
-        }
-        return client;
+    private String url(String name) {
+        return "s3://" + bucket + "/" + prefix + name;
     }
 
     @Override
-    public synchronized void close() {
-        if (client != null) {
-            client.close();
-        }
+    public void close() {
+        clients.close();
     }
 }

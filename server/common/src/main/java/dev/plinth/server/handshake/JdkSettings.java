@@ -25,6 +25,8 @@ public final class JdkSettings {
         set("jdk.tls.server.disableExtensions", "server_name");
         set("jdk.tls.maxHandshakeMessageSize", String.valueOf(CHAIN_BYTES_MAX));
         set("jdk.tls.maxCertificateChainLength", String.valueOf(CHAIN_LENGTH_MAX));
+        // Otherwise the JDK ignores the password in HTTPS_PROXY.
+        set("jdk.http.auth.tunneling.disabledSchemes", "");
         set(APPLIED, "true");
     }
 

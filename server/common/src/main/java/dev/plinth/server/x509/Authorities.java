@@ -33,6 +33,11 @@ public record Authorities(@Nullable Path file, List<X509Certificate> certificate
         }
     }
 
+    /** The certificates of the file, or else those of the system. */
+    public List<X509Certificate> trusted() {
+        return file == null ? SystemAuthorities.ALL : certificates;
+    }
+
     /**
      * Fails unless one of these CAs has issued the certificate for this purpose.
      *
@@ -40,9 +45,8 @@ public record Authorities(@Nullable Path file, List<X509Certificate> certificate
      */
     public void verify(List<X509Certificate> shown, Purpose purpose, Instant now)
             throws RefusedCertificate {
-        List<X509Certificate> roots = file == null ? SystemAuthorities.ALL : certificates;
         try {
-            new ChainSearch(roots, shown.subList(1, shown.size()), purpose, now)
+            new ChainSearch(trusted(), shown.subList(1, shown.size()), purpose, now)
                     .verify(shown.getFirst());
         } catch (RefusedCertificate e) {
             throw e.adding("; trusted CAs: " + (file == null ? "those of the system" : file));

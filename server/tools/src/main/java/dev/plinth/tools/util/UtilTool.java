@@ -1,6 +1,7 @@
 package dev.plinth.tools.util;
 
 import dev.plinth.server.config.CompatVersion;
+import dev.plinth.server.handshake.JdkSettings;
 import dev.plinth.tools.cli.Command;
 import dev.plinth.tools.cli.CommandLine;
 import dev.plinth.tools.cli.CompletionCommand;
@@ -41,6 +42,7 @@ public final class UtilTool {
 
     /** Runs the command and ends the process. */
     public static void main(String[] words) {
+        JdkSettings.apply();
         Console console = Console.ofProcess();
         int code =
                 run(

@@ -9,7 +9,6 @@ import dev.plinth.server.backup.archive.Libraries;
 import dev.plinth.server.backup.archive.S3Location;
 import dev.plinth.server.backup.archive.Target;
 import java.io.IOException;
-import java.net.URI;
 import java.nio.file.Path;
 import java.util.HashMap;
 import java.util.List;
@@ -31,17 +30,49 @@ class BackupUrlTest {
         Map<String, String> environment = new HashMap<>(KEY);
         environment.put("AWS_ENDPOINT_URL", "http://127.0.0.1:1");
         environment.put("AWS_REGION", "far");
-        assertThat(BackupUrl.s3("s3://bucket/a/b%20c/?region=near", environment))
-                .isEqualTo(
-                        new S3Location(
-                                "bucket",
-                                "a/b c/",
-                                URI.create("http://127.0.0.1:1"),
-                                "near",
-                                new S3Location.GivenKey("id", "hidden", ""),
-                                null));
+        S3Location location = BackupUrl.s3("s3://bucket/a/b%20c/?region=near", environment);
+        assertThat(location.bucket()).isEqualTo("bucket");
+        assertThat(location.prefix()).isEqualTo("a/b c/");
+        assertThat(location.endpoint()).hasToString("http://127.0.0.1:1");
+        assertThat(location.region()).isEqualTo("near");
+        assertThat(location.credentials()).isEqualTo(new S3Location.GivenKey("id", "hidden", ""));
         assertThat(BackupUrl.s3("s3://bucket?credentials-file=/key", environment).credentials())
                 .isEqualTo(new S3Location.KeyInFile(Path.of("/key"), "default"));
+    }
+
+    @Test
+    void endpointsAreReadAsPeopleWriteThem() throws IOException {
+        for (Map.Entry<String, String> written :
+                Map.of(
+                                "localhost:9000", "https://localhost:9000",
+                                "HTTP://LocalHost:9000/", "http://localhost:9000",
+                                "http%3A%2F%2F127.0.0.1%3A1", "http://127.0.0.1:1",
+                                "[::1]:9000", "https://[::1]:9000",
+                                "https://localhost/storage/v1/s3/",
+                                        "https://localhost/storage/v1/s3")
+                        .entrySet()) {
+            assertThat(BackupUrl.s3("s3://b?endpoint=" + written.getKey(), KEY).endpoint())
+                    .hasToString(written.getValue());
+        }
+    }
+
+    @Test
+    void refusedParametersAreNotRepeated() {
+        Map.of(
+                        "endpoint=http://id:hidden@127.0.0.1:1", "must not have a user",
+                        "hidden", "unknown parameter;",
+                        "credentials=id:hidden", "credentials must be",
+                        "credentials=pod-identity&credentials-file=/key", "give either",
+                        "credentials=web-identity",
+                                "needs the variable AWS_WEB_IDENTITY_TOKEN_FILE",
+                        "style=hidden", "style must be",
+                        "style=host", "needs an endpoint with a name")
+                .forEach((parameter, message) ->
+                        assertThatThrownBy(() ->
+                                        BackupUrl.s3(
+                                                "s3://b?endpoint=127.0.0.1:1&" + parameter, KEY))
+                                .hasMessageContaining(message)
+                                .hasMessageNotContaining("hidden"));
     }
 
     @Test
@@ -52,7 +83,7 @@ class BackupUrlTest {
                         "s3://id:hidden@bucket", "the name of a bucket",
                         "s3://bucket", "AWS_REGION",
                         "s3://bucket?password=hidden", "unknown parameter \"password\"",
-                        "s3://bucket?endpoint=127.0.0.1:1", "http://HOST",
+                        "s3://bucket?endpoint=ftp://127.0.0.1:1", "http://HOST",
                         "s3://bucket?endpoint=http://127.0.0.1:1&credentials-file=/absent",
                                 "cannot read /absent")
                 .forEach((url, message) ->

@@ -1,5 +1,6 @@
 package dev.plinth.server.backup.archive;
 
+import dev.plinth.server.outbound.ProxyVariables;
 import java.net.URI;
 import java.nio.file.Path;
 import org.jspecify.annotations.Nullable;
@@ -9,16 +10,33 @@ import org.jspecify.annotations.Nullable;
  *
  * @param prefix empty, or ends with a slash
  * @param endpoint null for Amazon's own service in the region
- * @param authorities PEM file with the CAs to trust; null for those of Java
  */
 public record S3Location(
         String bucket,
         String prefix,
-        @Nullable URI endpoint,
+        @Nullable S3Endpoint endpoint,
+        Style style,
         String region,
         Credentials credentials,
-        @Nullable Path authorities) {
-    /** Where the access key comes from. There is no other source, such as a metadata service. */
+        Trust trust,
+        ProxyVariables proxies) {
+    /**
+     * The CAs that may have issued the server's certificate.
+     *
+     * @param file PEM file with CAs, or null
+     * @param includesSystem whether those of the system count
+     */
+    public record Trust(@Nullable Path file, boolean includesSystem) {}
+
+    /** Where requests name the bucket. */
+    public enum Style {
+        /** The URL does not say. */
+        UNSPECIFIED,
+        PATH,
+        HOST
+    }
+
+    /** Where the access key comes from. There is one source, and no search for another. */
     public sealed interface Credentials {}
 
     /**
@@ -35,4 +53,34 @@ public record S3Location(
 
     /** A profile in a file with the format of {@code ~/.aws/credentials}. */
     public record KeyInFile(Path file, String profile) implements Credentials {}
+
+    /** A service that gives out keys which expire. */
+    public sealed interface KeyService extends Credentials {
+        /** Its address. */
+        URI url();
+    }
+
+    /**
+     * STS, which exchanges an OpenID token for the key of a role.
+     *
+     * @param role empty if the service chooses it
+     */
+    public record WebIdentity(URI url, Path tokenFile, String role, String session)
+            implements KeyService {}
+
+    /**
+     * The agent of EKS Pod Identity or of ECS.
+     *
+     * @param tokenFile has the token for the agent; if null, {@code token} is used unless empty
+     */
+    public record ContainerAgent(URI url, @Nullable Path tokenFile, String token)
+            implements KeyService {
+        @Override
+        public String toString() {
+            return url.toString();
+        }
+    }
+
+    /** The metadata service of an EC2 instance. */
+    public record InstanceRole(URI url) implements KeyService {}
 }

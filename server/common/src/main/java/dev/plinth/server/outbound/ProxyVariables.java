@@ -1,0 +1,165 @@
+package dev.plinth.server.outbound;
+
+import static java.nio.charset.StandardCharsets.UTF_8;
+
+import java.io.IOException;
+import java.math.BigInteger;
+import java.net.InetAddress;
+import java.net.URLDecoder;
+import java.util.Locale;
+import java.util.Map;
+import java.util.Objects;
+import java.util.regex.Matcher;
+import java.util.regex.Pattern;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Chooses a proxy by {@code HTTPS_PROXY}, {@code HTTP_PROXY} and {@code NO_PROXY}, with the rules
+ * of Go, which etcd follows. It never looks up a name. Any thread.
+ */
+public final class ProxyVariables {
+    private static final Pattern URL =
+            Pattern.compile(
+                    "(?:(?<scheme>\\w+)://)?+(?:(?<user>[^:]*)(?::(?<password>.*))?@)?"
+                            + "(?<host>[\\w.-]+|\\[[\\p{XDigit}:.]+])(?::(?<port>\\d{1,5}))?(?:/.*)?");
+    private static final Map<String, Integer> PORTS =
+            Map.of("http", 80, "https", 443, "socks5", 1080, "socks5h", 1080);
+    private static final Pattern WITH_PORT = Pattern.compile("([^:]+|\\[.+]):(\\d*)");
+    private static final Pattern NETWORK = Pattern.compile("(.+)/(\\d{1,3})");
+    private static final Pattern ADDRESS = Pattern.compile("\\d+(\\.\\d+){3}|.*:.*");
+
+    /**
+     * A proxy. Its text has no password.
+     *
+     * @param variable the one that names it, for messages
+     * @param scheme {@code http}, {@code https}, {@code socks5} or {@code socks5h}
+     * @param host without brackets
+     * @param user empty if the proxy needs no login
+     */
+    public record Proxy(
+            String variable, String scheme, String host, int port, String user, String password) {
+        @Override
+        public String toString() {
+            String name = host.contains(":") ? "[" + host + "]" : host;
+            return scheme + "://" + name + ":" + port + " (" + variable + ")";
+        }
+    }
+
+    private final Map<String, String> environment;
+
+    /** Reads the variables from {@code environment}. */
+    public ProxyVariables(Map<String, String> environment) {
+        this.environment = environment;
+    }
+
+    /**
+     * The proxy for a server, or null for a direct connection.
+     *
+     * @param isSecure whether the connection has TLS, which makes {@code HTTPS_PROXY} count
+     * @throws IOException if the variable that counts has no URL of a proxy. Go would connect
+     *     directly and say nothing
+     */
+    public @Nullable Proxy proxyFor(boolean isSecure, String host, int port) throws IOException {
+        String variable = spelling(isSecure ? "HTTPS_PROXY" : "HTTP_PROXY");
+        String url = value(variable);
+        return url.isEmpty() || isExempt(bare(host), port) ? null : parse(variable, url);
+    }
+
+    private String spelling(String variable) {
+        return value(variable).isEmpty() ? variable.toLowerCase(Locale.ROOT) : variable;
+    }
+
+    private String value(String variable) {
+        return environment.getOrDefault(variable, "").strip();
+    }
+
+    private boolean isExempt(String host, int port) {
+        InetAddress address = address(host);
+        if (host.equals("localhost") || (address != null && address.isLoopbackAddress())) {
+            return true;
+        }
+        for (String entry : value(spelling("NO_PROXY")).split(",")) {
+            if (covers(entry.strip(), host, address, port)) {
+                return true;
+            }
+        }
+        return false;
+    }
+
+    private static boolean covers(
+            String entry, String host, @Nullable InetAddress address, int port) {
+        if (entry.equals("*")) {
+            return true;
+        }
+        Matcher network = NETWORK.matcher(entry);
+        if (network.matches()) {
+            return isIn(address, address(network.group(1)), Integer.parseInt(network.group(2)));
+        }
+        Matcher withPort = WITH_PORT.matcher(entry);
+        boolean hasPort = withPort.matches();
+        if (hasPort && !withPort.group(2).isEmpty() && !withPort.group(2).equals("" + port)) {
+            return false;
+        }
+        String name = bare(hasPort ? withPort.group(1) : entry);
+        if (address != null) {
+            return address.equals(address(name));
+        }
+        String domain = name.startsWith("*.") ? name.substring(1) : name;
+        return domain.startsWith(".")
+                ? host.endsWith(domain)
+                : !domain.isEmpty() && (host.equals(domain) || host.endsWith("." + domain));
+    }
+
+    private static boolean isIn(
+            @Nullable InetAddress address, @Nullable InetAddress network, int bits) {
+        if (address == null || network == null || address.getClass() != network.getClass()) {
+            return false;
+        }
+        int rest = Byte.SIZE * network.getAddress().length - bits;
+        BigInteger difference =
+                new BigInteger(1, address.getAddress())
+                        .xor(new BigInteger(1, network.getAddress()));
+        return difference.bitLength() <= rest;
+    }
+
+    /** Null for a name. Java alone would also take {@code 10.1} for an address. */
+    private static @Nullable InetAddress address(String host) {
+        try {
+            return ADDRESS.matcher(host).matches() ? InetAddress.ofLiteral(host) : null;
+        } catch (IllegalArgumentException _) {
+            return null;
+        }
+    }
+
+    private static String bare(String host) {
+        return host.replaceAll("^\\[|]$", "").toLowerCase(Locale.ROOT);
+    }
+
+    private static Proxy parse(String variable, String text) throws IOException {
+        Matcher url = URL.matcher(text);
+        if (url.matches()) {
+            String scheme = Objects.toString(url.group("scheme"), "http").toLowerCase(Locale.ROOT);
+            Integer usual = PORTS.get(scheme);
+            if (usual != null) {
+                int port = url.group("port") == null ? usual : Integer.parseInt(url.group("port"));
+                if (port <= 65_535) {
+                    return new Proxy(
+                            variable,
+                            scheme,
+                            bare(url.group("host")),
+                            port,
+                            decode(url.group("user")),
+                            decode(url.group("password")));
+                }
+            }
+        }
+        // Without the value, which may have a password.
+        throw new IOException(variable + " must look like http://[USER:PASSWORD@]HOST[:PORT]");
+    }
+
+    /** A plus is no blank here, and a lone % stays as it is. */
+    private static String decode(@Nullable String text) {
+        String escaped = Objects.toString(text, "").replaceAll("%(?!\\p{XDigit}{2})", "%25");
+        return URLDecoder.decode(escaped.replace("+", "%2B"), UTF_8);
+    }
+}

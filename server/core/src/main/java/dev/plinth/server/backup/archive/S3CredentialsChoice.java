@@ -1,0 +1,149 @@
+package dev.plinth.server.backup.archive;
+
+import java.io.IOException;
+import java.net.URI;
+import java.net.URISyntaxException;
+import java.util.regex.Pattern;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Decides where the key for S3 comes from. Only the parameter {@code credentials} chooses a
+ * service. Platforms set the variables of these services on their own, and a member must not take
+ * on a role that nobody meant it to have.
+ */
+final class S3CredentialsChoice {
+    private static final String METADATA_SERVICE = "http://169.254.169.254";
+    private static final String ECS_AGENT = "http://169.254.170.2";
+
+    /** This machine, and the agents of ECS and EKS on it. */
+    private static final Pattern LOCAL =
+            Pattern.compile(
+                    "localhost|127(\\.\\d+){3}|\\[::1]|169\\.254\\.170\\.23?|\\[fd00:ec2::23]");
+
+    private final S3Settings settings;
+
+    S3CredentialsChoice(S3Settings settings) {
+        this.settings = settings;
+    }
+
+    /** Chooses for a bucket at an endpoint, which is null for Amazon's service. */
+    S3Location.Credentials choose(@Nullable S3Endpoint endpoint, String region) throws IOException {
+        String source = settings.text("credentials");
+        if (!source.isEmpty() && !settings.text("credentials-file").isEmpty()) {
+            throw new IOException("give either credentials or credentials-file");
+        }
+        return switch (source) {
+            case "" -> fixedKey();
+            case "web-identity" -> webIdentity(endpoint == null || endpoint.isAmazon(), region);
+            case "pod-identity", "container" -> containerAgent();
+            case "instance-role" -> instanceRole();
+            default ->
+                    throw new IOException(
+                            "credentials must be web-identity, pod-identity, container or"
+                                    + " instance-role");
+        };
+    }
+
+    private S3Location.Credentials fixedKey() throws IOException {
+        String id = settings.text("AWS_ACCESS_KEY_ID");
+        String secret = settings.text("AWS_SECRET_ACCESS_KEY");
+        if (settings.text("credentials-file").isEmpty() && !id.isEmpty() && !secret.isEmpty()) {
+            return new S3Location.GivenKey(id, secret, settings.text("AWS_SESSION_TOKEN"));
+        }
+        String file = settings.firstGiven("credentials-file", "AWS_SHARED_CREDENTIALS_FILE");
+        if (file.isEmpty()) {
+            throw new IOException(
+                    "no credentials: set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, or add the"
+                            + " parameter credentials-file=FILE. For a role, add credentials="
+                            + offeredRole());
+        }
+        String profile = settings.text("AWS_PROFILE");
+        return new S3Location.KeyInFile(
+                settings.path(file), profile.isEmpty() ? "default" : profile);
+    }
+
+    private String offeredRole() {
+        if (!settings.text("AWS_WEB_IDENTITY_TOKEN_FILE").isEmpty()) {
+            return "web-identity";
+        }
+        return settings.text("AWS_CONTAINER_CREDENTIALS_FULL_URI").isEmpty()
+                ? "web-identity, pod-identity, container or instance-role"
+                : "pod-identity";
+    }
+
+    private S3Location.Credentials webIdentity(boolean isAmazon, String region) throws IOException {
+        String tokenFile = required("AWS_WEB_IDENTITY_TOKEN_FILE");
+        String service = settings.firstGiven("AWS_ENDPOINT_URL_STS", "AWS_ENDPOINT_URL");
+        URI url;
+        if (!service.isEmpty()) {
+            url = uri(service, settings.address(service) + "/");
+        } else if (isAmazon) {
+            var _ = required("AWS_ROLE_ARN");
+            String domain = region.startsWith("cn-") ? "amazonaws.com.cn" : "amazonaws.com";
+            url = uri("the region", "https://sts." + region + "." + domain + "/");
+        } else {
+            // The token is meant for that other provider, so Amazon must not get it.
+            throw new IOException(
+                    "credentials=web-identity needs AWS_ENDPOINT_URL_STS, because the endpoint is"
+                            + " not Amazon's");
+        }
+        String session = settings.text("AWS_ROLE_SESSION_NAME");
+        return new S3Location.WebIdentity(
+                url,
+                settings.path(tokenFile),
+                settings.text("AWS_ROLE_ARN"),
+                session.isEmpty() ? "plinth" : session);
+    }
+
+    private S3Location.Credentials containerAgent() throws IOException {
+        String full = "AWS_CONTAINER_CREDENTIALS_FULL_URI";
+        String relative = "AWS_CONTAINER_CREDENTIALS_RELATIVE_URI";
+        URI url =
+                settings.firstGiven(full, relative).equals(relative)
+                        ? uri(relative, ECS_AGENT + settings.text(relative))
+                        : uri(full, settings.text(required(full)));
+        if (url.getHost() == null
+                || url.getUserInfo() != null
+                || !("https".equals(url.getScheme())
+                        || ("http".equals(url.getScheme())
+                                && LOCAL.matcher(url.getHost()).matches()))) {
+            throw new IOException(
+                    settings.firstGiven(full, relative)
+                            + " must be a URL with https, or with http and an address of this"
+                            + " machine or of the agent of EKS or ECS");
+        }
+        String file = settings.firstGiven("AWS_CONTAINER_AUTHORIZATION_TOKEN_FILE");
+        return new S3Location.ContainerAgent(
+                url,
+                file.isEmpty() ? null : settings.path(file),
+                settings.text("AWS_CONTAINER_AUTHORIZATION_TOKEN"));
+    }
+
+    private S3Location.Credentials instanceRole() throws IOException {
+        if (settings.text("AWS_EC2_METADATA_DISABLED").equalsIgnoreCase("true")) {
+            throw new IOException("AWS_EC2_METADATA_DISABLED forbids credentials=instance-role");
+        }
+        String service = "AWS_EC2_METADATA_SERVICE_ENDPOINT";
+        return new S3Location.InstanceRole(
+                settings.text(service).isEmpty()
+                        ? URI.create(METADATA_SERVICE)
+                        : uri(service, settings.address(service).toString()));
+    }
+
+    private String required(String variable) throws IOException {
+        if (settings.text(variable).isEmpty()) {
+            throw new IOException(
+                    "credentials=%s needs the variable %s"
+                            .formatted(settings.text("credentials"), variable));
+        }
+        return variable;
+    }
+
+    private static URI uri(String source, String text) throws IOException {
+        try {
+            return new URI(text);
+        } catch (URISyntaxException e) {
+            throw new IOException(source + " gives no valid URL: " + e.getReason());
+        }
+    }
+}

@@ -1,0 +1,83 @@
+package dev.plinth.server.backup.archive;
+
+import java.io.IOException;
+import java.util.List;
+import java.util.Locale;
+import java.util.Objects;
+import java.util.regex.Matcher;
+import java.util.regex.Pattern;
+
+/**
+ * The address of a server or a bucket. This is no {@link java.net.URI}, which finds no host in the
+ * names with underscores that containers often have.
+ *
+ * @param host an IPv6 address has its brackets
+ * @param port -1 for the usual one of the scheme
+ * @param path empty, or starts with a slash and ends without one
+ */
+public record S3Endpoint(String scheme, String host, int port, String path) {
+    private static final Pattern URL =
+            Pattern.compile(
+                    "(?i)(?:(?<scheme>https?)://)?(?<host>\\w[\\w.-]*|\\[[\\p{XDigit}:.]+])"
+                            + "(?::(?<port>\\d{1,5}))?(?<path>/[\\w.~%/:+=,-]*)?");
+    private static final Pattern AMAZON = Pattern.compile(".*\\.amazonaws\\.com(\\.cn)?");
+    private static final Pattern REGION =
+            Pattern.compile("[.-]([a-z]{2}(?:-[a-z]+)+-\\d+)\\.(?:vpce\\.)?amazonaws\\.com");
+
+    /**
+     * Reads an address. Without a scheme, it has TLS.
+     *
+     * @param source names the text in an error, which does not repeat it
+     */
+    static S3Endpoint parse(String source, String text) throws IOException {
+        if (text.contains("@")) {
+            throw new IOException(source + " must not have a user or password");
+        }
+        Matcher url = URL.matcher(text.strip());
+        if (!url.matches() || Integer.parseInt(Objects.toString(url.group("port"), "0")) > 65_535) {
+            throw new IOException(
+                    source + " must look like https://HOST[:PORT] or http://HOST[:PORT]");
+        }
+        return new S3Endpoint(
+                Objects.toString(url.group("scheme"), "https").toLowerCase(Locale.ROOT),
+                url.group("host").toLowerCase(Locale.ROOT),
+                Integer.parseInt(Objects.toString(url.group("port"), "-1")),
+                Objects.toString(url.group("path"), "").replaceAll("/+$", ""));
+    }
+
+    boolean isAmazon() {
+        return AMAZON.matcher(host).matches();
+    }
+
+    /** The region in a host name of Amazon; otherwise empty. */
+    String region() {
+        Matcher region = REGION.matcher(host);
+        return isAmazon() && region.find() ? region.group(1) : "";
+    }
+
+    boolean isAddress() {
+        return host.matches("[\\d.]+|\\[.*");
+    }
+
+    /**
+     * Where a bucket may be. There is a second place, this address itself, if it seems to name the
+     * bucket already. Only the server knows: {@code backups.example.com} may be the bucket {@code
+     * backups}, or a server that has such a bucket.
+     */
+    public List<S3Endpoint> placesOf(String bucket, S3Location.Style style) {
+        boolean isInHost = !isAddress() && host.startsWith(bucket + ".");
+        if (style == S3Location.Style.HOST) {
+            return List.of(
+                    isInHost ? this : new S3Endpoint(scheme, bucket + "." + host, port, path));
+        }
+        S3Endpoint below = new S3Endpoint(scheme, host, port, path + "/" + bucket);
+        return path.endsWith("/" + bucket) || (isInHost && style != S3Location.Style.PATH)
+                ? List.of(below, this)
+                : List.of(below);
+    }
+
+    @Override
+    public String toString() {
+        return scheme + "://" + host + (port < 0 ? "" : ":" + port) + path;
+    }
+}

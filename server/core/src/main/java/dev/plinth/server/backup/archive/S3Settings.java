@@ -1,0 +1,74 @@
+package dev.plinth.server.backup.archive;
+
+import java.io.IOException;
+import java.nio.file.InvalidPathException;
+import java.nio.file.Path;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+
+/**
+ * The parameters of an S3 URL, and the AWS variables for what they do not say. No error repeats a
+ * value, because people put secrets in the wrong place.
+ */
+final class S3Settings {
+    private static final List<String> PARAMETERS =
+            List.of("endpoint", "region", "style", "credentials", "credentials-file", "ca-file");
+
+    private final Map<String, String> parameters = new HashMap<>();
+    private final Map<String, String> environment;
+
+    S3Settings(String query, Map<String, String> environment) throws IOException {
+        this.environment = environment;
+        for (String parameter : query.split("&")) {
+            String[] pair = parameter.split("=", 2);
+            if (pair.length == 2 && PARAMETERS.contains(pair[0])) {
+                parameters.put(pair[0], BackupUrl.decode(pair[1]));
+            } else if (!parameter.isEmpty()) {
+                boolean isName =
+                        pair.length == 2
+                                ? pair[0].matches("[\\w-]{1,30}")
+                                : PARAMETERS.contains(pair[0]);
+                throw new IOException(
+                        "unknown parameter%s; expected NAME=VALUE with one of %s"
+                                .formatted(
+                                        isName ? " \"" + pair[0] + "\"" : "",
+                                        String.join(", ", PARAMETERS)));
+            }
+        }
+    }
+
+    /** The first of these parameters and variables that has a value, or else empty. */
+    String firstGiven(String... names) {
+        for (String name : names) {
+            if (!value(name).isEmpty()) {
+                return name;
+            }
+        }
+        return "";
+    }
+
+    /** The value of the first of these parameters and variables that has one, or else empty. */
+    String text(String... names) {
+        return value(firstGiven(names));
+    }
+
+    Path path(String name) throws IOException {
+        try {
+            return Path.of(value(name));
+        } catch (InvalidPathException e) {
+            throw new IOException(name + ": " + e.getReason());
+        }
+    }
+
+    S3Endpoint address(String name) throws IOException {
+        return S3Endpoint.parse(PARAMETERS.contains(name) ? "the " + name : name, value(name));
+    }
+
+    /** Secrets that were made from files often end with a newline. */
+    private String value(String name) {
+        return (PARAMETERS.contains(name) ? parameters : environment)
+                .getOrDefault(name, "")
+                .strip();
+    }
+}
