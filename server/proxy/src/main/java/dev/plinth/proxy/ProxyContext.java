@@ -2,6 +2,7 @@ package dev.plinth.proxy;
 
 import dev.plinth.server.discovery.NameService;
 import dev.plinth.server.observe.Log;
+import dev.plinth.server.secrets.Secrets;
 import dev.plinth.tools.cli.ToolFailure;
 import dev.plinth.tools.text.Console;
 import java.util.ArrayList;
@@ -32,7 +33,7 @@ record ProxyContext(
     void logStart() {
         List<String> all = new ArrayList<>();
         all.add("etcd");
-        all.addAll(words);
+        all.addAll(Secrets.inArguments(words));
         log.info("Running: ", "args", all);
     }
 

@@ -16,6 +16,7 @@ import dev.plinth.server.member.StartException;
 import dev.plinth.server.observe.Log;
 import dev.plinth.server.observe.LogSink;
 import dev.plinth.server.observe.SinkLoggerFinder;
+import dev.plinth.server.secrets.Secrets;
 import dev.plinth.server.statefulset.StatefulPod;
 import dev.plinth.server.threads.RunningParts;
 import dev.plinth.server.threads.Scheduling;
@@ -58,7 +59,7 @@ final class ServerProcess {
         try {
             parsed = new FlagParser(table).parse(arguments);
         } catch (FlagException e) {
-            System.err.println(e.getMessage());
+            System.err.println(shown(e));
             System.err.print(FlagHelp.usage());
             return USAGE;
         }
@@ -75,8 +76,9 @@ final class ServerProcess {
         StatefulPod pod;
         try {
             if (!parsed.rest().isEmpty()) {
-                throw new ConfigException(
-                        "\"" + parsed.rest().getFirst() + "\" is not a valid flag");
+                String stray =
+                        Secrets.inArguments(arguments).get(arguments.size() - parsed.rest().size());
+                throw new ConfigException("\"" + stray + "\" is not a valid flag");
             }
             config = conclude(values);
             pod =
@@ -85,7 +87,7 @@ final class ServerProcess {
                             : null;
         } catch (ConfigException | IOException | RuntimeException e) {
             logRunning(arguments);
-            log.warn("failed to verify flags", "error", String.valueOf(e.getMessage()));
+            log.warn("failed to verify flags", "error", shown(e));
             return FAILED;
         }
         FlagWarnings.tell(config, log);
@@ -175,20 +177,25 @@ final class ServerProcess {
             }
         } catch (StartException e) {
             // etcd's messages, whatever the reason.
-            log.error("bootstrap failed", "error", e.getMessage());
-            log.fatal("discovery failed", "error", e.getMessage());
+            log.error("bootstrap failed", "error", shown(e));
+            log.fatal("discovery failed", "error", shown(e));
             return FAILED;
         } catch (RuntimeException | Error e) {
             log.error("bootstrap failed", e);
-            log.fatal("discovery failed", "error", String.valueOf(e.getMessage()));
+            log.fatal("discovery failed", "error", shown(e));
             return FAILED;
         }
+    }
+
+    /** The message of a failed start often quotes the setting that it refuses. */
+    private static String shown(Throwable failure) {
+        return Secrets.inText(String.valueOf(failure.getMessage()));
     }
 
     private void logRunning(List<String> arguments) {
         List<String> words = new ArrayList<>();
         words.add("etcd");
-        words.addAll(arguments);
+        words.addAll(Secrets.inArguments(arguments));
         log.info("Running: ", "args", words);
     }
 

@@ -1,5 +1,6 @@
 package dev.plinth.server.config;
 
+import dev.plinth.server.secrets.Secrets;
 import java.util.ArrayList;
 import java.util.HashSet;
 import java.util.List;
@@ -70,11 +71,12 @@ public final class Environment {
             }
             GoFlag flag = flagsByVariable.get(key);
             if (flag == null) {
+                // It may be anything, such as the ETCD_ROOT_PASSWORD of a container image.
                 notes.add(
                         new Note(
                                 true,
                                 "unrecognized environment variable",
-                                List.of("environment-variable", key + "=" + value)));
+                                List.of("environment-variable", key + "=" + Secrets.HIDDEN)));
                 continue;
             }
             if (underOldName.contains(flag.name())) {
@@ -98,7 +100,11 @@ public final class Environment {
                     new Note(
                             false,
                             "recognized and used environment variable",
-                            List.of("variable-name", key, "variable-value", shown(flag, value))));
+                            List.of(
+                                    "variable-name",
+                                    key,
+                                    "variable-value",
+                                    Secrets.inValue(flag.name(), value))));
         }
         return notes;
     }
@@ -111,9 +117,5 @@ public final class Environment {
                     "invalid value %s for %s: %s"
                             .formatted(FlagParser.quoted(value), flag.variable(), e.getMessage()));
         }
-    }
-
-    private static String shown(GoFlag flag, String value) {
-        return flag.name().contains("password") ? "(hidden)" : value;
     }
 }

@@ -234,6 +234,8 @@ public final class DebugEndpoints implements Site {
                     "jdk.StringFlag",
                     "jdk.JavaAgent",
                     "jdk.NativeAgent",
+                    // The messages of libraries quote the input that they refuse.
+                    "jdk.JavaExceptionThrow",
                     // These two also have the arguments of other programs.
                     "jdk.SystemProcess",
                     "jdk.ProcessStart");

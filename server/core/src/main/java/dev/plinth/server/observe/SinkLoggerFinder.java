@@ -3,6 +3,7 @@ package dev.plinth.server.observe;
 import java.time.InstantSource;
 import java.time.ZoneId;
 import java.util.List;
+import java.util.ResourceBundle;
 import java.util.logging.Handler;
 import java.util.logging.Level;
 import java.util.logging.LogManager;
@@ -36,7 +37,44 @@ public final class SinkLoggerFinder extends System.LoggerFinder {
 
     @Override
     public System.Logger getLogger(String name, Module module) {
-        return new Log(PROCESS_SINK, name);
+        Log log = new Log(PROCESS_SINK, name);
+        boolean isJdk = module.isNamed() && module.getName().matches("(java|jdk)\\..*");
+        return isJdk ? new WithoutDebug(log) : log;
+    }
+
+    /** At the debug level, the JDK logs the headers of HTTP requests, with tokens and passwords. */
+    private record WithoutDebug(Log log) implements System.Logger {
+        @Override
+        public String getName() {
+            return log.getName();
+        }
+
+        @Override
+        public boolean isLoggable(System.Logger.Level level) {
+            return level.compareTo(System.Logger.Level.INFO) >= 0 && log.isLoggable(level);
+        }
+
+        @Override
+        public void log(
+                System.Logger.Level level,
+                @Nullable ResourceBundle bundle,
+                @Nullable String message,
+                @Nullable Throwable thrown) {
+            if (isLoggable(level)) {
+                log.log(level, bundle, message, thrown);
+            }
+        }
+
+        @Override
+        public void log(
+                System.Logger.Level level,
+                @Nullable ResourceBundle bundle,
+                @Nullable String format,
+                @Nullable Object @Nullable ... params) {
+            if (isLoggable(level)) {
+                log.log(level, bundle, format, params);
+            }
+        }
     }
 
     /**

@@ -1,5 +1,6 @@
 package dev.plinth.tools.cli;
 
+import dev.plinth.server.secrets.Secrets;
 import dev.plinth.tools.text.Console;
 import java.util.ArrayList;
 import java.util.List;
@@ -95,18 +96,19 @@ public final class CommandLine {
     private int failed(ToolFailure failure) {
         console.flush();
         if (!failure.isSilent()) {
-            console.error("Error: " + failure.text());
+            console.error("Error: " + Secrets.inText(failure.text()));
         }
         return failure.code();
     }
 
     private int refused(Command command, CommandFailure failure) {
         console.flush();
-        console.error("Error: " + failure.getMessage());
+        String error = "Error: " + Secrets.inText(String.valueOf(failure.getMessage()));
+        console.error(error);
         failure.details().forEach(console::error);
         console.error(HelpText.usage(command));
         if (repeatsErrors) {
-            console.error("Error: " + failure.getMessage());
+            console.error(error);
         }
         return wrongUsage(command);
     }

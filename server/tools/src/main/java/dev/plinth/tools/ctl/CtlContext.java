@@ -5,6 +5,7 @@ import dev.plinth.api.etcdserverpb.ResponseHeader;
 import dev.plinth.server.discovery.DiscoveryException;
 import dev.plinth.server.discovery.DnsNameService;
 import dev.plinth.server.discovery.SrvClients;
+import dev.plinth.server.secrets.Secrets;
 import dev.plinth.tools.cli.Flag;
 import dev.plinth.tools.cli.ParsedFlags;
 import dev.plinth.tools.cli.ToolFailure;
@@ -111,7 +112,10 @@ record CtlContext(
         }
         if (flags.isOn("debug")) {
             for (Flag flag : GlobalFlags.ALL) {
-                console.error(GlobalFlags.variable(flag) + "=" + flags.text(flag.name()));
+                console.error(
+                        GlobalFlags.variable(flag)
+                                + "="
+                                + Secrets.inValue(flag.name(), flags.text(flag.name())));
             }
         }
         List<String> endpoints = endpoints(flags);
