@@ -6,13 +6,15 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import dev.plinth.server.outbound.ProxyVariables.Proxy;
 import java.io.IOException;
 import java.util.Map;
+import java.util.Objects;
+import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 
 /** The rules alone. They compare texts, and make neither a connection nor a look-up. */
 class ProxyVariablesTest {
-    private static Proxy proxy(boolean isSecure, Map<String, String> environment)
+    private static @Nullable Proxy proxy(boolean isSecure, Map<String, String> environment)
             throws IOException {
         return new ProxyVariables(environment).proxyFor(isSecure, "store.test", 443);
     }
@@ -68,7 +70,9 @@ class ProxyVariablesTest {
 
     @Test
     void passwordIsDecodedAndNeverShown() throws IOException {
-        Proxy proxy = proxy(true, Map.of("HTTPS_PROXY", "http://me:a%40b+c/%@d@127.0.0.1:1"));
+        Proxy proxy =
+                Objects.requireNonNull(
+                        proxy(true, Map.of("HTTPS_PROXY", "http://me:a%40b+c/%@d@127.0.0.1:1")));
         assertThat(proxy.user()).isEqualTo("me");
         assertThat(proxy.password()).isEqualTo("a@b+c/%@d");
         assertThat(proxy).hasToString("http://127.0.0.1:1 (HTTPS_PROXY)");

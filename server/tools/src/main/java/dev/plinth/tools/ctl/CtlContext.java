@@ -143,6 +143,11 @@ record CtlContext(
      * those from {@code --endpoints}.
      */
     private List<String> endpoints(ParsedFlags flags) throws ToolFailure {
+        // Such an endpoint cannot work, and reports would print it.
+        if (flags.texts("endpoints").stream()
+                .anyMatch(url -> url.matches("(?!unix).*:(?!//).*@.*"))) {
+            throw ToolFailure.error("an endpoint must not have a password; give it with --user");
+        }
         String domain = flags.text("discovery-srv");
         if (domain.isEmpty()) {
             return flags.texts("endpoints");

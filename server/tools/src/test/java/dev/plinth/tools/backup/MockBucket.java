@@ -12,6 +12,7 @@ import io.netty.handler.ssl.JdkSslContext;
 import io.netty.handler.ssl.SslContextBuilder;
 import io.netty.handler.ssl.SslProvider;
 import java.io.IOException;
+import java.net.InetAddress;
 import java.net.InetSocketAddress;
 import java.security.MessageDigest;
 import java.security.NoSuchAlgorithmException;
@@ -24,7 +25,8 @@ import java.util.concurrent.CopyOnWriteArrayList;
 final class MockBucket implements AutoCloseable {
     static final String AGENT = "/v1/credentials";
 
-    private static final InetSocketAddress LOOPBACK = new InetSocketAddress("127.0.0.1", 0);
+    private static final InetSocketAddress LOOPBACK =
+            new InetSocketAddress(InetAddress.ofLiteral("127.0.0.1"), 0);
     private static final String LISTING =
             "<ListBucketResult><Name>backups</Name><IsTruncated>false</IsTruncated></ListBucketResult>";
     private static final String KEY =

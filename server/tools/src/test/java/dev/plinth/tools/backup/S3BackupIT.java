@@ -17,7 +17,9 @@ import dev.plinth.server.harness.LoopbackPorts;
 import dev.plinth.server.harness.ServerProcess;
 import dev.plinth.server.testing.TestAuthority;
 import dev.plinth.walio.peers.Peers;
+import io.netty.handler.ssl.util.InsecureTrustManagerFactory;
 import java.io.IOException;
+import java.net.URI;
 import java.nio.file.Files;
 import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
@@ -25,11 +27,22 @@ import java.util.List;
 import java.util.Map;
 import java.util.Random;
 import java.util.stream.IntStream;
+import javax.net.ssl.TrustManager;
 import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
+import software.amazon.awssdk.auth.credentials.AwsBasicCredentials;
+import software.amazon.awssdk.awscore.defaultsmode.DefaultsMode;
+import software.amazon.awssdk.http.urlconnection.UrlConnectionHttpClient;
+import software.amazon.awssdk.profiles.ProfileFile;
+import software.amazon.awssdk.regions.Region;
+import software.amazon.awssdk.services.s3.S3Client;
+import software.amazon.awssdk.services.s3.model.DefaultRetention;
+import software.amazon.awssdk.services.s3.model.ObjectLockConfiguration;
+import software.amazon.awssdk.services.s3.model.ObjectLockEnabled;
+import software.amazon.awssdk.services.s3.model.ObjectLockRetentionMode;
 
 /** The backup on a real S3 server, MinIO, with TLS on loopback. */
 class S3BackupIT {
@@ -126,6 +139,57 @@ class S3BackupIT {
         }
         assertThat(backup("get", "--from", url, "--to-revision=2", "key").succeeded().stdout())
                 .isEqualTo("key\nduring\n");
+    }
+
+    @Test
+    void lockedBucketKeepsTheVersionsOfDeletedObjects() throws IOException {
+        try (S3Client admin = admin();
+                Target target = open(url.replace("//bucket", "//locked"))) {
+            admin.createBucket(bucket -> bucket.bucket("locked").objectLockEnabledForBucket(true));
+            DefaultRetention day =
+                    DefaultRetention.builder()
+                            .mode(ObjectLockRetentionMode.COMPLIANCE)
+                            .days(1)
+                            .build();
+            ObjectLockConfiguration lock =
+                    ObjectLockConfiguration.builder()
+                            .objectLockEnabled(ObjectLockEnabled.ENABLED)
+                            .rule(rule -> rule.defaultRetention(day))
+                            .build();
+            admin.putObjectLockConfiguration(
+                    put -> put.bucket("locked").objectLockConfiguration(lock));
+
+            target.put("g/f/1", new byte[] {1}, 1);
+            target.put("h/f/1", new byte[] {1}, 1);
+            target.put("h/f/1", new byte[] {2, 3}, 1);
+            target.delete("g/f/1");
+            assertThat(target.get("h/f/1")).containsExactly(2);
+            assertThat(target.list("g/f", "", 10)).isEmpty();
+            assertThat(target.folders()).containsExactly("h");
+            assertThatThrownBy(() -> target.get("g/f/1")).isInstanceOf(NoSuchFileException.class);
+            assertThat(admin.listObjectVersions(list -> list.bucket("locked")).versions())
+                    .hasSize(3);
+        }
+    }
+
+    /** A client for what Plinth never does. It gets every setting, so that it searches for none. */
+    private S3Client admin() {
+        TrustManager[] trust = InsecureTrustManagerFactory.INSTANCE.getTrustManagers();
+        return S3Client.builder()
+                .httpClientBuilder(
+                        UrlConnectionHttpClient.builder()
+                                .proxyConfiguration(proxy ->
+                                        proxy.useEnvironmentVariablesValues(false)
+                                                .useSystemPropertyValues(false))
+                                .tlsTrustManagersProvider(() -> trust))
+                .endpointOverride(URI.create("https://127.0.0.1:" + port))
+                .forcePathStyle(true)
+                .region(Region.US_EAST_1)
+                .defaultsMode(DefaultsMode.STANDARD)
+                .credentialsProvider(() -> AwsBasicCredentials.create("plinth", SECRET))
+                .overrideConfiguration(
+                        all -> all.defaultProfileFile(ProfileFile.aggregator().build()))
+                .build();
     }
 
     @Test

@@ -28,6 +28,12 @@ class SecretsIT {
         return run.stdout() + run.stderr();
     }
 
+    /** Keeps a program that takes a login for a host's name from asking a name server. */
+    private Map<String, String> noNames() throws IOException {
+        Path hosts = Files.writeString(dir.resolve("hosts"), "127.0.0.1 localhost\n");
+        return Map.of("PLINTH_JAVA_OPTS", "-Djdk.net.hosts.file=" + hosts);
+    }
+
     private static void assertClean(String output, String expected) {
         assertThat(output.lines().filter(line -> line.contains(SECRET))).isEmpty();
         assertThat(output).contains(expected);
@@ -76,8 +82,11 @@ class SecretsIT {
     }
 
     @Test
-    void refusedArgumentsOfTools() {
+    void refusedArgumentsOfTools() throws IOException {
         assertClean(run(Map.of(), "ctl -password=sesame get a"), "unknown shorthand flag");
+        assertClean(
+                run(noNames(), "ctl --endpoints=http://me:sesame@127.0.0.1:1 endpoint health"),
+                "--user");
         assertClean(
                 run(Map.of(), "util backup list --from=s3://b?endpoint=http://127.0.0.1:1&sesame"),
                 "unknown parameter");
