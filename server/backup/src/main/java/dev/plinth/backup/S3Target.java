@@ -13,11 +13,14 @@ import java.util.Base64;
 import java.util.Iterator;
 import java.util.List;
 import java.util.Optional;
+import java.util.Set;
+import java.util.concurrent.ConcurrentHashMap;
 import java.util.function.Function;
 import software.amazon.awssdk.core.sync.RequestBody;
 import software.amazon.awssdk.services.s3.S3Client;
 import software.amazon.awssdk.services.s3.model.CommonPrefix;
 import software.amazon.awssdk.services.s3.model.ListObjectsV2Request;
+import software.amazon.awssdk.services.s3.model.ListObjectsV2Response;
 import software.amazon.awssdk.services.s3.model.NoSuchKeyException;
 import software.amazon.awssdk.services.s3.model.S3Object;
 
@@ -29,6 +32,9 @@ final class S3Target implements Target {
     private final S3Clients clients;
     private final String bucket;
     private final String prefix;
+
+    /** Folders at the top that had an object, and in which we have deleted nothing since. */
+    private final Set<String> foldersInUse = ConcurrentHashMap.newKeySet();
 
     S3Target(S3Location location) throws IOException {
         this.clients = new S3Clients(location, InstantSource.system());
@@ -112,8 +118,25 @@ final class S3Target implements Target {
                         s3.listObjectsV2Paginator(listing(prefix).build()).commonPrefixes().stream()
                                 .map(CommonPrefix::prefix)
                                 .map(name -> name.substring(prefix.length(), name.length() - 1))
+                                .filter(folder -> hasObjects(s3, folder))
                                 .sorted()
                                 .toList());
+    }
+
+    /** In a versioned bucket, MinIO still lists a folder whose objects are all deleted. */
+    private boolean hasObjects(S3Client s3, String folder) {
+        if (foldersInUse.contains(folder)) {
+            return true;
+        }
+        String start = prefix + folder + "/";
+        for (ListObjectsV2Response page :
+                s3.listObjectsV2Paginator(list -> list.bucket(bucket).prefix(start).maxKeys(1))) {
+            if (!page.contents().isEmpty() || !page.commonPrefixes().isEmpty()) {
+                foldersInUse.add(folder);
+                return true;
+            }
+        }
+        return false;
     }
 
     private ListObjectsV2Request.Builder listing(String start) {
@@ -123,6 +146,7 @@ final class S3Target implements Target {
     @Override
     public void delete(String name) throws IOException {
         var _ = call(name, s3 -> s3.deleteObject(one -> one.bucket(bucket).key(prefix + name)));
+        foldersInUse.remove(name.split("/", 2)[0]);
     }
 
     private <T> T call(String name, Function<S3Client, T> request) throws IOException {

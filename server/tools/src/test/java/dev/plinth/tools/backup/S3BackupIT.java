@@ -162,6 +162,7 @@ class S3BackupIT {
             target.put("g/f/1", new byte[] {1}, 1);
             target.put("h/f/1", new byte[] {1}, 1);
             target.put("h/f/1", new byte[] {2, 3}, 1);
+            assertThat(target.folders()).containsExactly("g", "h");
             target.delete("g/f/1");
             assertThat(target.get("h/f/1")).containsExactly(2);
             assertThat(target.list("g/f", "", 10)).isEmpty();
