@@ -1,6 +1,7 @@
 package dev.plinth.raft;
 
 import dev.plinth.raft.encoding.U64;
+
 import java.util.List;
 
 /** How a follower handles messages, including the leader's entries and snapshots. */
@@ -37,7 +38,11 @@ final class FollowerSteps {
                 // it could.
                 raft.hup(CampaignKind.TRANSFER);
             }
-            case READ_INDEX -> forward(m, "dropping index reading msg");
+            case READ_INDEX -> {
+                if (!raft.followerShortcuts.reads().begin(m)) {
+                    forward(m, "dropping index reading msg");
+                }
+            }
             case READ_INDEX_RESP -> takeReadIndex(m);
             default -> {}
         }
@@ -93,7 +98,9 @@ final class FollowerSteps {
                     raft.id, m.from(), m.entries().size());
             return;
         }
-        raft.addReadState(m.index(), m.entries().get(0).data());
+        Bytes context = m.entries().get(0).data();
+        raft.followerShortcuts.reads().confirmedByLeader(context);
+        raft.addReadState(m.index(), context);
     }
 
     static void handleAppend(Raft raft, Message m) {
@@ -134,7 +141,7 @@ final class FollowerSteps {
         if (raft.log.committed() != committed) {
             raft.config.metrics().committed(committed, raft.log.committed());
         }
-        raft.send(Message.of(MessageType.HEARTBEAT_RESP).to(m.from()).context(m.context()));
+        raft.send(raft.followerShortcuts.responseTo(m).context(m.context()));
     }
 
     static void handleSnapshot(Raft raft, Message m) {

@@ -4,10 +4,12 @@ import dev.plinth.raft.encoding.Quoted;
 import dev.plinth.raft.encoding.U64;
 import dev.plinth.raft.quorum.IdSet;
 import dev.plinth.raft.quorum.JointConfig;
+
+import org.jspecify.annotations.Nullable;
+
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
-import org.jspecify.annotations.Nullable;
 
 /** How a leader handles messages: proposals, replication, reads and leader transfers. */
 final class LeaderSteps {
@@ -227,6 +229,16 @@ final class LeaderSteps {
         }
     }
 
+    private void broadcastCommit() {
+        ProgressMap members = raft.tracker.progress();
+        for (int i = 0; i < members.size(); i++) {
+            if (members.id(i) != raft.id) {
+                boolean isNews = !raft.leaderShortcuts.commitsByItself(members.at(i));
+                maybeSendAppend(members.id(i), members.at(i), isNews);
+            }
+        }
+    }
+
     /**
      * Sends what the member is missing: entries, or a snapshot if those were compacted. With {@code
      * sendIfEmpty}, also sends an empty append with just the commit index.
@@ -334,8 +346,8 @@ final class LeaderSteps {
             if (members.id(i) != raft.id) {
                 long commit = heartbeatCommit(members.at(i));
                 raft.send(
-                        Message.of(MessageType.HEARTBEAT)
-                                .to(members.id(i))
+                        raft.leaderShortcuts
+                                .heartbeatTo(members.id(i))
                                 .commit(commit)
                                 .context(context));
                 members.at(i).sentCommit(commit);
@@ -393,11 +405,15 @@ final class LeaderSteps {
         boolean own = m.from() == raft.id;
         if (maybeCommit()) {
             releasePendingReads();
-            broadcastAppend();
-        } else if (!own && progress.canBumpCommit(raft.log.committed())) {
+            broadcastCommit();
+        } else if (!own
+                && progress.canBumpCommit(raft.log.committed())
+                && !raft.leaderShortcuts.commitsByItself(progress)) {
             maybeSendAppend(m.from(), progress, true);
         }
-        if (!own) {
+        if (own) {
+            raft.leaderShortcuts.stored(m.index());
+        } else {
             boolean sent = true;
             while (sent) {
                 sent = maybeSendAppend(m.from(), progress, false);
@@ -418,6 +434,7 @@ final class LeaderSteps {
         }
         raft.tracing.committed();
         raft.config.metrics().committed(before, raft.log.committed());
+        raft.leaderShortcuts.releaseHeld();
         return true;
     }
 
@@ -428,12 +445,14 @@ final class LeaderSteps {
                 || progress.state() == ReplicationState.PROBE) {
             maybeSendAppend(m.from(), progress, true);
         }
+        long position = U64.min(ReadOnly.positionIn(m.context()), raft.readOnly.position());
+        raft.leaderShortcuts.heartbeatAnswered(m, progress, position);
         if (raft.config.readOnlyOption() != ReadOnlyOption.SAFE || m.context().isEmpty()) {
             return;
         }
-        raft.readOnly.recordAck(m.from(), ReadOnly.positionIn(m.context()));
+        raft.readOnly.recordAck(m.from(), position);
         for (ReadOnly.Pending read : raft.readOnly.takeConfirmed(raft.tracker.config().voters())) {
-            answerRead(read.request(), read.index());
+            raft.leaderShortcuts.confirmed(read);
         }
     }
 
@@ -523,7 +542,7 @@ final class LeaderSteps {
             raft.pendingReads.add(m);
         } else if (decidesAlone()) {
             answerRead(m, raft.log.committed());
-        } else {
+        } else if (!raft.leaderShortcuts.helpsToConfirm(m)) {
             confirmRead(m);
         }
     }
@@ -547,7 +566,9 @@ final class LeaderSteps {
             answerRead(m, raft.log.committed());
             return;
         }
-        raft.readOnly.add(raft.log.committed(), m);
+        boolean isOnlyAboutTerm = m.from() == raft.id && m.reject();
+        long declared = isOnlyAboutTerm ? 0 : raft.leaderShortcuts.declared();
+        raft.readOnly.add(raft.log.committed(), declared, m);
         raft.readOnly.recordAck(raft.id, raft.readOnly.position());
         broadcastHeartbeat();
     }
@@ -567,7 +588,7 @@ final class LeaderSteps {
         pending.forEach(this::readIndex);
     }
 
-    private void answerRead(Message request, long index) {
+    void answerRead(Message request, long index) {
         if (request.from() == Raft.NONE || request.from() == raft.id) {
             raft.addReadState(index, request.entries().get(0).data());
         } else {

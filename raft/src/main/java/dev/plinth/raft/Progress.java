@@ -35,6 +35,18 @@ final class Progress {
     /** Whether to send nothing before the next response, such as when the window is full. */
     private boolean flowPaused;
 
+    /** Whether the member has accepted the leader's offer of the shortcuts. */
+    private boolean acceptsShortcuts;
+
+    /** The last declaration that the member was sent; see {@link LeaderShortcuts}. */
+    private long sentDeclared;
+
+    /** The most that the member says it has stored in this term. Followers keep this too. */
+    private long reported;
+
+    /** The leader's reads up to this number began before that report. */
+    private long reportedPosition;
+
     private boolean learner;
     private final Inflights inflights;
 
@@ -53,6 +65,10 @@ final class Progress {
         copy.pendingSnapshot = pendingSnapshot;
         copy.recentActive = recentActive;
         copy.flowPaused = flowPaused;
+        copy.acceptsShortcuts = acceptsShortcuts;
+        copy.sentDeclared = sentDeclared;
+        copy.reported = reported;
+        copy.reportedPosition = reportedPosition;
         return copy;
     }
 
@@ -62,6 +78,10 @@ final class Progress {
         next = newNext;
         sentCommit = 0;
         recentActive = false;
+        acceptsShortcuts = false;
+        sentDeclared = 0;
+        reported = 0;
+        reportedPosition = 0;
         resetState(ReplicationState.PROBE);
     }
 
@@ -159,6 +179,45 @@ final class Progress {
 
     void sentCommit(long commit) {
         sentCommit = commit;
+    }
+
+    long sentCommit() {
+        return sentCommit;
+    }
+
+    void setAcceptsShortcuts(boolean accepts) {
+        acceptsShortcuts = accepts;
+    }
+
+    /** Whether the member uses the shortcuts and keeps up, so that notices are of use to it. */
+    boolean takesShortcuts() {
+        return acceptsShortcuts && state == ReplicationState.REPLICATE;
+    }
+
+    void sentDeclared(long index) {
+        sentDeclared = index;
+    }
+
+    long sentDeclared() {
+        return sentDeclared;
+    }
+
+    void reportedStored(long index) {
+        reported = U64.max(reported, index);
+    }
+
+    /** Records a report that the member made after the reads up to a number had begun. */
+    void reportedForReads(long position, long index) {
+        reportedStored(index);
+        reportedPosition = U64.max(reportedPosition, position);
+    }
+
+    long reported() {
+        return reported;
+    }
+
+    boolean hasReportedFor(long position) {
+        return U64.ge(reportedPosition, position);
     }
 
     /** Whether the member could commit more if it knew this commit index. */

@@ -2,9 +2,11 @@ package dev.plinth.raft;
 
 import dev.plinth.raft.encoding.U64;
 import dev.plinth.raft.quorum.IdSet;
+
+import org.jspecify.annotations.Nullable;
+
 import java.util.ArrayList;
 import java.util.List;
-import org.jspecify.annotations.Nullable;
 
 /**
  * The state of a node and everything that does not depend on its role: terms, votes, role changes,
@@ -25,6 +27,8 @@ final class Raft {
     final ProgressTracker tracker = new ProgressTracker();
     final ReadOnly readOnly = new ReadOnly();
     final NodeTracing tracing;
+    final LeaderShortcuts leaderShortcuts = new LeaderShortcuts(this);
+    final FollowerShortcuts followerShortcuts = new FollowerShortcuts(this);
 
     private final FollowerSteps followerSteps = new FollowerSteps(this);
     private final CandidateSteps candidateSteps = new CandidateSteps(this);
@@ -34,6 +38,9 @@ final class Raft {
     long vote;
     long lead;
     Role role = Role.FOLLOWER;
+
+    /** The last term that is known to be on stable storage. */
+    private long storedTerm;
 
     /** Target of a pending leader transfer. */
     long leadTransferee;
@@ -110,7 +117,12 @@ final class Raft {
         }
         log.loadCommitted(state.commit());
         term = state.term();
+        storedTerm = term;
         vote = state.vote();
+    }
+
+    boolean isTermStored() {
+        return storedTerm == term;
     }
 
     /** Returns the same object until something changes, because callers ask after every message. */
@@ -251,6 +263,8 @@ final class Raft {
         pendingConfIndex = 0;
         uncommittedSize = 0;
         readOnly.reset();
+        leaderShortcuts.reset();
+        followerShortcuts.reset();
     }
 
     void becomeFollower(long newTerm, long newLead) {
@@ -318,6 +332,7 @@ final class Raft {
         if (role == Role.LEADER) {
             tickLeader();
         } else {
+            followerShortcuts.reads().tick();
             electionElapsed++;
             if (isPromotable() && electionElapsed >= randomizedElectionTicks) {
                 electionElapsed = 0;
@@ -380,6 +395,11 @@ final class Raft {
     // ---------------------------------------------------------------- step
 
     void step(Message m) throws RaftException {
+        Notice notice = config.oneRoundTrip() ? Notice.of(m) : Notice.NONE;
+        if (notice.standsAlone()) {
+            followerShortcuts.step(notice, m);
+            return;
+        }
         tracing.received(m);
         if (m.term() != 0 && m.term() != term) {
             if (U64.gt(m.term(), term)) {
@@ -404,6 +424,9 @@ final class Raft {
                     case LEADER -> leaderSteps.step(m);
                 }
             }
+        }
+        if (config.oneRoundTrip() && role != Role.LEADER) {
+            followerShortcuts.advance();
         }
     }
 
@@ -493,6 +516,8 @@ final class Raft {
         if (m.index() != 0) {
             log.stableTo(m.index(), m.logTerm());
         }
+        storedTerm = m.term();
+        followerShortcuts.stored();
         Snapshot snapshot = m.snapshot();
         if (snapshot != null) {
             appliedSnapshot(snapshot);
@@ -765,6 +790,13 @@ final class Raft {
         }
         leaderSteps.configurationChanged();
         return state;
+    }
+
+    ShortcutStatus shortcutStatus() {
+        if (!config.oneRoundTrip()) {
+            return ShortcutStatus.OFF;
+        }
+        return role == Role.LEADER ? leaderShortcuts.status() : followerShortcuts.status();
     }
 
     LeaderSteps leader() {

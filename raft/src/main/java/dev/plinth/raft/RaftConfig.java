@@ -1,7 +1,8 @@
 package dev.plinth.raft;
 
-import java.util.random.RandomGenerator;
 import org.jspecify.annotations.Nullable;
+
+import java.util.random.RandomGenerator;
 
 /**
  * The settings of a node. Time is in ticks and sizes are in bytes, with {@link #NO_LIMIT} for
@@ -36,6 +37,10 @@ import org.jspecify.annotations.Nullable;
  * @param logger receives log lines
  * @param metrics counts events
  * @param tracer observes state changes; null for none
+ * @param oneRoundTrip whether followers learn of commits and confirm reads by themselves, so that
+ *     both take one round trip from any member. Members without this option can be in the same
+ *     cluster. A follower's commit index can then be above its leader's; see {@link
+ *     RawNode#visibleIndex}
  */
 public record RaftConfig(
         long id,
@@ -59,7 +64,8 @@ public record RaftConfig(
         WireForm wireForm,
         RaftLogger logger,
         RaftMetrics metrics,
-        @Nullable RaftTracer tracer) {
+        @Nullable RaftTracer tracer,
+        boolean oneRoundTrip) {
     /** The highest unsigned number, which means no limit. */
     public static final long NO_LIMIT = -1L;
 
@@ -87,6 +93,59 @@ public record RaftConfig(
         check(
                 readOnlyOption != ReadOnlyOption.LEASE_BASED || checkQuorum,
                 "CheckQuorum must be enabled when ReadOnlyOption is ReadOnlyLeaseBased");
+        check(
+                readOnlyOption != ReadOnlyOption.LEASE_BASED || !oneRoundTrip,
+                "oneRoundTrip cannot be combined with ReadOnlyLeaseBased");
+    }
+
+    /** A configuration without {@link #oneRoundTrip}. */
+    public RaftConfig(
+            long id,
+            int electionTicks,
+            int heartbeatTicks,
+            RaftStorage storage,
+            RandomGenerator random,
+            long applied,
+            boolean asyncStorageWrites,
+            long messageSizeMax,
+            long committedSizePerReadyMax,
+            long uncommittedSizeMax,
+            int inflightMessagesMax,
+            long inflightBytesMax,
+            boolean checkQuorum,
+            boolean preVote,
+            ReadOnlyOption readOnlyOption,
+            boolean disableProposalForwarding,
+            boolean disableConfChangeValidation,
+            boolean stepDownOnRemoval,
+            WireForm wireForm,
+            RaftLogger logger,
+            RaftMetrics metrics,
+            @Nullable RaftTracer tracer) {
+        this(
+                id,
+                electionTicks,
+                heartbeatTicks,
+                storage,
+                random,
+                applied,
+                asyncStorageWrites,
+                messageSizeMax,
+                committedSizePerReadyMax,
+                uncommittedSizeMax,
+                inflightMessagesMax,
+                inflightBytesMax,
+                checkQuorum,
+                preVote,
+                readOnlyOption,
+                disableProposalForwarding,
+                disableConfChangeValidation,
+                stepDownOnRemoval,
+                wireForm,
+                logger,
+                metrics,
+                tracer,
+                /* oneRoundTrip= */ false);
     }
 
     private static void check(boolean holds, String text) {
@@ -126,6 +185,7 @@ public record RaftConfig(
         private RaftLogger logger = RaftLogger.NONE;
         private RaftMetrics metrics = RaftMetrics.NONE;
         private @Nullable RaftTracer tracer;
+        private boolean oneRoundTrip;
 
         private Builder(long id, RaftStorage storage, RandomGenerator random) {
             this.id = id;
@@ -228,6 +288,11 @@ public record RaftConfig(
             return this;
         }
 
+        public Builder oneRoundTrip(boolean value) {
+            oneRoundTrip = value;
+            return this;
+        }
+
         public RaftConfig build() {
             return new RaftConfig(
                     id,
@@ -251,7 +316,8 @@ public record RaftConfig(
                     wireForm,
                     logger,
                     metrics,
-                    tracer);
+                    tracer,
+                    oneRoundTrip);
         }
     }
 }

@@ -1,5 +1,6 @@
 package dev.plinth.raft;
 
+import dev.plinth.raft.encoding.U64;
 import java.util.ArrayList;
 import java.util.Collections;
 import java.util.List;
@@ -286,11 +287,26 @@ public final class RawNode {
 
     /**
      * Requests an index for a linearizable read. The response is a {@link ReadState} with the same
-     * context. It may never come; then ask again.
+     * context. It may never come; then ask again. It may also come twice, or after a restart, so
+     * never use a context again.
      */
     public void readIndex(Bytes context) {
+        stepQuietly(readRequest(context));
+    }
+
+    /**
+     * Asks a majority whether this node still leads. The response is a {@link ReadState} whose
+     * index means nothing. Unlike {@link #readIndex}, this never waits for another member's disk.
+     * On a follower, it is the same as that.
+     */
+    public void confirmLeadership(Bytes context) {
+        Message.Builder request = readRequest(context);
+        stepQuietly(raft.role == Role.LEADER ? request.from(raft.id).reject(true) : request);
+    }
+
+    private static Message.Builder readRequest(Bytes context) {
         Entry request = Entry.proposal(context.array(), context.offset(), context.length());
-        stepQuietly(Message.of(MessageType.READ_INDEX).entries(List.of(request)));
+        return Message.of(MessageType.READ_INDEX).entries(List.of(request));
     }
 
     /** For message types that are never rejected. */
@@ -577,6 +593,24 @@ public final class RawNode {
      */
     public long appliedIndex() {
         return raft.log.applied();
+    }
+
+    /**
+     * On a leader, the highest index that any member may have committed. That is above its own
+     * commit index before its first commit, and whenever {@link RaftConfig#oneRoundTrip} lets
+     * followers go ahead. The next leader may replace such an entry. On other nodes, this is the
+     * commit index.
+     */
+    public long visibleIndex() {
+        if (raft.role == Role.LEADER && !raft.leader().hasCommittedInTerm()) {
+            return raft.log.lastIndex();
+        }
+        return U64.max(raft.log.committed(), raft.leaderShortcuts.declared());
+    }
+
+    /** Whether this node uses {@link RaftConfig#oneRoundTrip} at present, or why not. */
+    public ShortcutStatus shortcutStatus() {
+        return raft.shortcutStatus();
     }
 
     public BasicStatus basicStatus() {

@@ -2,6 +2,7 @@ package dev.plinth.raft;
 
 import dev.plinth.raft.encoding.U64;
 import dev.plinth.raft.quorum.JointConfig;
+
 import java.util.ArrayList;
 import java.util.List;
 import java.util.function.LongUnaryOperator;
@@ -13,8 +14,14 @@ import java.util.function.LongUnaryOperator;
  * term, so an old response cannot confirm a newer read.
  */
 final class ReadOnly {
-    /** A read, and the commit index when it arrived. */
-    record Pending(long index, Message request) {}
+    /**
+     * A read.
+     *
+     * @param position its number
+     * @param index the commit index when it arrived
+     * @param declared how far followers were allowed to commit by then; see {@link LeaderShortcuts}
+     */
+    record Pending(long position, long index, long declared, Message request) {}
 
     private final List<Pending> unconfirmed = new ArrayList<>();
     private long confirmedCount;
@@ -34,8 +41,8 @@ final class ReadOnly {
         acks = new long[0];
     }
 
-    void add(long index, Message request) {
-        unconfirmed.add(new Pending(index, request));
+    void add(long index, long declared, Message request) {
+        unconfirmed.add(new Pending(position() + 1, index, declared, request));
     }
 
     /** Number of the last read. */

@@ -12,7 +12,7 @@ import java.lang.constant.MethodTypeDesc;
 import java.lang.reflect.AccessFlag;
 import org.jspecify.annotations.Nullable;
 
-/** Loads a second copy of this module's classes in which one method calls a planted bug instead. */
+/** Loads a second copy of this module's classes in which a planted bug replaces a decision. */
 final class MutantLoader extends ClassLoader {
     private static final String PREFIX = "dev.plinth.raft.";
 
@@ -57,14 +57,14 @@ final class MutantLoader extends ClassLoader {
     private static byte[] patched(byte[] original, PlantedBugs.Bug bug) {
         ClassFile classFile = ClassFile.of();
         ClassModel model = classFile.parse(original);
-        boolean[] found = {false};
+        int[] found = {0};
         byte[] patched =
                 classFile.transformClass(
                         model,
                         (builder, element) -> {
                             if (element instanceof MethodModel method
-                                    && method.methodName().equalsString(bug.method)) {
-                                found[0] = true;
+                                    && bug.methods.contains(method.methodName().stringValue())) {
+                                found[0]++;
                                 builder.withMethodBody(
                                         method.methodName().stringValue(),
                                         method.methodTypeSymbol(),
@@ -74,8 +74,8 @@ final class MutantLoader extends ClassLoader {
                                 builder.with(element);
                             }
                         });
-        if (!found[0]) {
-            throw new AssertionError("no method " + bug.method + " in " + bug.target);
+        if (found[0] < bug.methods.size()) {
+            throw new AssertionError("no method " + bug.methods + " in " + bug.target);
         }
         return patched;
     }

@@ -15,7 +15,7 @@ import java.util.stream.LongStream;
  */
 final class PlantedBugs {
     /**
-     * A bug: the method to replace. The replacement is the static method in this class with the
+     * A bug: the methods to replace. Each replacement is a static method in this class with the
      * constant's name in lower camel case.
      */
     enum Bug {
@@ -35,14 +35,24 @@ final class PlantedBugs {
         READ_BEFORE_COMMIT_IN_TERM(LeaderSteps.class, "hasCommittedInTerm"),
         TWO_UNAPPLIED_CONF_CHANGES(LeaderSteps.class, "confChangeRefusal"),
         JOINT_COMMIT_BY_INCOMING_ALONE(JointConfig.class, "committedIndex"),
-        ELECTED_BY_MINORITY(Majority.class, "voteResult");
+        ELECTED_BY_MINORITY(Majority.class, "voteResult"),
+        READ_AT_LEADERS_COMMIT_INDEX(LeaderShortcuts.class, "declared"),
+        FOLLOWER_READS_AT_LEADERS_COMMIT_INDEX(FollowerReads.Read.class, "mayBeCommitted"),
+        FOLLOWER_CONFIRMS_WITHOUT_MAJORITY(FollowerReads.Read.class, "hasMajority"),
+        TWO_TERMS_COUNTED_TOGETHER(FollowerShortcuts.class, "isOfThisTerm", "forgetDeclaration"),
+        FOLLOWER_COUNTS_LEARNER(FollowerShortcuts.class, "storedByMajority"),
+        FOLLOWER_COUNTS_WITH_STALE_CONFIGURATION(
+                FollowerShortcuts.class, "hasLeadersConfiguration"),
+        FOLLOWER_COUNTS_BEFORE_SYNC(FollowerShortcuts.class, "storedInTerm");
 
         final Class<?> target;
-        final String method;
 
-        Bug(Class<?> target, String method) {
+        @SuppressWarnings("ImmutableEnumChecker") // never changed
+        final List<String> methods;
+
+        Bug(Class<?> target, String... methods) {
             this.target = target;
-            this.method = method;
+            this.methods = List.of(methods);
         }
 
         /**
@@ -175,6 +185,45 @@ final class PlantedBugs {
 
     static boolean readBeforeCommitInTerm(LeaderSteps leader) {
         return true;
+    }
+
+    static long readAtLeadersCommitIndex(LeaderShortcuts leader) {
+        return 0;
+    }
+
+    static long followerReadsAtLeadersCommitIndex(FollowerReads.Read read) {
+        return 0;
+    }
+
+    static boolean followerConfirmsWithoutMajority(FollowerReads.Read read) {
+        return true;
+    }
+
+    /** Keeps what the last term's leader has declared. */
+    static void twoTermsCountedTogether(FollowerShortcuts follower) {}
+
+    static boolean twoTermsCountedTogether(FollowerShortcuts follower, Message m) {
+        return true;
+    }
+
+    static long followerCountsLearner(FollowerShortcuts follower) {
+        TrackedConfig config = follower.raft().tracker.config();
+        IdSet voters = config.voters().incoming();
+        long[] stored =
+                voters.union(config.learners()).toList().stream()
+                        .mapToLong(follower::storedBy)
+                        .sorted()
+                        .toArray();
+        return voters.isEmpty() ? 0 : stored[stored.length - voters.size() / 2 - 1];
+    }
+
+    static boolean followerCountsWithStaleConfiguration(FollowerShortcuts follower) {
+        return true;
+    }
+
+    static long followerCountsBeforeSync(FollowerShortcuts follower) {
+        RaftLog log = follower.raft().log;
+        return log.lastTerm() == follower.raft().term ? log.lastIndex() : 0;
     }
 
     static String twoUnappliedConfChanges(LeaderSteps leader, ConfChangeV2 change) {

@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.plinth.raft.quorum.IdSet;
 import dev.plinth.raft.quorum.JointConfig;
+
 import org.junit.jupiter.api.Test;
 
 class ReadOnlyTest {
@@ -13,7 +14,7 @@ class ReadOnlyTest {
 
     /** A read arrives at the leader, which is member 1. */
     private void read() {
-        reads.add(5, Message.of(MessageType.READ_INDEX).build());
+        reads.add(5, 0, Message.of(MessageType.READ_INDEX).build());
         reads.recordAck(1, reads.position());
     }
 

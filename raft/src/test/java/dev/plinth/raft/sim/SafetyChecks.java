@@ -9,10 +9,13 @@ import dev.plinth.raft.Message;
 import dev.plinth.raft.MessageType;
 import dev.plinth.raft.RaftConfig;
 import dev.plinth.raft.StorageException;
+
 import java.util.Arrays;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.NavigableMap;
+import java.util.TreeMap;
 import java.util.function.LongPredicate;
 
 /**
@@ -30,9 +33,9 @@ import java.util.function.LongPredicate;
  * </ol>
  *
  * <p>Also: a quorum elects each leader. A leader only commits entries from its own term that a
- * quorum has stored. Terms, votes, commit indexes and applied indexes never go back. Promises are
- * stored before they are sent. Only stored entries are applied. A read's index is never lower than
- * what was committed when the read began.
+ * quorum has stored, and so does a follower that is the first to commit one. Terms, votes, commit
+ * indexes and applied indexes never go back. Promises are stored before they are sent. Only stored
+ * entries are applied. A read's index is never lower than what was committed when the read began.
  */
 final class SafetyChecks {
     /** Finds a member's disk. */
@@ -44,6 +47,8 @@ final class SafetyChecks {
     private final Map<Long, Long> leaderOfTerm = new HashMap<>();
     private final Map<Long, Long> contentOfEntry = new HashMap<>();
     private final Map<Long, Long> voteOfMemberInTerm = new HashMap<>();
+    private final NavigableMap<Long, ConfState> confFromIndex = new TreeMap<>();
+    private int earlyCommits;
     private long[] committedTerms = new long[256];
 
     /**
@@ -110,6 +115,31 @@ final class SafetyChecks {
                             + " of term "
                             + termOfEntry);
         }
+        commits(member, index, term, conf);
+    }
+
+    /** The configuration that holds from an entry on. */
+    void configured(long index, ConfState conf) {
+        confFromIndex.put(index, conf);
+    }
+
+    /**
+     * A follower advanced its commit index. If no member has got so far yet, a quorum of the newest
+     * configuration must have stored the entry in the follower's term.
+     */
+    void followerCommits(SimMember member, long index, long term) {
+        if (index > commitSeenMax) {
+            earlyCommits++;
+            commits(member, index, term, confFromIndex.floorEntry(index).getValue());
+        }
+    }
+
+    /** How often a follower knew of a commit before its leader. */
+    int earlyCommits() {
+        return earlyCommits;
+    }
+
+    private void commits(SimMember member, long index, long term, ConfState conf) {
         LongPredicate storedIt =
                 id -> {
                     MemoryStorage storage = members.storageOf(id);

@@ -24,6 +24,9 @@ import dev.plinth.raft.Snapshot;
 import dev.plinth.raft.SnapshotMetadata;
 import dev.plinth.raft.SnapshotStatus;
 import dev.plinth.raft.StorageException;
+
+import org.jspecify.annotations.Nullable;
+
 import java.nio.ByteBuffer;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
@@ -31,7 +34,6 @@ import java.util.Arrays;
 import java.util.Deque;
 import java.util.List;
 import java.util.SplittableRandom;
-import org.jspecify.annotations.Nullable;
 
 /**
  * A member: node, disk and state machine. The storage is the disk, and its content survives a
@@ -51,6 +53,7 @@ final class SimMember {
     private final SplittableRandom random;
     private final long id;
     private final long tickMicros;
+    private final boolean hasFastDisk;
     private final MemoryStorage storage = new MemoryStorage();
     private boolean founding;
 
@@ -86,6 +89,7 @@ final class SimMember {
     private long term;
     private long committed;
     private long leaderHandedOut;
+    private boolean isRunning;
 
     /** The term at each index of the log, as returned by the node for storing. */
     private long[] terms = new long[64];
@@ -97,6 +101,7 @@ final class SimMember {
         this.id = id;
         double drift = (2 * random.nextDouble() - 1) * options.clockDrift();
         tickMicros = Math.round(options.tickMicros() * (1 + drift));
+        hasFastDisk = random.nextDouble() < options.fast();
     }
 
     long id() {
@@ -197,12 +202,14 @@ final class SimMember {
                         .checkQuorum(options.checkQuorum())
                         .stepDownOnRemoval(options.stepDownOnRemoval())
                         .wireForm(options.wireForm())
+                        .oneRoundTrip(random.nextDouble() < options.oneRoundTrip())
                         .logger(simulation.loggerOf(id))
                         .build();
         raw = new RawNode(config);
         role = Role.FOLLOWER;
         term = raw.basicStatus().hardState().term();
         committed = snapshot.index();
+        isRunning = false;
         if (founding && storage.lastIndex() == 0) {
             bootstrap();
         }
@@ -498,7 +505,7 @@ final class SimMember {
 
     private long diskDelay() {
         long spread = options.diskMax() - options.diskMin();
-        long delay = options.diskMin() + random.nextLong(spread);
+        long delay = options.diskMin() + random.nextLong(spread) / (hasFastDisk ? 10 : 1);
         return !simulation.isHealed() && random.nextDouble() < options.diskStall()
                 ? delay * 100
                 : delay;
@@ -637,6 +644,7 @@ final class SimMember {
             change = new ConfChangeV2(change.transition(), cancelled, change.context());
         }
         conf = raw().applyConfChange(entry.index(), change);
+        simulation.checks().configured(applied, conf);
         simulation.note(id, "applied %s at %d: %s", change.changes(), applied, conf);
     }
 
@@ -710,6 +718,10 @@ final class SimMember {
         }
         if (state.commit() > committed) {
             committed = state.commit();
+            // A member that has just started knows only what it has stored.
+            if (newRole != Role.LEADER && role != Role.LEADER && isRunning) {
+                simulation.checks().followerCommits(this, committed, state.term());
+            }
             simulation.checks().commitSeen(committed);
             if (newRole == Role.LEADER && role == Role.LEADER && !newTerm) {
                 simulation
@@ -724,6 +736,7 @@ final class SimMember {
         }
         role = newRole;
         term = state.term();
+        isRunning = true;
     }
 
     private void setTerm(long index, long newTerm) {

@@ -14,6 +14,11 @@ final class SimNetwork {
     private final SimulationOptions options;
     private final SplittableRandom random;
     private final boolean[][] cut;
+    private final boolean[][] fast;
+
+    /** The member whose entries are lost, while its other messages arrive; 0 for none. */
+    private long withoutAppends;
+
     private boolean healed;
 
     SimNetwork(Simulation simulation, SplittableRandom random, int memberCount) {
@@ -21,6 +26,12 @@ final class SimNetwork {
         this.options = simulation.options();
         this.random = random;
         cut = new boolean[memberCount + 1][memberCount + 1];
+        fast = new boolean[memberCount + 1][memberCount + 1];
+        for (boolean[] row : fast) {
+            for (int to = 0; to < row.length; to++) {
+                row[to] = random.nextDouble() < options.fast();
+            }
+        }
     }
 
     /** From now on, nothing is lost and everything is fast. */
@@ -29,7 +40,13 @@ final class SimNetwork {
         clearCuts();
     }
 
+    /** Entries have a connection of their own, which can fail alone. */
+    void cutAppendsOf(long member) {
+        withoutAppends = member;
+    }
+
     void clearCuts() {
+        withoutAppends = 0;
         for (boolean[] row : cut) {
             java.util.Arrays.fill(row, false);
         }
@@ -92,6 +109,9 @@ final class SimNetwork {
         if (to < 1 || to >= cut.length) {
             return;
         }
+        if (from.id() == withoutAppends && m.type() == MessageType.APP) {
+            return;
+        }
         boolean lost =
                 cut[(int) from.id()][to] || (!healed && random.nextDouble() < options.loss());
         // A duplicated proposal is correctly appended twice: applications must recognise their own
@@ -100,13 +120,21 @@ final class SimNetwork {
         int copies = mayDouble && random.nextDouble() < options.duplicate() ? 2 : 1;
         if (lost) {
             copies = 0;
-            if (random.nextInt(4) == 0) {
+            if (options.lossReported() == 0
+                    && m.type() != MessageType.SNAP
+                    && random.nextBoolean()) {
+                // TCP keeps trying, and may deliver the message several terms later.
+                long late = random.nextLong(4 * options.electionMicros());
+                simulation.after(late, () -> simulation.deliver(m));
+            }
+            if (random.nextDouble() < options.lossReported()) {
                 from.later(delay(), () -> from.unreachable(to));
             }
         }
         for (int i = 0; i < copies; i++) {
             Message travelling = options.wire() ? encodedAndDecoded(m) : m;
-            simulation.after(delay(), () -> simulation.deliver(travelling));
+            long delay = fast[(int) from.id()][to] ? delay() / 10 : delay();
+            simulation.after(delay, () -> simulation.deliver(travelling));
         }
         if (m.type() == MessageType.SNAP) {
             boolean failed = copies == 0;

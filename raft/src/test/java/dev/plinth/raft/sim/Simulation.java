@@ -94,6 +94,11 @@ public final class Simulation {
         return clients.readsEnded();
     }
 
+    /** How often a follower knew of a commit before its leader. */
+    public int earlyCommits() {
+        return checks.earlyCommits();
+    }
+
     /** A hash of everything that happened. */
     public long fingerprint() {
         return fingerprint;
@@ -181,6 +186,8 @@ public final class Simulation {
 
     private void found() {
         List<Long> founders = LongStream.rangeClosed(1, options.members()).boxed().toList();
+        checks.configured(
+                options.bootstrap() ? founders.size() : 1, ConfState.of(founders, List.of()));
         for (long id : founders) {
             if (options.bootstrap()) {
                 member(id).foundByBootstrap();
@@ -225,9 +232,24 @@ public final class Simulation {
 
     private void crashOne() {
         SimMember member = anyMember();
-        if (!member.isUp()) {
-            return;
+        if (member.isLeader() && random.nextBoolean()) {
+            // The followers then know of entries that the next leader will not have.
+            note(member.id(), "loses its appends");
+            network.cutAppendsOf(member.id());
+            member.later(
+                    random.nextLong(options.electionMicros()),
+                    () -> {
+                        network.cutAppendsOf(0);
+                        if (!healed) {
+                            crash(member);
+                        }
+                    });
+        } else if (member.isUp()) {
+            crash(member);
         }
+    }
+
+    private void crash(SimMember member) {
         note(member.id(), "CRASH");
         member.crash();
         // Usually a quick restart. Sometimes it takes long enough that the others continue without

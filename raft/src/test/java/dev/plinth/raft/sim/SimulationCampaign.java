@@ -8,7 +8,7 @@ import java.util.function.Consumer;
 /** Runs many seeds for clusters of several sizes. */
 public final class SimulationCampaign {
     /** The totals of a campaign, to check that it really did something. */
-    public record Totals(int runs, long events, long writes, long reads) {}
+    public record Totals(int runs, long events, long writes, long reads, long earlyCommits) {}
 
     private static final int TRACE_TAIL = 150;
 
@@ -25,6 +25,7 @@ public final class SimulationCampaign {
         long events = 0;
         long writes = 0;
         long reads = 0;
+        long earlyCommits = 0;
         int runs = 0;
         List<String> failures = new ArrayList<>();
         for (long seed = first; seed < first + count; seed++) {
@@ -44,6 +45,7 @@ public final class SimulationCampaign {
                 events += run.events();
                 writes += run.writesEnded();
                 reads += run.readsEnded();
+                earlyCommits += run.earlyCommits();
             }
             if ((seed - first + 1) % 1_000 == 0) {
                 progress.accept(
@@ -58,7 +60,7 @@ public final class SimulationCampaign {
         if (!failures.isEmpty()) {
             throw new AssertionError(String.join("\n", failures));
         }
-        return new Totals(runs, events, writes, reads);
+        return new Totals(runs, events, writes, reads, earlyCommits);
     }
 
     /**

@@ -2,6 +2,7 @@ package dev.plinth.raft.sim;
 
 import dev.plinth.raft.RaftConfig;
 import dev.plinth.raft.WireForm;
+
 import java.util.SplittableRandom;
 
 /**
@@ -19,6 +20,9 @@ import java.util.SplittableRandom;
  * @param snapshotInterval number of applied entries after which a member creates a snapshot
  * @param entriesKept number of entries to keep in the log before a snapshot
  * @param meanCrash average time between two crashes of any member; the others likewise
+ * @param oneRoundTrip how often a member starts with the shortcuts; the others behave like etcd
+ * @param fast how many of the links and disks are ten times as fast as the others
+ * @param lossReported how often a sender learns that a message was lost
  */
 public record SimulationOptions(
         long seed,
@@ -55,7 +59,10 @@ public record SimulationOptions(
         long meanCrash,
         long meanPartition,
         long meanConfChange,
-        long meanTransfer) {
+        long meanTransfer,
+        double oneRoundTrip,
+        double fast,
+        double lossReported) {
     /**
      * Generates the settings of a run. The number of members is a parameter, so that a campaign
      * runs all seeds for each size.
@@ -102,7 +109,10 @@ public record SimulationOptions(
                 electionMicros * pick(r, 2, 5, 20, 1_000),
                 electionMicros * pick(r, 2, 5, 20, 1_000),
                 electionMicros * pick(r, 1, 3, 10, 1_000),
-                electionMicros * pick(r, 3, 10, 1_000));
+                electionMicros * pick(r, 3, 10, 1_000),
+                pick(r, 0, 60, 80, 100, 100, 100) / 100.0,
+                pick(r, 0, 50, 75) / 100.0,
+                pick(r, 0, 0, 25) / 100.0);
     }
 
     private static long pick(SplittableRandom r, long... choices) {

@@ -2,11 +2,12 @@ package dev.plinth.raft.sim;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.condition.EnabledIfSystemProperty;
+
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
-import org.junit.jupiter.api.Test;
-import org.junit.jupiter.api.condition.EnabledIfSystemProperty;
 
 /**
  * Runs the simulator. System properties control how much:
@@ -32,6 +33,7 @@ class SimulationTest {
         System.out.println("simulated: " + totals);
         assertThat(totals.writes()).isGreaterThan(totals.runs());
         assertThat(totals.reads()).isGreaterThan(totals.runs());
+        assertThat(totals.earlyCommits()).isGreaterThan(totals.runs());
     }
 
     @Test

@@ -1,0 +1,158 @@
+package dev.plinth.raft;
+
+import dev.plinth.raft.encoding.U64;
+import dev.plinth.raft.quorum.JointConfig;
+import dev.plinth.raft.quorum.Majority;
+import dev.plinth.raft.quorum.Vote;
+import dev.plinth.raft.quorum.VoteResult;
+
+import org.jspecify.annotations.Nullable;
+
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+
+/**
+ * Reads that a follower or learner confirms itself, in one round trip.
+ *
+ * <p>It asks the leader for its commit index and its declaration ({@link LeaderShortcuts}). If the
+ * two of them are not a majority, it asks the other voters at the same time. A majority that is
+ * still in the term proves that no later leader existed when the read began. The read is complete
+ * once this member knows that all is committed that a follower may have committed by then.
+ */
+final class FollowerReads {
+    /** A read that has seen this many ticks has waited for at least one whole tick. */
+    private static final int PATIENCE_TICKS = 2;
+
+    static final class Read {
+        final Message request;
+
+        /** The leader responds only if these are its voters too. */
+        final JointConfig voters;
+
+        /** What the members that have responded had stored. */
+        final Map<Long, Long> stored = new HashMap<>();
+
+        @Nullable Message fromLeader;
+        boolean isLeaderConfirming;
+        int ticks;
+
+        Read(Message request, JointConfig voters) {
+            this.request = request;
+            this.voters = voters;
+        }
+
+        Bytes context() {
+            return request.entries().get(0).data();
+        }
+
+        boolean hasMajority() {
+            return voters.voteResult(id -> stored.containsKey(id) ? Vote.YES : Vote.MISSING)
+                    == VoteResult.WON;
+        }
+
+        /** A voter that has not responded may have stored everything. */
+        long mayBeCommitted() {
+            return voters.committedIndex(id -> stored.getOrDefault(id, Majority.INFINITY));
+        }
+    }
+
+    private final Raft raft;
+    private final FollowerShortcuts shortcuts;
+    private final List<Read> waiting = new ArrayList<>();
+
+    /**
+     * Whether other voters failed to respond lately. The leader may still reach them, so it then
+     * confirms each read too, and no read takes longer than without the shortcuts.
+     */
+    private boolean isUnheard;
+
+    FollowerReads(Raft raft, FollowerShortcuts shortcuts) {
+        this.raft = raft;
+        this.shortcuts = shortcuts;
+    }
+
+    void reset() {
+        waiting.clear();
+        isUnheard = false;
+    }
+
+    /** Begins to confirm a request of this member. Returns false if the leader has to do that. */
+    boolean begin(Message request) {
+        if (request.from() != Raft.NONE || shortcuts.status() != ShortcutStatus.IN_USE) {
+            return false;
+        }
+        Read read = new Read(request, raft.tracker.config().voters());
+        if (read.context().isEmpty()) {
+            return false;
+        }
+        read.stored.put(raft.id, shortcuts.storedInTerm());
+        waiting.add(read);
+        if (!shortcuts.isMajorityWithLeader()) {
+            shortcuts.sendToOtherVoters(Notice.QUESTION, 0, read.context());
+            read.isLeaderConfirming = isUnheard;
+        }
+        raft.send(
+                (read.isLeaderConfirming ? Notice.READ_BOTH_WAYS : Notice.READ)
+                        .to(raft.lead)
+                        .logTerm(raft.term)
+                        .index(raft.log.applied())
+                        .entries(request.entries()));
+        return true;
+    }
+
+    void responded(Notice notice, Message m) {
+        for (Read read : waiting) {
+            if (read.context().equals(m.context())) {
+                read.stored.put(m.from(), m.index());
+                if (notice == Notice.LEADER_STORED) {
+                    read.fromLeader = m;
+                }
+                isUnheard &= !read.hasMajority();
+            }
+        }
+    }
+
+    /** Forgets a read that the leader has confirmed. */
+    void confirmedByLeader(Bytes context) {
+        if (!waiting.isEmpty()) {
+            waiting.removeIf(read -> read.context().equals(context));
+        }
+    }
+
+    void complete() {
+        if (!waiting.isEmpty()) {
+            waiting.removeIf(this::completes);
+        }
+    }
+
+    private boolean completes(Read read) {
+        Message leader = read.fromLeader;
+        if (leader == null || !read.hasMajority()) {
+            return false;
+        }
+        long declared = leader.index();
+        long committed = U64.max(leader.commit(), raft.log.committed());
+        if (U64.lt(committed, declared) && U64.lt(committed, read.mayBeCommitted())) {
+            return false;
+        }
+        raft.addReadState(U64.max(leader.commit(), U64.min(declared, committed)), read.context());
+        return true;
+    }
+
+    /** Passes reads without a majority to the leader, and drops those that nobody waits for. */
+    void tick() {
+        for (Read read : waiting) {
+            if (++read.ticks >= PATIENCE_TICKS
+                    && !read.isLeaderConfirming
+                    && !read.hasMajority()
+                    && raft.lead != Raft.NONE) {
+                isUnheard = true;
+                read.isLeaderConfirming = true;
+                raft.send(read.request.toBuilder().to(raft.lead));
+            }
+        }
+        waiting.removeIf(read -> read.ticks > raft.config.electionTicks());
+    }
+}

@@ -1,0 +1,182 @@
+package dev.plinth.raft;
+
+import dev.plinth.raft.encoding.U64;
+import dev.plinth.raft.quorum.IdSet;
+import java.util.function.LongUnaryOperator;
+
+/**
+ * A follower's part of {@link RaftConfig#oneRoundTrip}: it commits an entry when the leader has
+ * declared it ({@link LeaderShortcuts}) and a majority has stored it. {@link FollowerReads} has the
+ * reads.
+ *
+ * <p>The leader commits by the same rule, with the same configuration. So a follower only finds out
+ * sooner what the leader would find out. All that it has heard is forgotten with the term.
+ */
+final class FollowerShortcuts {
+    private final Raft raft;
+    private final FollowerReads reads;
+    private final LongUnaryOperator storedBy = this::storedBy;
+
+    private boolean isOffered;
+
+    /** The bits of the leader's last {@link Notice#OFFER}. */
+    private long takingPart;
+
+    /** The leader's highest declaration. */
+    private long declared;
+
+    private long declaredBy;
+
+    /** The entry that this member must have applied before it may use that declaration. */
+    private long settledSince;
+
+    /** What the other followers were last told. */
+    private long announced;
+
+    FollowerShortcuts(Raft raft) {
+        this.raft = raft;
+        this.reads = new FollowerReads(raft, this);
+    }
+
+    FollowerReads reads() {
+        return reads;
+    }
+
+    void reset() {
+        isOffered = false;
+        takingPart = 0;
+        announced = 0;
+        reads.reset();
+        forgetDeclaration();
+    }
+
+    private void forgetDeclaration() {
+        declared = 0;
+        declaredBy = Raft.NONE;
+        settledSince = 0;
+    }
+
+    ShortcutStatus status() {
+        if (!isOffered || raft.lead == Raft.NONE) {
+            return ShortcutStatus.NOT_OFFERED;
+        }
+        if (takingPart == 0) {
+            return ShortcutStatus.CHANGING;
+        }
+        return Long.bitCount(takingPart) > voters().size() / 2
+                ? ShortcutStatus.IN_USE
+                : ShortcutStatus.TOO_FEW_VOTERS;
+    }
+
+    private IdSet voters() {
+        return raft.tracker.config().voters().incoming();
+    }
+
+    /** Takes note of the leader's offer, if the heartbeat has one, and begins the response. */
+    Message.Builder responseTo(Message heartbeat) {
+        if (!raft.config.oneRoundTrip() || Notice.of(heartbeat) != Notice.OFFER) {
+            return Message.of(MessageType.HEARTBEAT_RESP).to(heartbeat.from());
+        }
+        isOffered = true;
+        takingPart = heartbeat.index();
+        return Notice.ACCEPTANCE.to(heartbeat.from()).index(storedInTerm());
+    }
+
+    /** Handles a notice that stands alone. */
+    void step(Notice notice, Message m) {
+        Progress sender = raft.progressOf(m.from());
+        if (!isOfThisTerm(m) || raft.role == Role.LEADER || sender == null) {
+            return;
+        }
+        if (notice == Notice.QUESTION) {
+            raft.send(Notice.STORED.to(m.from()).index(storedInTerm()).context(m.context()));
+            return;
+        }
+        if (notice == Notice.STORED) {
+            sender.reportedStored(m.index());
+        } else if (U64.gt(m.index(), declared)) {
+            declared = m.index();
+            declaredBy = m.from();
+            settledSince = m.logTerm();
+        }
+        if (!m.context().isEmpty()) {
+            reads.responded(notice, m);
+        }
+        advance();
+    }
+
+    /** An index says nothing about this log if it belongs to another leader's. */
+    boolean isOfThisTerm(Message m) {
+        return m.term() == raft.term;
+    }
+
+    /**
+     * How much of the present leader's log this member has stored. A log that ends in the leader's
+     * term is a prefix of the leader's. The term must be stored too: a torn write can leave entries
+     * without it, and after another crash, an older leader could replace them.
+     */
+    long storedInTerm() {
+        long stored = raft.log.storedIndex();
+        return raft.isTermStored() && raft.log.matchTerm(stored, raft.term) ? stored : 0;
+    }
+
+    /** Tells the other followers what this member has just stored, if they need that to commit. */
+    void stored() {
+        if (!isOffered || isMajorityWithLeader() || !voters().contains(raft.id)) {
+            return;
+        }
+        long stored = storedInTerm();
+        if (U64.gt(stored, announced) && status() == ShortcutStatus.IN_USE) {
+            announced = stored;
+            sendToOtherVoters(Notice.STORED, stored, Bytes.EMPTY);
+        }
+    }
+
+    boolean isMajorityWithLeader() {
+        return voters().size() <= 3 && voters().contains(raft.id);
+    }
+
+    /** Sends a notice to the voters that take part, except this member and the leader. */
+    void sendToOtherVoters(Notice notice, long index, Bytes context) {
+        IdSet ids = voters();
+        for (int i = 0; i < Math.min(ids.size(), Long.SIZE); i++) {
+            long id = ids.get(i);
+            if ((takingPart >>> i & 1) != 0 && id != raft.id && id != raft.lead) {
+                raft.send(notice.to(id).index(index).context(context));
+            }
+        }
+    }
+
+    /** Commits what it can, and completes the reads that waited for it. */
+    void advance() {
+        RaftLog log = raft.log;
+        long before = log.committed();
+        if (U64.gt(declared, before) && hasLeadersConfiguration()) {
+            long index = U64.min(U64.min(storedByMajority(), declared), log.lastIndex());
+            if (log.maybeCommit(index, raft.term)) {
+                raft.config.metrics().committed(before, index);
+            }
+        }
+        reads.complete();
+    }
+
+    boolean hasLeadersConfiguration() {
+        return U64.ge(raft.log.applied(), settledSince);
+    }
+
+    long storedByMajority() {
+        return raft.tracker.config().voters().committedIndex(storedBy);
+    }
+
+    long storedBy(long id) {
+        if (id == declaredBy) {
+            return declared;
+        }
+        Progress progress = raft.progressOf(id);
+        return id == raft.id ? storedInTerm() : progress == null ? 0 : progress.reported();
+    }
+
+    Raft raft() {
+        return raft;
+    }
+}

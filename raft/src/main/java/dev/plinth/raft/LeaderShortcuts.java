@@ -1,0 +1,206 @@
+package dev.plinth.raft;
+
+import dev.plinth.raft.encoding.U64;
+import dev.plinth.raft.quorum.IdSet;
+import dev.plinth.raft.quorum.JointConfig;
+import dev.plinth.raft.quorum.Majority;
+
+import java.util.ArrayDeque;
+import java.util.Deque;
+
+/**
+ * The leader's part of {@link RaftConfig#oneRoundTrip}.
+ *
+ * <p>The leader <em>declares</em> how much of its log it has stored. A follower may commit a
+ * declared entry as soon as it knows that a majority has stored it, which can be before the leader
+ * knows. So the commit index is no longer a safe read index, and a read waits until the leader has
+ * committed all that a follower may have. Without reports from the followers, that is everything
+ * that was declared when the read arrived.
+ *
+ * <p>Nothing is declared from the proposal of a configuration change until it is applied. So
+ * followers never commit such a change by themselves, and one configuration holds for all declared
+ * entries that are not committed yet.
+ */
+final class LeaderShortcuts {
+    /** Beyond this, the oldest read is dropped. Its sender has long asked again. */
+    private static final int HELD_MAX = 1024;
+
+    private final Raft raft;
+
+    /** Reads whose term is confirmed, and that wait for a commit. */
+    private final Deque<ReadOnly.Pending> held = new ArrayDeque<>();
+
+    private long declared;
+
+    /** No entry after this one changes the configuration, up to the declared one. */
+    private long settledSince;
+
+    LeaderShortcuts(Raft raft) {
+        this.raft = raft;
+    }
+
+    void reset() {
+        held.clear();
+        declared = 0;
+        settledSince = 0;
+    }
+
+    long declared() {
+        return declared;
+    }
+
+    ShortcutStatus status() {
+        if (!isSettled()) {
+            return ShortcutStatus.CHANGING;
+        }
+        return Long.bitCount(takingPart()) > voters().incoming().size() / 2
+                ? ShortcutStatus.IN_USE
+                : ShortcutStatus.TOO_FEW_VOTERS;
+    }
+
+    private JointConfig voters() {
+        return raft.tracker.config().voters();
+    }
+
+    /** Whether this leader is a voter of the only configuration that can count at present. */
+    boolean isSettled() {
+        return U64.le(raft.pendingConfIndex, raft.log.applied())
+                && !voters().isJoint()
+                && voters().contains(raft.id)
+                && raft.leader().hasCommittedInTerm();
+    }
+
+    /** One bit for each voter that uses the shortcuts and keeps up. */
+    private long takingPart() {
+        IdSet ids = voters().incoming();
+        long bits = 0;
+        for (int i = 0; i < Math.min(ids.size(), Long.SIZE); i++) {
+            Progress progress = raft.progressOf(ids.get(i));
+            if (ids.get(i) == raft.id || (progress != null && progress.takesShortcuts())) {
+                bits |= 1L << i;
+            }
+        }
+        return bits;
+    }
+
+    Message.Builder heartbeatTo(long member) {
+        return raft.config.oneRoundTrip()
+                ? Notice.OFFER.to(member).index(isSettled() ? takingPart() : 0)
+                : Message.of(MessageType.HEARTBEAT).to(member);
+    }
+
+    // ---------------------------------------------------------------- commits
+
+    /** Declares what this leader has just stored. */
+    void stored(long index) {
+        if (!raft.config.oneRoundTrip() || status() != ShortcutStatus.IN_USE) {
+            return;
+        }
+        declared = index;
+        settledSince = raft.pendingConfIndex;
+        ProgressMap members = raft.tracker.progress();
+        for (int i = 0; i < members.size(); i++) {
+            Progress progress = members.at(i);
+            if (progress.takesShortcuts()
+                    && !progress.isLearner()
+                    && U64.lt(progress.sentCommit(), declared)) {
+                raft.send(declarationTo(members.id(i)));
+                progress.sentDeclared(declared);
+            }
+        }
+    }
+
+    private Message.Builder declarationTo(long member) {
+        return Notice.LEADER_STORED.to(member).index(declared).logTerm(settledSince);
+    }
+
+    /**
+     * Whether a member reaches the commit index without being told. In larger clusters it would
+     * depend on other followers, which it may not hear.
+     */
+    boolean commitsByItself(Progress progress) {
+        return progress.takesShortcuts()
+                && isMajorityWithLeader(progress)
+                && U64.ge(progress.sentDeclared(), raft.log.committed())
+                && U64.ge(progress.sentCommit(), settledSince);
+    }
+
+    private boolean isMajorityWithLeader(Progress member) {
+        return !member.isLearner() && voters().incoming().size() <= 3;
+    }
+
+    // ---------------------------------------------------------------- reads
+
+    /**
+     * Responds at once to a follower that confirms its read itself, if it counts with this leader's
+     * configuration. Returns whether the request needs nothing else.
+     */
+    boolean helpsToConfirm(Message request) {
+        Notice notice = Notice.of(request);
+        if (notice == Notice.NONE
+                || !raft.config.oneRoundTrip()
+                || request.logTerm() != raft.term
+                || !isSettled()
+                || U64.lt(request.index(), raft.pendingConfIndex)) {
+            return false;
+        }
+        raft.send(
+                declarationTo(request.from())
+                        .commit(raft.log.committed())
+                        .context(request.entries().get(0).data()));
+        return notice == Notice.READ;
+    }
+
+    /**
+     * Notes whether a member takes part. It may have been restarted as another program.
+     *
+     * @param position the last read that had arrived when the heartbeat left
+     */
+    void heartbeatAnswered(Message m, Progress progress, long position) {
+        boolean accepts = Notice.of(m) == Notice.ACCEPTANCE;
+        progress.setAcceptsShortcuts(accepts);
+        if (accepts) {
+            progress.reportedForReads(position, m.index());
+            releaseHeld();
+        }
+    }
+
+    /** Responds to a read whose term is confirmed, now or once enough is committed. */
+    void confirmed(ReadOnly.Pending read) {
+        if (!tryToRespond(read)) {
+            if (held.size() == HELD_MAX) {
+                held.removeFirst();
+            }
+            held.addLast(read);
+        }
+    }
+
+    void releaseHeld() {
+        while (!held.isEmpty() && tryToRespond(held.getFirst())) {
+            held.removeFirst();
+        }
+    }
+
+    private boolean tryToRespond(ReadOnly.Pending read) {
+        long committed = raft.log.committed();
+        if (U64.lt(committed, read.declared()) && U64.lt(committed, mayBeCommitted(read))) {
+            return false;
+        }
+        long index = U64.max(read.index(), U64.min(read.declared(), committed));
+        raft.leader().answerRead(read.request(), index);
+        return true;
+    }
+
+    /**
+     * The most that a majority can have stored when the read began. A voter that has not reported
+     * since then may have stored everything.
+     */
+    private long mayBeCommitted(ReadOnly.Pending read) {
+        return voters().committedIndex(id -> {
+            Progress progress = raft.progressOf(id);
+            return progress != null && progress.hasReportedFor(read.position())
+                    ? progress.reported()
+                    : Majority.INFINITY;
+        });
+    }
+}

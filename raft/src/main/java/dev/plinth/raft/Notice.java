@@ -1,0 +1,79 @@
+package dev.plinth.raft;
+
+/**
+ * What a message means to members that use {@link RaftConfig#oneRoundTrip}.
+ *
+ * <p>The shortcuts add no message type. They set {@link Message#rejectHint}, which etcd's protocol
+ * uses only in rejected appends, to one of these numbers. What has no ordinary counterpart travels
+ * as a heartbeat response, which every follower and candidate of etcd ignores. So a notice is
+ * harmless even if its receiver was replaced by an etcd a moment ago.
+ */
+enum Notice {
+    /** An ordinary message. */
+    NONE(0),
+
+    /**
+     * On a heartbeat: this leader allows the shortcuts. The index has one bit for each voter that
+     * takes part, in the order of their ids. It is 0 while the configuration changes.
+     */
+    OFFER(1),
+
+    /** On the response to an offer: the sender takes part, and has stored the log to the index. */
+    ACCEPTANCE(2),
+
+    /**
+     * From the leader: followers may commit up to the index, which it has stored. They must first
+     * have applied the entry that the log term names, because it may change the configuration. As a
+     * response to {@link #READ}, it has the read's context and the leader's commit index.
+     */
+    LEADER_STORED(3),
+
+    /**
+     * From a follower: it has stored the leader's log up to the index. As a response to {@link
+     * #QUESTION}, it has the read's context.
+     */
+    STORED(4),
+
+    /** From a follower that confirms a read, to the voters other than the leader. */
+    QUESTION(5),
+
+    /**
+     * On a request for a read index: the sender confirms the term itself. The log term is its term,
+     * and the index is its applied index.
+     */
+    READ(6),
+
+    /** Like {@link #READ}, but the sender may not reach enough voters, so the leader asks too. */
+    READ_BOTH_WAYS(7);
+
+    private static final Notice[] VALUES = values();
+
+    private final int number;
+
+    Notice(int number) {
+        this.number = number;
+    }
+
+    static Notice of(Message m) {
+        long number = m.rejectHint();
+        Notice notice = number > 0 && number < VALUES.length ? VALUES[(int) number] : NONE;
+        return notice.carrier() == m.type() ? notice : NONE;
+    }
+
+    private MessageType carrier() {
+        return switch (this) {
+            case OFFER -> MessageType.HEARTBEAT;
+            case READ, READ_BOTH_WAYS -> MessageType.READ_INDEX;
+            default -> MessageType.HEARTBEAT_RESP;
+        };
+    }
+
+    /** Whether the message has no meaning in etcd's protocol. */
+    boolean standsAlone() {
+        return this == LEADER_STORED || this == STORED || this == QUESTION;
+    }
+
+    Message.Builder to(long member) {
+        return Message.of(carrier()).rejectHint(number).to(member);
+    }
+}

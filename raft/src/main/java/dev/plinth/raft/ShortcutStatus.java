@@ -1,0 +1,19 @@
+package dev.plinth.raft;
+
+/** Whether a node uses the shortcuts of {@link RaftConfig#oneRoundTrip}, or why it does not. */
+public enum ShortcutStatus {
+    /** Commits and reads take the shortcuts. */
+    IN_USE,
+
+    /** The option is off for this node. */
+    OFF,
+
+    /** No leader is known, or the leader does not offer the shortcuts. */
+    NOT_OFFERED,
+
+    /** The configuration is changing, or a new leader has not applied its first entry yet. */
+    CHANGING,
+
+    /** The voters that take part and keep up with the leader are not a majority. */
+    TOO_FEW_VOTERS
+}
