@@ -20,9 +20,10 @@ import java.util.function.LongSupplier;
  * Renews leases on the leader.
  *
  * <p>First it confirms the leadership, because a leader that was deposed without noticing must not
- * promise anything. If a lease is unknown, its grant may be committed but not applied yet, so it
- * waits for that once. If a lease has expired and is being revoked, it waits for the result and
- * tries again. Any thread; nothing blocks.
+ * promise anything. Another member may have acknowledged a grant or a revocation that is not
+ * applied here yet. So it waits once if the lease is unknown, or if the log revokes it. If a lease
+ * has expired and is being revoked, it waits for the result and tries again. Any thread; nothing
+ * blocks.
  */
 final class LeaseRenewal {
     /** How long to wait until committed entries are applied. */
@@ -60,10 +61,14 @@ final class LeaseRenewal {
                 new Barrier() {
                     @Override
                     public void passed() {
-                        if (lessor.exists(id)) {
+                        long index =
+                                lessor.exists(id)
+                                        ? member.revocationIndex(id)
+                                        : member.visibleIndex();
+                        if (index == 0) {
                             attempt(id, result);
                         } else {
-                            renewOnceApplied(id, result);
+                            renewOnceApplied(id, index, result);
                         }
                     }
 
@@ -74,9 +79,9 @@ final class LeaseRenewal {
                 });
     }
 
-    private void renewOnceApplied(long id, Result result) {
+    private void renewOnceApplied(long id, long index, Result result) {
         member.awaitApplied(
-                member.committedIndex(),
+                index,
                 APPLIED_WAIT_NANOS,
                 new Barrier() {
                     @Override

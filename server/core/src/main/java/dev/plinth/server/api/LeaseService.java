@@ -93,7 +93,7 @@ final class LeaseService {
             return;
         }
         member.awaitApplied(
-                member.committedIndex(),
+                member.visibleIndex(),
                 LeaseRenewal.APPLIED_WAIT_NANOS,
                 new CallBarrier(
                         call,

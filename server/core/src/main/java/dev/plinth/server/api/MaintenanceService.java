@@ -42,6 +42,7 @@ import io.grpc.Status;
 import java.util.Objects;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
+import java.util.concurrent.Executor;
 import java.util.function.LongSupplier;
 import java.util.function.Supplier;
 
@@ -69,10 +70,12 @@ final class MaintenanceService {
     private final Downgrades downgrades;
     private final Upgrades upgrades;
     private final ServingState serving;
+    private final Executor reads;
 
     MaintenanceService(
             ServiceContext context, Proposer proposer, Callers callers, ServingState serving) {
         this.serving = serving;
+        this.reads = context.threads().reads();
         this.nanoClock = context.measurements().nanoClock();
         Metrics metrics = context.measurements().metrics();
         this.hashSeconds =
@@ -136,7 +139,12 @@ final class MaintenanceService {
                 call,
                 caller -> {
                     auth.checkUser(caller);
-                    respondStatus(call);
+                    CompletableFuture<Void> caughtUp = EarlyCommits.caughtUp(member);
+                    if (caughtUp.isDone()) {
+                        respondStatus(call);
+                    } else {
+                        var _ = caughtUp.thenRunAsync(() -> respondStatus(call), reads);
+                    }
                 });
     }
 
@@ -186,6 +194,7 @@ final class MaintenanceService {
                 call,
                 caller -> {
                     auth.checkAdmin(caller);
+                    EarlyCommits.caughtUp(member).join();
                     respondHash(call);
                 });
     }
@@ -203,6 +212,7 @@ final class MaintenanceService {
                 call,
                 caller -> {
                     auth.checkAdmin(caller);
+                    EarlyCommits.caughtUp(member).join();
                     respondHashKv(request, call);
                 });
     }

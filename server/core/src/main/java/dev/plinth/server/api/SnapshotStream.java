@@ -67,6 +67,7 @@ final class SnapshotStream implements ServerStreamHandler.Method<SnapshotRequest
     public void run(SnapshotRequest request, Caller caller, StreamSender sender)
             throws RefusedException, InterruptedException {
         auth.checkAdmin(caller);
+        EarlyCommits.caughtUp(member).join();
         String version = Objects.requireNonNullElse(member.storageVersion(), "");
         long startNanos = nanoClock.getAsLong();
         try (BackendSnapshot snapshot = backend.get().snapshot()) {

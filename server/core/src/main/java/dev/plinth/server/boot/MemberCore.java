@@ -1,7 +1,6 @@
 package dev.plinth.server.boot;
 
 import com.sun.management.OperatingSystemMXBean;
-
 import dev.plinth.raft.Bytes;
 import dev.plinth.raft.RaftException;
 import dev.plinth.server.activity.CallObservers;
@@ -49,7 +48,6 @@ import dev.plinth.server.storage.StorageVersionKeeper;
 import dev.plinth.server.storage.WalFiles;
 import dev.plinth.walio.LogCursor;
 import dev.plinth.walio.io.Clock;
-
 import java.lang.management.ManagementFactory;
 import java.util.concurrent.Executor;
 import java.util.concurrent.TimeUnit;
@@ -322,6 +320,7 @@ record MemberCore(
                             raft.tickMillis() * MILLI,
                             raft.electionTicks(),
                             raft.isPreVote(),
+                            config.flags().bool("one-round-trip"),
                             WalFiles.form(engine.version().current()),
                             raft.requestTimeoutNanos(),
                             engine.version(),

@@ -10,14 +10,12 @@ import dev.plinth.server.config.FlagSyntax.Whole;
 import dev.plinth.server.config.FlagSyntax.Words;
 import dev.plinth.server.config.GoFlag.Group;
 import dev.plinth.server.config.GoFlag.Standing;
-
-import org.jspecify.annotations.Nullable;
-
 import java.util.Collection;
 import java.util.Collections;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
+import org.jspecify.annotations.Nullable;
 
 /**
  * All flags that the server accepts: those of etcd 3.7, the {@code experimental-} names from 3.5
@@ -447,6 +445,11 @@ public final class FlagTable {
                 "become-voter",
                 "false",
                 "With autopilot: if this member is a learner, promote it once it has caught up.");
+        bool(
+                "one-round-trip",
+                "true",
+                "Let followers learn of commits and confirm reads by themselves, which saves a"
+                        + " round trip between members.");
         bool(
                 "replica",
                 "false",

@@ -21,6 +21,8 @@ import dev.plinth.server.apply.Waiters;
 import dev.plinth.server.cluster.ClusterView;
 import dev.plinth.server.cluster.MemberVersion;
 import dev.plinth.server.cluster.Membership;
+import dev.plinth.server.consensus.reads.ReadIndexer;
+import dev.plinth.server.error.EtcdError;
 import dev.plinth.server.member.RequestIds;
 import dev.plinth.server.observe.Log;
 import dev.plinth.server.observe.RaftLoggerAdapter;
@@ -42,6 +44,7 @@ public final class Consensus implements AutoCloseable {
      * @param tickNanos length of a tick
      * @param electionTicks how many ticks to wait for a leader before starting an election
      * @param isPreVote whether to use pre-votes
+     * @param isOneRoundTrip whether to use raft's shortcuts, and let rounds of reads overlap
      * @param form which release's encoding to use for entries
      * @param requestTimeoutNanos after how long a request fails with a timeout
      * @param version the version to announce to other members
@@ -55,6 +58,7 @@ public final class Consensus implements AutoCloseable {
             long tickNanos,
             int electionTicks,
             boolean isPreVote,
+            boolean isOneRoundTrip,
             WireForm form,
             long requestTimeoutNanos,
             MemberVersion version,
@@ -191,6 +195,7 @@ public final class Consensus implements AutoCloseable {
                                 .inflightBytesMax(PeerTransport.UNANSWERED_BYTES_MAX)
                                 .checkQuorum(true)
                                 .preVote(settings.isPreVote())
+                                .oneRoundTrip(settings.isOneRoundTrip())
                                 .wireForm(settings.form())
                                 .logger(new RaftLoggerAdapter(raftLog))
                                 .build());
@@ -212,7 +217,13 @@ public final class Consensus implements AutoCloseable {
                         clock,
                         hooks::synced,
                         snapshotOrder);
-        reads = new ReadIndexer(ids, applied);
+        reads =
+                new ReadIndexer(
+                        node,
+                        ids,
+                        (index, deadlineNanos, barrier) ->
+                                applied.await(index, deadlineNanos, EtcdError.TIMEOUT, barrier),
+                        settings.isOneRoundTrip());
         RaftInbox inbox = new RaftInbox(node, raftLog);
         StatusPublisher publisher = new StatusPublisher(node, localId, confState, clock, raftLog);
         if (settings.drivesWorkers()) {

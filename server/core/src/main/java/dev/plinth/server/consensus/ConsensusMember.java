@@ -145,6 +145,16 @@ public final class ConsensusMember implements LocalMember {
     }
 
     @Override
+    public long visibleIndex() {
+        return Math.max(raft.committedIndex(), raft.visibleIndex());
+    }
+
+    @Override
+    public long revocationIndex(long lease) {
+        return raft.revocationIndex(lease);
+    }
+
+    @Override
     public long appliedIndex() {
         return applied.get();
     }

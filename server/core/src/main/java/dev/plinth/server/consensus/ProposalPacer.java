@@ -1,5 +1,7 @@
 package dev.plinth.server.consensus;
 
+import dev.plinth.server.member.ShortestRound;
+
 /**
  * Decides how long a busy leader collects proposals before it appends them as one batch.
  *
@@ -21,7 +23,6 @@ final class ProposalPacer {
 
     static final long GAP_NANOS_MAX = 4_000_000;
 
-    /** The shortest round is forgotten after one to two periods, in case the network changes. */
     static final int ROUNDS_PER_PERIOD = 1024;
 
     /** A gap shortens the queues that it is measured by, so it must be longer than they are. */
@@ -39,9 +40,7 @@ final class ProposalPacer {
     private long timedIndex = NONE;
 
     private long timedSinceNanos;
-    private long shortestNanos = Long.MAX_VALUE;
-    private long shortestBeforeNanos = Long.MAX_VALUE;
-    private int rounds;
+    private final ShortestRound shortest = new ShortestRound(ROUNDS_PER_PERIOD);
 
     /** Records that a batch which ends with this entry has entered the log. */
     void appended(long lastIndex, long nowNanos) {
@@ -58,14 +57,9 @@ final class ProposalPacer {
             return;
         }
         timedIndex = NONE;
-        if (++rounds == ROUNDS_PER_PERIOD) {
-            rounds = 0;
-            shortestBeforeNanos = shortestNanos;
-            shortestNanos = Long.MAX_VALUE;
-        }
         long round = nowNanos - timedSinceNanos;
-        shortestNanos = Math.min(shortestNanos, round);
-        long queueing = round - Math.min(shortestNanos, shortestBeforeNanos);
+        shortest.add(round);
+        long queueing = round - shortest.nanos();
         gapNanos += (Math.min(GAP_NANOS_MAX, GAP_PER_QUEUEING * queueing) - gapNanos) / SMOOTHING;
     }
 

@@ -7,10 +7,12 @@ import dev.plinth.raft.RaftException;
 import dev.plinth.raft.RawNode;
 import dev.plinth.raft.Ready;
 import dev.plinth.raft.Role;
+import dev.plinth.raft.ShortcutStatus;
 import dev.plinth.raft.SoftState;
 import dev.plinth.raft.Status;
 import dev.plinth.server.agent.Agent;
 import dev.plinth.server.agent.RaftWaker;
+import dev.plinth.server.consensus.reads.ReadIndexer;
 import dev.plinth.server.member.Barrier;
 import dev.plinth.server.member.CommitTimes;
 import dev.plinth.server.member.Proposal;
@@ -70,6 +72,7 @@ public final class RaftLoop implements Agent {
     private final Log log;
     private final StalledDiskHandover stalls;
     private final CommitTimes commitTimes = new CommitTimes();
+    private final PendingRevocations revocations = new PendingRevocations();
     private ProposalPacer pacer = new ProposalPacer();
     private LongConsumer ticked = _ -> {};
     private long nextTickNanos;
@@ -79,7 +82,9 @@ public final class RaftLoop implements Agent {
     private volatile long nextTurnNanos;
 
     private volatile long committedIndex;
+    private volatile long visibleIndex;
     private volatile long confirmedIndex;
+    private volatile ShortcutStatus shortcuts;
 
     /**
      * @param committedIndex the last entry that is known to be committed
@@ -96,7 +101,9 @@ public final class RaftLoop implements Agent {
             Log log) {
         this.node = node;
         this.committedIndex = committedIndex;
+        this.visibleIndex = committedIndex;
         this.confirmedIndex = node.appliedIndex();
+        this.shortcuts = node.shortcutStatus();
         this.clock = timing.clock();
         this.tickNanos = timing.tickNanos();
         this.electionNanos = timing.electionTicks() * tickNanos;
@@ -149,6 +156,21 @@ public final class RaftLoop implements Agent {
         return committedIndex;
     }
 
+    /** See {@link RawNode#visibleIndex}. Any thread. */
+    long visibleIndex() {
+        return visibleIndex;
+    }
+
+    /** The entry that is about to revoke a lease; 0 if there is none. Any thread. */
+    long revocationIndex(long lease) {
+        return revocations.indexOf(lease);
+    }
+
+    /** Whether raft took its shortcuts at the last tick, or why not. Any thread. */
+    public ShortcutStatus shortcuts() {
+        return shortcuts;
+    }
+
     /**
      * The last entry that raft knows to be applied. raft may still read all later ones. Any thread.
      */
@@ -169,7 +191,7 @@ public final class RaftLoop implements Agent {
 
     /** Queues a read for the next read index round. */
     void read(Barrier barrier, long deadlineNanos) {
-        reads.add(barrier, deadlineNanos, /* needsEntries= */ true);
+        reads.addRead(barrier, deadlineNanos);
         inbox.requestArrived();
     }
 
@@ -181,7 +203,7 @@ public final class RaftLoop implements Agent {
         if (reads.isConfirmedSince(term, sinceNanos)) {
             barrier.passed();
         } else {
-            reads.add(barrier, deadlineNanos, /* needsEntries= */ false);
+            reads.addLeadership(barrier, deadlineNanos);
             inbox.requestArrived();
         }
     }
@@ -285,7 +307,7 @@ public final class RaftLoop implements Agent {
         }
         changes.append(node, now);
         done += appendProposals(now);
-        done += reads.doWork(node, status(), committedIndex, now);
+        done += askForReads(now);
         while (node.hasReady()) {
             work(node.ready());
             if (!node.hasReady()) {
@@ -294,6 +316,7 @@ public final class RaftLoop implements Agent {
             done += 1 + inbox.runAll();
         }
         backlog.turnEnded();
+        planReads(now);
         if (commitTimes.endsAt(committedIndex)) {
             commitTimes.committed(clock.monotonicNanos());
         }
@@ -310,8 +333,23 @@ public final class RaftLoop implements Agent {
         isCampaignWanted |= peers.tick(node, now);
         ticked.accept(now);
         proposals.forgetLate();
+        revocations.forgetUpTo(applied.get());
+        shortcuts = node.shortcutStatus();
         // After a stall, skip the missed ticks. Running them all at once would start an election.
         nextTickNanos = Math.max(nextTickNanos + tickNanos, now);
+    }
+
+    private int askForReads(long now) {
+        RaftStatus status = status();
+        return reads.doWork(status.leaderId() == 0 ? 0 : status.term(), committedIndex, now);
+    }
+
+    /** Plans the turn for the reads that wait for their round. */
+    private void planReads(long now) {
+        long delay = reads.delayNanos(now);
+        if (delay < nextTurnNanos - now) {
+            nextTurnNanos = now + delay;
+        }
     }
 
     /** Appends the waiting proposals, or plans the turn that will. */
@@ -386,7 +424,12 @@ public final class RaftLoop implements Agent {
             publisher.termIs(state.term());
         }
         if (!ready.readStates().isEmpty()) {
-            reads.confirmed(ready.readStates(), status().term());
+            reads.confirmed(ready.readStates(), status().term(), clock.monotonicNanos());
+        }
+        // Do this before the messages leave, because followers act on them.
+        visibleIndex = node.visibleIndex();
+        if (status().isLeader()) {
+            revocations.appended(ready.entries());
         }
         output.distribute(ready.messages(), inbox.policy());
     }
@@ -405,6 +448,7 @@ public final class RaftLoop implements Agent {
     private void leaderMayHaveChanged(SoftState soft) {
         output.roleOrLeaderChanged();
         commitTimes.leaderChanged();
+        revocations.forgetUpTo(Long.MAX_VALUE);
         pacer = new ProposalPacer();
         // An etcd would keep its clients waiting for the old leader, so ours get no error yet.
         boolean isEarly = peers.isLeaderLostEarly();

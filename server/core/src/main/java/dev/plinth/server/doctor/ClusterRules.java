@@ -28,6 +28,7 @@ final class ClusterRules {
         rules.alarms();
         new TreeSet<>(exam.vitals.peers().keySet()).forEach(rules::peer);
         rules.summarizePeers();
+        rules.roundTrips();
         rules.versions();
     }
 
@@ -135,6 +136,39 @@ final class ClusterRules {
                     peers.stream().mapToDouble(id -> Math.abs(clockAhead(id))).max().orElse(0);
             exam.otherwise("clocks", "at most " + Amounts.seconds(apart) + " apart", apart);
         }
+    }
+
+    private void roundTrips() {
+        if (vitals.peers().isEmpty() || metrics.value("etcd_server_has_leader") == 0) {
+            return;
+        }
+        switch (current("plinth_raft_one_round_trip", "state")) {
+            case "in_use" -> exam.otherwise("round trips", "one, from any member", 0);
+            case "off" ->
+                    twoRoundTrips(
+                            "--one-round-trip is off", "Remove that flag, unless you need it off.");
+            case "not_offered" ->
+                    twoRoundTrips(
+                            "the leader does not offer the shortcut",
+                            "It is an etcd or an older Plinth, or has --one-round-trip=false. Upgrade it, or run plinth ctl move-leader.");
+            case "changing" ->
+                    twoRoundTrips(
+                            "the members or the leader are changing",
+                            "This ends by itself, once the change is applied.");
+            case "too_few_voters" ->
+                    twoRoundTrips(
+                            "too few voters take the shortcut",
+                            "More than half of the voters must run with --one-round-trip and keep up with the leader.");
+            default -> {}
+        }
+    }
+
+    private void twoRoundTrips(String reason, String remedy) {
+        exam.found(
+                Severity.NOTE,
+                "round trips",
+                "calls at a follower take two, because " + reason,
+                remedy);
     }
 
     private void versions() {

@@ -3,7 +3,6 @@ package dev.plinth.server.doctor;
 import dev.plinth.server.doctor.Diagnosis.Severity;
 import dev.plinth.server.doctor.MetricsPage.Reading;
 import dev.plinth.server.observe.SafeText;
-
 import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.List;
@@ -20,6 +19,7 @@ public final class Examination {
                     "quota",
                     "compaction",
                     "peers",
+                    "round trips",
                     "clocks",
                     "certificates",
                     "versions",

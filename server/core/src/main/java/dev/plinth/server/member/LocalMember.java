@@ -36,6 +36,19 @@ public interface LocalMember {
     /** Highest index known to be committed. */
     long committedIndex();
 
+    /**
+     * On the leader, the last entry that any member may have applied. A follower can learn of a
+     * commit before the leader does. On other members, this is the commit index.
+     */
+    default long visibleIndex() {
+        return committedIndex();
+    }
+
+    /** On the leader, the entry that is about to revoke a lease; 0 if there is none. */
+    default long revocationIndex(long lease) {
+        return 0;
+    }
+
     /** Index of the last entry that was applied on this member. */
     long appliedIndex();
 

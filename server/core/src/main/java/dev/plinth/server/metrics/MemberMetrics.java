@@ -4,6 +4,7 @@ import dev.plinth.mvcc.KeyValueStore;
 import dev.plinth.mvcc.RangeQuery;
 import dev.plinth.mvcc.ReadView;
 import dev.plinth.raft.ProgressStatus;
+import dev.plinth.raft.ShortcutStatus;
 import dev.plinth.server.apply.BackendQuota;
 import dev.plinth.server.cluster.MemberIds;
 import dev.plinth.server.consensus.Consensus;
@@ -13,9 +14,9 @@ import dev.plinth.server.observe.Metrics;
 import dev.plinth.server.storage.BackendSlot;
 import dev.plinth.server.storage.WalEntryLog;
 import dev.plinth.walio.WriteAheadLog;
-
 import java.nio.file.Path;
 import java.util.LinkedHashMap;
+import java.util.Locale;
 import java.util.Map;
 import java.util.TreeMap;
 import java.util.function.BooleanSupplier;
@@ -158,10 +159,23 @@ public final class MemberMetrics {
                 "The total number of failed read indexes seen.",
                 consensus::failedReadIndexes);
         metrics.gauges(
+                "plinth_raft_one_round_trip",
+                "1 for the present state of the shortcuts between members: in_use, or why not.",
+                "state",
+                () -> states(consensus.raftLoop().shortcuts()));
+        metrics.gauges(
                 "plinth_raft_member_match_index",
                 "On the leader: index up to which each member's log matches its own.",
                 "member",
                 () -> matchIndexes(consensus.member().progress()));
+    }
+
+    private static Map<String, Double> states(ShortcutStatus present) {
+        Map<String, Double> states = new LinkedHashMap<>();
+        for (ShortcutStatus state : ShortcutStatus.values()) {
+            states.put(state.name().toLowerCase(Locale.ROOT), state == present ? 1.0 : 0.0);
+        }
+        return states;
     }
 
     private static Map<String, Double> matchIndexes(Map<Long, ProgressStatus> progress) {

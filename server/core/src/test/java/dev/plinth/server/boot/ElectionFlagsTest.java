@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.plinth.raft.Message;
 import dev.plinth.raft.MessageType;
+import dev.plinth.raft.ShortcutStatus;
 import dev.plinth.server.boot.WholeMember.Loop;
 import dev.plinth.server.cluster.ClusterView;
 import dev.plinth.server.consensus.PeerTransport;
@@ -22,6 +23,7 @@ class ElectionFlagsTest {
 
     private final List<Message> sent = new ArrayList<>();
     private long nanos = 1_000 * MILLI;
+    private ShortcutStatus shortcuts = ShortcutStatus.IN_USE;
 
     private final Clock clock =
             new Clock() {
@@ -91,6 +93,7 @@ class ElectionFlagsTest {
                 // Run all loops until they are idle.
             }
         }
+        shortcuts = member.shortcuts();
         member.drop();
         disk.endProcess();
         return (nanos - begun) / MILLI;
@@ -102,6 +105,14 @@ class ElectionFlagsTest {
         assertThat(sent.getFirst().type()).isEqualTo(MessageType.PRE_VOTE);
         var _ = millisBeforeElection("--pre-vote=false");
         assertThat(sent.getFirst().type()).isEqualTo(MessageType.VOTE);
+    }
+
+    @Test
+    void shortcutsWaitForALeaderUnlessTheyAreOff() throws Exception {
+        var _ = millisBeforeElection();
+        assertThat(shortcuts).isEqualTo(ShortcutStatus.NOT_OFFERED);
+        var _ = millisBeforeElection("--one-round-trip=false");
+        assertThat(shortcuts).isEqualTo(ShortcutStatus.OFF);
     }
 
     @Test

@@ -4,6 +4,7 @@ import dev.plinth.mvcc.KeyValueStore;
 import dev.plinth.mvcc.backend.Backend;
 import dev.plinth.mvcc.backend.BackendOptions;
 import dev.plinth.mvcc.lease.Lessor;
+import dev.plinth.raft.ShortcutStatus;
 import dev.plinth.server.agent.Agent;
 import dev.plinth.server.agent.RaftTurns;
 import dev.plinth.server.agent.RaftWaker;
@@ -456,6 +457,10 @@ public final class WholeMember {
     /** The member as its services see it. */
     public ConsensusMember member() {
         return consensus.member();
+    }
+
+    ShortcutStatus shortcuts() {
+        return consensus.raftLoop().shortcuts();
     }
 
     public KeyValueStore store() {

@@ -18,6 +18,9 @@ import org.junit.jupiter.api.io.TempDir;
  * waits in its socket.
  */
 final class LateReadResponseTest {
+    /** The type in which a leader responds to a follower that confirms its read itself. */
+    private static final MessageType RESPONSE = MessageType.HEARTBEAT_RESP;
+
     @TempDir Path dir;
 
     private MemberCluster cluster;
@@ -59,7 +62,7 @@ final class LateReadResponseTest {
     void lateResponseDoesNotConfirmALaterReadOnAFollower() {
         paused = (leader + 1) % 3;
         Read early = readAndStop();
-        assertThat(waiting(MessageType.READ_INDEX_RESP)).hasSize(1);
+        assertThat(waiting(RESPONSE)).hasSize(1);
         cluster.pass(OneMember.TIMEOUT_NANOS);
         OneMember.Outcome write = cluster.at(leader).propose();
         cluster.settle();
@@ -69,7 +72,7 @@ final class LateReadResponseTest {
         assertThat(early.outcome).isEqualTo("TIMEOUT");
         Read late = cluster.read(paused);
         cluster.at(paused).raftTurn();
-        deliver(MessageType.READ_INDEX_RESP);
+        deliver(RESPONSE);
 
         assertThat(late.outcome).isEqualTo("open");
         cluster.goOn(paused);
@@ -103,8 +106,8 @@ final class LateReadResponseTest {
     void duplicateResponseConfirmsOnce() {
         paused = (leader + 1) % 3;
         Read early = readAndStop();
-        Sent response = waiting(MessageType.READ_INDEX_RESP).getFirst();
-        deliver(MessageType.READ_INDEX_RESP);
+        Sent response = waiting(RESPONSE).getFirst();
+        deliver(RESPONSE);
         assertThat(early.outcome).isEqualTo("passed");
         OneMember.Outcome write = cluster.at(leader).propose();
         cluster.settle();
@@ -113,7 +116,7 @@ final class LateReadResponseTest {
         Read late = cluster.read(paused);
         cluster.at(paused).raftTurn();
         cluster.wire.add(response);
-        deliver(MessageType.READ_INDEX_RESP);
+        deliver(RESPONSE);
 
         assertThat(late.outcome).isEqualTo("open");
     }

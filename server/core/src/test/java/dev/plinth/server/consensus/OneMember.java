@@ -178,7 +178,8 @@ final class OneMember implements AutoCloseable {
                             new Consensus.Settings(
                                     TICK_NANOS,
                                     10,
-                                    true,
+                                    /* isPreVote= */ true,
+                                    /* isOneRoundTrip= */ true,
                                     WireForm.V3_7,
                                     TIMEOUT_NANOS,
                                     MemberVersion.fixed(CompatVersion.V3_7),

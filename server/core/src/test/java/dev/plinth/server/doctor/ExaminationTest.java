@@ -99,6 +99,8 @@ class ExaminationTest {
                     etcd_debugging_mvcc_db_compaction_last 740800 | WARNING | 400,000 revisions of history, and no compaction for 3 days
                     etcd_network_active_peers{Local="a",Remote="b"} 0 | WARNING | there is no connection to m2\\x1b
                     etcd_network_peer_round_trip_time_seconds_bucket{To="b",le="0.001"} 0 | WARNING | the round trip to m2\\x1b is long: p99 396.0 ms
+                    plinth_raft_one_round_trip{state="not_offered"} 1 | NOTE | calls at a follower take two, because the leader does not
+                    plinth_raft_one_round_trip{state="off"} 1 | NOTE | calls at a follower take two, because --one-round-trip is off
                     plinth_peer_clock_offset_seconds{To="b"} -30 | WARNING | the clock of m2\\x1b is 30.0 s behind
                     plinth_certificate_expiry_days{file="ca",subject="CN=ca",serial="2"} 10 | WARNING | CN=ca in ca expires in 10 days
                     plinth_certificate_expiry_days{file="ca",subject="CN=ca",serial="2"} -1 | ERROR | CN=ca in ca has expired

@@ -48,6 +48,9 @@ final class Operation {
     /** ID of a write in the log; 0 before it is proposed. */
     long requestId;
 
+    /** The term of the leader that a renewal reached; 0 if that behaved like an etcd. */
+    long leaderTerm;
+
     /** The response without its header; null if the request was refused or has no response. */
     @Nullable Message response;
 

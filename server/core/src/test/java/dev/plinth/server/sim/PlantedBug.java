@@ -74,9 +74,34 @@ enum PlantedBug {
     /** The response to an earlier round also confirms reads that arrived after that round began. */
     OLD_RESPONSE_CONFIRMS_NEW_READS(
             in(
-                    "dev.plinth.server.consensus.ReadIndexer",
-                    "confirmed",
+                    "dev.plinth.server.consensus.reads.Rounds",
+                    "roundOf",
                     returning("contains", 1).andThen(readAs("committedIndex", 0)))),
+
+    /** A leader takes its own commit index as the read index, although followers may be ahead. */
+    READ_AT_LEADERS_COMMIT_INDEX(
+            in("dev.plinth.raft.LeaderShortcuts", "declared", readAs("declared", 0))),
+
+    /** A follower counts entries that it has not synced towards a commit. */
+    FOLLOWER_COUNTS_BEFORE_SYNC(
+            in(
+                    "dev.plinth.raft.FollowerShortcuts",
+                    "storedInTerm",
+                    calling("storedIndex", "lastIndex"))),
+
+    /** A leader does not wait for a lease that a follower has just granted. */
+    LEASE_OF_FOLLOWER_UNKNOWN(
+            in(
+                    "dev.plinth.server.api.LeaseRenewal$1",
+                    "passed",
+                    calling("visibleIndex", "committedIndex"))),
+
+    /** A leader renews a lease that a follower has just revoked. */
+    REVOKED_LEASE_RENEWED(
+            in(
+                    "dev.plinth.server.consensus.PendingRevocations",
+                    "appended",
+                    atStart(CodeBuilder::return_))),
 
     /** A sole voter answers reads before it has committed an entry of its term. */
     ONLY_VOTER_READS_AT_ONCE(
@@ -225,6 +250,22 @@ enum PlantedBug {
             if (element instanceof InvokeInstruction call && call.name().equalsString(name)) {
                 drop(code, call);
                 code.loadConstant(value);
+            } else {
+                code.with(element);
+            }
+        };
+    }
+
+    /** Calls another method with the same signature. */
+    private static CodeTransform calling(String name, String other) {
+        return (code, element) -> {
+            if (element instanceof InvokeInstruction call && call.name().equalsString(name)) {
+                code.invoke(
+                        call.opcode(),
+                        call.owner().asSymbol(),
+                        other,
+                        call.typeSymbol(),
+                        call.isInterface());
             } else {
                 code.with(element);
             }

@@ -122,6 +122,9 @@ final class ServerSimulation {
                 "--snapshot-count=" + options.snapshotCount(),
                 "--snapshot-catchup-entries=" + options.catchUpEntries(),
                 "--snapshot-catchup-bytes=" + options.catchUpBytes(),
+                "--one-round-trip="
+                        + (SimulationOptions.generator(options.seed(), 900 + member).nextDouble()
+                                < options.oneRoundTrip()),
                 "--catch-up-from-disk=" + options.catchesUpFromDisk(),
                 "--compaction-batch-limit=" + options.compactionBatch(),
                 "--wal-write-path=" + options.writePath());

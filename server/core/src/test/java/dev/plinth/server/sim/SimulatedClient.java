@@ -60,6 +60,9 @@ final class SimulatedClient {
     private @Nullable Operation last;
     private boolean isRetrying;
 
+    /** Whether the next request asks another member about what the last one did. */
+    private boolean isHasty;
+
     SimulatedClient(
             int number,
             Timeline time,
@@ -116,7 +119,7 @@ final class SimulatedClient {
         if (isStopped) {
             return;
         }
-        if (!isHolder && random.nextInt(10) == 0) {
+        if (!isHolder && (isHasty || random.nextInt(10) == 0)) {
             preferred = SimulatedMember.any(members, random).index();
         }
         Operation failed = isRetrying ? last : null;
@@ -124,11 +127,14 @@ final class SimulatedClient {
         Operation operation;
         if (isHolder) {
             operation = workload.hold(number, last, random, time.now());
+        } else if (isHasty && last != null && isAboutLease(last)) {
+            operation = Workload.renewal(number, last, time.now());
         } else if (failed == null) {
             operation = workload.next(number, random, time.now());
         } else {
             operation = workload.again(failed, time.now());
         }
+        isHasty = false;
         last = operation;
         SimulatedMember member = members[preferred];
         if (operation.kind == Operation.Kind.RENEW) {
@@ -153,6 +159,10 @@ final class SimulatedClient {
         time.after(
                 isHolder ? options.electionNanos() : options.giveUpNanos(),
                 () -> abandon(operation));
+    }
+
+    private static boolean isAboutLease(Operation operation) {
+        return operation.kind == Operation.Kind.GRANT || operation.kind == Operation.Kind.REVOKE;
     }
 
     /** Members forward lease renewals to the leader that they know. */
@@ -204,6 +214,7 @@ final class SimulatedClient {
     private void renew(Operation operation, SimulatedMember asked) {
         long lease = ((LeaseKeepAliveRequest) operation.request).getID();
         long ttlSeconds = options.renewsLikeEtcd() ? asked.renewLikeEtcd(lease) : 0;
+        operation.leaderTerm = ttlSeconds > 0 ? 0 : asked.up().member().raftTerm();
         CompletionStage<Long> renewal =
                 ttlSeconds > 0
                         ? CompletableFuture.completedStage(ttlSeconds)
@@ -367,7 +378,8 @@ final class SimulatedClient {
                     time.fact(5000 + number, operation.revision, operation.kind.name().hashCode());
                     if (pending == operation) {
                         pending = null;
-                        next(random.nextLong(2 * options.pauseNanos()));
+                        isHasty = random.nextDouble() < options.hasty();
+                        next(isHasty ? 0 : random.nextLong(2 * options.pauseNanos()));
                     }
                 });
     }

@@ -361,7 +361,9 @@ final class SimulatedMember implements SimulatedNetwork.Slot, LoopSchedule.Host 
         time.tell(() ->
                 "member %d: started, applied %d, revision %d"
                         .formatted(index, batchEnd, started.store().currentRevision()));
-        LoopSchedule loops = new LoopSchedule(this, time, random, options.syncNanos());
+        LoopSchedule loops =
+                new LoopSchedule(
+                        this, time, random, options.syncNanos() * options.slowness(random));
         schedule = loops;
         run(ownLife, () -> started.begin(loops::wake));
         loops.wakeAll();

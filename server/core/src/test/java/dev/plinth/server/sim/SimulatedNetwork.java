@@ -106,6 +106,7 @@ final class SimulatedNetwork {
     private final boolean[][] cut;
     private final long[][] lastArrival;
     private final long[][] silentUntil;
+    private final int[][] slowness;
 
     /** When a member has read the backlog that another one sent during a pause. */
     private final long[][] backlogRead;
@@ -128,6 +129,10 @@ final class SimulatedNetwork {
         this.lastArrival = new long[slots.length][slots.length];
         this.silentUntil = new long[slots.length][slots.length];
         this.backlogRead = new long[slots.length][slots.length];
+        this.slowness = new int[slots.length][slots.length];
+        for (int[] row : slowness) {
+            java.util.Arrays.setAll(row, _ -> options.slowness(random));
+        }
     }
 
     /** Assigns a slot to a member, in place of the previous one. */
@@ -346,7 +351,7 @@ final class SimulatedNetwork {
     }
 
     private void send(int from, int to, byte[] encoded) {
-        long arrival = time.now() + delay();
+        long arrival = time.now() + delay() * slowness[from][to];
         if (!isFaulty || random.nextDouble() >= options.reordering()) {
             arrival = Math.max(arrival, lastArrival[from][to] + 1);
             lastArrival[from][to] = arrival;

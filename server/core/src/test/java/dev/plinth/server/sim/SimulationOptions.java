@@ -35,6 +35,9 @@ import java.util.random.RandomGeneratorFactory;
  * @param removesLeaders whether the operator removes one leader after the other, until a single
  *     voter is left. The last removal is the risky one, and is rare otherwise
  * @param catchesUpFromDisk whether slow followers get entries from the log's files
+ * @param oneRoundTrip probability that a member uses the shortcuts; the others count as etcd does
+ * @param slow probability that a link or a disk is several times slower than the others
+ * @param hasty probability that a client turns to another member as soon as it has a response
  */
 record SimulationOptions(
         long seed,
@@ -64,7 +67,10 @@ record SimulationOptions(
         boolean renewsLikeEtcd,
         int longKeyBytes,
         boolean removesLeaders,
-        boolean catchesUpFromDisk) {
+        boolean catchesUpFromDisk,
+        double oneRoundTrip,
+        double slow,
+        double hasty) {
     static final long MICRO = 1_000L;
     static final long MILLI = 1_000_000L;
     static final long SECOND = 1_000_000_000L;
@@ -126,7 +132,10 @@ record SimulationOptions(
                 random.nextBoolean(),
                 random.nextInt(6) == 0 ? 1 << (8 + random.nextInt(7)) : 0,
                 random.nextInt(8) == 0,
-                random.nextInt(3) == 0);
+                random.nextInt(3) == 0,
+                random.nextInt(4) == 0 ? 0.6 : 1,
+                random.nextBoolean() ? 0.3 : 0,
+                random.nextBoolean() ? 0.5 : 0.05);
     }
 
     private static Limits limits(RandomGenerator random) {
@@ -148,6 +157,11 @@ record SimulationOptions(
     static RandomGenerator generator(long seed, long part) {
         return RandomGeneratorFactory.of("L64X128MixRandom")
                 .create(seed * 1_000_003L + part * 7_919L + 17);
+    }
+
+    /** How many times slower than the mean a link or a disk is. */
+    int slowness(RandomGenerator random) {
+        return random.nextDouble() < slow ? 2 + random.nextInt(4) : 1;
     }
 
     long electionNanos() {

@@ -139,11 +139,18 @@ final class Workload {
      */
     Operation hold(int client, @Nullable Operation last, RandomGenerator random, long now) {
         if (last != null && last.response != null && random.nextInt(RENEWALS_PER_LEASE) != 0) {
-            Message renewal = LeaseKeepAliveRequest.newBuilder().setID(last.lease()).build();
-            return new Operation(client, Kind.RENEW, renewal, now);
+            return renewal(client, last, now);
         }
         Message grant = LeaseGrantRequest.newBuilder().setID(++leaseIds).setTTL(1).build();
         return new Operation(client, Kind.GRANT, grant, now);
+    }
+
+    /** Renews the lease that another request was about. */
+    static Operation renewal(int client, Operation other, long now) {
+        long lease =
+                other.request instanceof LeaseRevokeRequest revoke ? revoke.getID() : other.lease();
+        Message renewal = LeaseKeepAliveRequest.newBuilder().setID(lease).build();
+        return new Operation(client, Kind.RENEW, renewal, now);
     }
 
     private ByteString register(RandomGenerator random) {
