@@ -16,9 +16,6 @@ import dev.plinth.pagestore.error.DatabaseException;
 import dev.plinth.pagestore.options.Durability;
 import dev.plinth.pagestore.options.Options;
 import dev.plinth.walio.io.Disk;
-
-import org.jspecify.annotations.Nullable;
-
 import java.nio.charset.StandardCharsets;
 import java.util.Arrays;
 import java.util.Locale;
@@ -27,6 +24,7 @@ import java.util.concurrent.locks.ReentrantLock;
 import java.util.function.BiConsumer;
 import java.util.function.Consumer;
 import java.util.function.LongConsumer;
+import org.jspecify.annotations.Nullable;
 
 /**
  * etcd's database file with a write buffer in front.
@@ -82,7 +80,7 @@ public final class Backend implements AutoCloseable {
     private long applyingIndex;
     private long applyingTerm;
     private boolean indexMoved;
-    private @Nullable ChangeListener listener;
+    private volatile @Nullable ChangeListener listener;
 
     /** Number of operations since the last flush began. A hint for the committer. */
     private final AtomicInteger pendingOperations = new AtomicInteger();
@@ -323,6 +321,13 @@ public final class Backend implements AutoCloseable {
             listener = newListener;
         } finally {
             applyLock.unlock();
+        }
+    }
+
+    void beforeCheckpoint() {
+        ChangeListener present = listener;
+        if (present != null) {
+            present.beforeCheckpoint();
         }
     }
 

@@ -12,6 +12,12 @@ public interface ChangeListener {
      */
     void changed(SchemaBucket bucket, byte[] key, byte @Nullable [] value);
 
+    /**
+     * The changes so far are about to become durable, so that a restart will not apply them again.
+     * Called on the checkpoint's thread, without the apply lock.
+     */
+    default void beforeCheckpoint() {}
+
     /** Receives pairs of bucket {@code key}; see {@link Backend#visitRevision}. */
     interface Revisions {
         /** One change of a transaction. The memory is only valid during the call. */

@@ -5,13 +5,11 @@ import dev.plinth.pagestore.Database;
 import dev.plinth.pagestore.ReadTransaction;
 import dev.plinth.pagestore.WriteTransaction;
 import dev.plinth.pagestore.error.DatabaseException;
-
-import org.jspecify.annotations.Nullable;
-
 import java.util.concurrent.locks.ReentrantLock;
 import java.util.function.Consumer;
 import java.util.function.LongConsumer;
 import java.util.function.Supplier;
+import org.jspecify.annotations.Nullable;
 
 /**
  * All writing to the file of a {@link Backend}: flushes, checkpoints, and the commits of compaction
@@ -165,6 +163,7 @@ final class Flusher {
             } finally {
                 flushLock.unlock();
             }
+            backend.beforeCheckpoint();
             database.checkpoint();
             durableConsistentIndex = index;
         } finally {
