@@ -13,7 +13,12 @@ import java.util.SplittableRandom;
 final class Clients {
     /** A request that has no response yet. */
     private record Pending(
-            int client, SimMember member, int incarnation, long begin, long commitAtBegin) {}
+            int client,
+            SimMember member,
+            int incarnation,
+            long begin,
+            long commitAtBegin,
+            int event) {}
 
     private final Simulation simulation;
     private final SplittableRandom random;
@@ -64,7 +69,8 @@ final class Clients {
                         member,
                         member.incarnation(),
                         clock++,
-                        simulation.checks().commitSeenMax());
+                        simulation.checks().commitSeenMax(),
+                        simulation.events());
         if (random.nextInt(3) == 0) {
             reads.put(id, pending);
             simulation.note(member.id(), "client %d reads (request %d)", client, id);
@@ -109,10 +115,24 @@ final class Clients {
 
     /**
      * A read got its index, which must not be lower than what was committed when the read began.
+     * Its member must have heard from a quorum since then.
      */
     void readConfirmed(ReadState read) {
         Pending pending = reads.get(requestOf(read));
-        if (pending != null && read.index() < pending.commitAtBegin) {
+        if (pending == null) {
+            return;
+        }
+        if (!simulation
+                .checks()
+                .wasEverQuorum(id ->
+                        simulation
+                                .network()
+                                .hasHeardSince(pending.member.id(), id, pending.event))) {
+            throw new Violation(
+                    "read by quorum",
+                    "request " + requestOf(read) + " at member " + pending.member.id());
+        }
+        if (read.index() < pending.commitAtBegin) {
             throw new Violation(
                     "read index",
                     "request "

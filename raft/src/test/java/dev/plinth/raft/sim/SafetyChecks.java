@@ -9,7 +9,6 @@ import dev.plinth.raft.Message;
 import dev.plinth.raft.MessageType;
 import dev.plinth.raft.RaftConfig;
 import dev.plinth.raft.StorageException;
-
 import java.util.Arrays;
 import java.util.HashMap;
 import java.util.List;
@@ -132,6 +131,10 @@ final class SafetyChecks {
             earlyCommits++;
             commits(member, index, term, confFromIndex.floorEntry(index).getValue());
         }
+    }
+
+    boolean wasEverQuorum(LongPredicate has) {
+        return confFromIndex.values().stream().anyMatch(conf -> isQuorum(conf, has));
     }
 
     /** How often a follower knew of a commit before its leader. */

@@ -19,6 +19,9 @@ final class SimNetwork {
     /** The member whose entries are lost, while its other messages arrive; 0 for none. */
     private long withoutAppends;
 
+    /** For each member: the last event at each other member that it can have heard of. */
+    private final int[][] heard;
+
     private boolean healed;
 
     SimNetwork(Simulation simulation, SplittableRandom random, int memberCount) {
@@ -26,6 +29,7 @@ final class SimNetwork {
         this.options = simulation.options();
         this.random = random;
         cut = new boolean[memberCount + 1][memberCount + 1];
+        heard = new int[memberCount + 1][memberCount + 1];
         fast = new boolean[memberCount + 1][memberCount + 1];
         for (boolean[] row : fast) {
             for (int to = 0; to < row.length; to++) {
@@ -112,6 +116,8 @@ final class SimNetwork {
         if (from.id() == withoutAppends && m.type() == MessageType.APP) {
             return;
         }
+        int[] news = heard[(int) from.id()].clone();
+        news[(int) from.id()] = simulation.events();
         boolean lost =
                 cut[(int) from.id()][to] || (!healed && random.nextDouble() < options.loss());
         // A duplicated proposal is correctly appended twice: applications must recognise their own
@@ -125,7 +131,7 @@ final class SimNetwork {
                     && random.nextBoolean()) {
                 // TCP keeps trying, and may deliver the message several terms later.
                 long late = random.nextLong(4 * options.electionMicros());
-                simulation.after(late, () -> simulation.deliver(m));
+                simulation.after(late, () -> deliver(m, news));
             }
             if (random.nextDouble() < options.lossReported()) {
                 from.later(delay(), () -> from.unreachable(to));
@@ -134,12 +140,25 @@ final class SimNetwork {
         for (int i = 0; i < copies; i++) {
             Message travelling = options.wire() ? encodedAndDecoded(m) : m;
             long delay = fast[(int) from.id()][to] ? delay() / 10 : delay();
-            simulation.after(delay, () -> simulation.deliver(travelling));
+            simulation.after(delay, () -> deliver(travelling, news));
         }
         if (m.type() == MessageType.SNAP) {
             boolean failed = copies == 0;
             from.later(2 * delay(), () -> from.snapshotSent(to, failed));
         }
+    }
+
+    private void deliver(Message m, int[] news) {
+        int[] known = heard[(int) m.to()];
+        for (int i = 0; i < known.length; i++) {
+            known[i] = Math.max(known[i], news[i]);
+        }
+        simulation.deliver(m);
+    }
+
+    /** Whether a message that one member sent since an event has reached another, by any way. */
+    boolean hasHeardSince(long listener, long speaker, int event) {
+        return listener == speaker || heard[(int) listener][(int) speaker] >= event;
     }
 
     private Message encodedAndDecoded(Message m) {
