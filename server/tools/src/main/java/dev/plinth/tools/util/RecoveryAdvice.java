@@ -68,6 +68,7 @@ final class RecoveryAdvice {
             advice.loss();
             advice.force();
         }
+        advice.explainPlaceholders();
         return advice.text.toString();
     }
 
@@ -174,12 +175,11 @@ final class RecoveryAdvice {
             command(copy(walDir));
             flags += " --wal-dir " + quoted(walDir);
         }
-        step(
-                "Start %s as a cluster of one. FLAGS stands for each member's usual flags:",
-                name(first));
+        step("Start %s as a cluster of one:", name(first));
         command("plinth server FLAGS" + flags + " --force-new-cluster");
         step(
-                "When it is ready, stop it and start it without --force-new-cluster, which would remove the others at every start.");
+                "When it is ready, stop it and start it without --force-new-cluster, which would remove the others at every start:");
+        command("plinth server FLAGS" + flags);
         if (missing.size() >= majority()) {
             step(
                     "Restart the clients that watch or cache, such as Kubernetes' API servers: lost revisions will be assigned again.");
@@ -187,7 +187,7 @@ final class RecoveryAdvice {
         List<ClusterMember> cluster = new ArrayList<>(List.of(first));
         for (ClusterMember other : members) {
             if (other.id() != first.id()) {
-                step("Add %s again, on an empty directory:", name(other));
+                step("Add %s again, without its old files:", name(other));
                 addAgain(other, cluster, first);
             }
         }
@@ -207,11 +207,37 @@ final class RecoveryAdvice {
                                 quoted(rawName(member)),
                                 quoted(String.join(",", member.peerUrls()))));
         command(
-                "plinth server FLAGS --data-dir EMPTY-DIRECTORY --initial-cluster-state existing --initial-cluster "
-                        + quoted(initial));
+                "plinth server FLAGS --data-dir EMPTY-DIRECTORY%s --initial-cluster-state existing --initial-cluster %s"
+                        .formatted(
+                                hasWalDirs() ? " --wal-dir EMPTY-WAL-DIRECTORY" : "",
+                                quoted(initial)));
         if (!member.isLearner()) {
             command(ctl(asked) + " member promote ID-THAT-ADD-PRINTED");
         }
+    }
+
+    private boolean hasWalDirs() {
+        return survivors.stream().anyMatch(each -> each.walDir() != null);
+    }
+
+    /** The directories do not show these settings, and each of them can make a step fail. */
+    private void explainPlaceholders() {
+        if (text.indexOf("FLAGS") < 0) {
+            return;
+        }
+        line("");
+        line("FLAGS stands for the member's usual flags. Mind these:");
+        line(
+                "- Leave out --discovery-srv and the other --discovery flags: they conflict with --initial-cluster.");
+        line(
+                "- Remove the ETCD_ variable of each flag that a step sets: a member refuses to have both.");
+        line("- With --config-file, all flags are ignored. Set the same keys in the file.");
+        if (!hasWalDirs()) {
+            line("- A member that has a --wal-dir needs an empty one when you add it again.");
+        }
+        line("- With --stateful-set, follow \"Lost volumes\" in docs/helm.md instead.");
+        line(
+                "If authentication is on, give ctl --user root. Under TLS, it needs --cacert, and perhaps --cert and --key.");
     }
 
     private static String ctl(ClusterMember asked) {

@@ -80,6 +80,30 @@ class RecoveryAdviceTest {
     }
 
     @Test
+    void everyStartNamesTheFolderOfItsLog() {
+        Survivor first = new Survivor("d1", "w1", 7, 1, 4, 90, 90, false, Instant.EPOCH, voters(3));
+        Survivor second =
+                new Survivor("d2", "w2", 7, 2, 4, 90, 90, false, Instant.EPOCH, voters(3));
+        for (List<Survivor> given : List.of(List.of(first), List.of(first, second))) {
+            assertThat(
+                            RecoveryAdvice.of(given)
+                                    .lines()
+                                    .filter(line -> line.contains("plinth server")))
+                    .isNotEmpty()
+                    .allMatch(line ->
+                            line.contains("--data-dir d1 --wal-dir w1")
+                                    || line.contains(
+                                            "EMPTY-DIRECTORY --wal-dir EMPTY-WAL-DIRECTORY"));
+        }
+    }
+
+    @Test
+    void stepsNameTheSettingsThatWouldMakeThemFail() {
+        assertThat(RecoveryAdvice.of(List.of(survivor(1, 4, 90, voters(3)))))
+                .contains("--config-file", "--discovery-srv", "ETCD_", "--wal-dir", "--cacert");
+    }
+
+    @Test
     void namesStayTextInTheTerminalAndInTheShell() {
         List<ClusterMember> members =
                 List.of(member(1, "m1", false), member(2, "a;'b\u001b[2J", false));
