@@ -144,3 +144,32 @@ groups:
           severity: critical
         annotations:
           summary: "no member makes the backup: there is no leader, or it runs without --backup-url"
+      - alert: PlinthAutopilotWaits
+        expr: plinth_autopilot_waiting{job="plinth"} == 1
+        for: 15m
+        labels:
+          severity: warning
+        annotations:
+          summary: "the autopilot of {{ $labels.instance }} waits for a healthy cluster; plinth ctl autopilot status says why"
+      - alert: PlinthAutopilotHoldsBack
+        expr: >-
+          plinth_autopilot_held_back{job="plinth", action!="move-leader"} == 1
+          unless on (job, instance) (plinth_autopilot_paused{job="plinth"} + plinth_autopilot_waiting{job="plinth"} > 0)
+        for: 1h
+        labels:
+          severity: warning
+        annotations:
+          summary: "the autopilot of {{ $labels.instance }} holds back {{ $labels.action }}; plinth ctl autopilot status says why"
+      - alert: PlinthAutopilotFails
+        expr: increase(plinth_autopilot_failures_total{job="plinth"}[1h]) > 2
+        labels:
+          severity: warning
+        annotations:
+          summary: "the autopilot of {{ $labels.instance }} keeps failing at {{ $labels.action }}"
+      - alert: PlinthAutopilotPaused
+        expr: max by (job) (plinth_autopilot_paused{job="plinth"}) == 1
+        for: 6h
+        labels:
+          severity: warning
+        annotations:
+          summary: "the autopilot has been paused for 6 hours; plinth ctl autopilot resume ends that"

@@ -109,7 +109,7 @@ final class TypedDocument implements AutoCloseable {
 
     /** What a member without flags tells of itself. */
     String metrics() throws Exception {
-        start("./plinth server", "ready to serve client requests");
+        start("./plinth server --autopilot", "ready to serve client requests");
         return succeeds("curl -sf http://127.0.0.1:2379/metrics", name);
     }
 

@@ -3,7 +3,6 @@ package dev.plinth.server.api;
 import com.google.protobuf.Message;
 import com.google.protobuf.Parser;
 import com.google.protobuf.StringValue;
-
 import dev.plinth.api.etcdserverpb.AlarmRequest;
 import dev.plinth.api.etcdserverpb.AuthDisableRequest;
 import dev.plinth.api.etcdserverpb.AuthEnableRequest;
@@ -63,16 +62,15 @@ import dev.plinth.server.call.ResponseMarshaller;
 import dev.plinth.server.call.ServerStreamHandler;
 import dev.plinth.server.call.ServiceContext;
 import dev.plinth.server.call.UnaryHandler;
+import dev.plinth.server.insight.AutopilotService;
 import dev.plinth.server.insight.InsightCalls;
 import dev.plinth.server.insight.InsightService;
 import dev.plinth.server.observe.Counter;
-
 import io.grpc.MethodDescriptor;
 import io.grpc.ServerCallHandler;
 import io.grpc.ServerInterceptors;
 import io.grpc.ServerServiceDefinition;
 import io.grpc.protobuf.services.HealthStatusManager;
-
 import java.util.List;
 import java.util.Set;
 import java.util.stream.Stream;
@@ -114,6 +112,7 @@ public final class Services {
     private final ClusterService cluster;
     private final MaintenanceService maintenance;
     private final AuthService auth;
+    private final AutopilotService autopilot;
     private final Callers callers;
     private final LeaderWatch leaderWatch;
     private final int messageBytesMax;
@@ -129,6 +128,12 @@ public final class Services {
      *     defragmentation
      */
     public Services(ServiceContext context, boolean stopsOnDefrag) {
+        this(context, stopsOnDefrag, AutopilotService.Source.NONE);
+    }
+
+    /** The same for a member that can ask for the state of the autopilots. */
+    public Services(
+            ServiceContext context, boolean stopsOnDefrag, AutopilotService.Source autopilots) {
         Counter failures =
                 context.measurements()
                         .metrics()
@@ -161,6 +166,7 @@ public final class Services {
                 new MaintenanceService(
                         context, proposer, identities, new ServingState(health, stopsOnDefrag));
         this.auth = new AuthService(context.state(), context.passwords(), proposer, identities);
+        this.autopilot = new AutopilotService(context, identities, autopilots);
         this.leaderWatch = new LeaderWatch(context.state().member());
         this.messageBytesMax = context.limits().messageBytesMax();
         this.own = bind();
@@ -272,6 +278,21 @@ public final class Services {
                 .unary(InsightCalls.DU, documents, CallGuard.ALSO_ON_LEARNER, insight::du)
                 .unary(InsightCalls.TOP, documents, CallGuard.ALSO_ON_LEARNER, insight::top)
                 .unary(InsightCalls.DOCTOR, documents, CallGuard.ALSO_ON_LEARNER, insight::doctor)
+                .unary(
+                        InsightCalls.AUTOPILOT_STATUS,
+                        documents,
+                        CallGuard.ALSO_ON_LEARNER,
+                        autopilot::status)
+                .unary(
+                        InsightCalls.AUTOPILOT_PAUSE,
+                        documents,
+                        CallGuard.ALSO_ON_LEARNER,
+                        autopilot::pause)
+                .unary(
+                        InsightCalls.AUTOPILOT_RESUME,
+                        documents,
+                        CallGuard.ALSO_ON_LEARNER,
+                        autopilot::resume)
                 .build();
     }
 

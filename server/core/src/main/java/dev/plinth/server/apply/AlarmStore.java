@@ -1,10 +1,14 @@
 package dev.plinth.server.apply;
 
+import static java.nio.charset.StandardCharsets.US_ASCII;
+
 import com.google.protobuf.InvalidProtocolBufferException;
 import dev.plinth.api.etcdserverpb.AlarmMember;
+import dev.plinth.api.etcdserverpb.AlarmRequest;
 import dev.plinth.api.etcdserverpb.AlarmType;
 import dev.plinth.mvcc.backend.Backend;
 import dev.plinth.mvcc.backend.SchemaBucket;
+import java.time.Instant;
 import java.util.ArrayList;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
@@ -14,12 +18,23 @@ import org.jspecify.annotations.Nullable;
  *
  * <p>The apply thread changes them within an entry; any thread may read them. They are stored in
  * bucket {@code alarm}, with the encoded {@code AlarmMember} as the key and an empty value.
+ *
+ * <p>The pause of the autopilot is kept here too. Its entry deactivates an alarm of a type that
+ * does not exist, which etcd and earlier releases apply without any effect. It is stored in bucket
+ * {@code cluster}, which a restore empties, and no list of alarms shows it.
  */
 public final class AlarmStore {
     private static final byte[] NO_VALUE = {};
 
+    /** The types for the autopilot. With a pause, the member's id is the time in seconds. */
+    private static final int PAUSE = 0x504c01;
+
+    private static final int RESUME = 0x504c02;
+    private static final byte[] PAUSE_KEY = "plinthAutopilotPausedSince".getBytes(US_ASCII);
+
     private Backend backend;
     private volatile List<AlarmMember> active = List.of();
+    private volatile @Nullable Instant pausedSince;
 
     /** Loads the alarms from a database. */
     public AlarmStore(Backend backend) {
@@ -35,6 +50,8 @@ public final class AlarmStore {
     public void recover(Backend from) {
         List<AlarmMember> found = new ArrayList<>();
         from.forEach(SchemaBucket.ALARM, (key, _) -> found.add(decode(key)));
+        byte[] pause = from.get(SchemaBucket.CLUSTER, PAUSE_KEY);
+        pausedSince = pause == null ? null : Instant.parse(new String(pause, US_ASCII));
         backend = from;
         active = List.copyOf(found);
     }
@@ -45,6 +62,27 @@ public final class AlarmStore {
         } catch (InvalidProtocolBufferException e) {
             throw new IllegalStateException("bucket alarm holds a key that is no alarm", e);
         }
+    }
+
+    /** The request that pauses the autopilots of all members. */
+    public static AlarmRequest autopilotPause(Instant now) {
+        return autopilotResume().toBuilder()
+                .setAlarmValue(PAUSE)
+                .setMemberID(now.getEpochSecond())
+                .build();
+    }
+
+    /** The request that ends a pause. */
+    public static AlarmRequest autopilotResume() {
+        return AlarmRequest.newBuilder()
+                .setAction(AlarmRequest.AlarmAction.DEACTIVATE)
+                .setAlarmValue(RESUME)
+                .build();
+    }
+
+    /** Null unless the autopilot is paused. */
+    public @Nullable Instant autopilotPausedSince() {
+        return pausedSince;
     }
 
     /** All active alarms. */
@@ -97,6 +135,15 @@ public final class AlarmStore {
 
     /** Deactivates an alarm. Returns null if it was not active. */
     @Nullable AlarmMember deactivate(long memberId, int type) {
+        if (type == PAUSE && pausedSince == null) {
+            Instant since =
+                    Instant.ofEpochSecond(Math.clamp(memberId, 0, Instant.MAX.getEpochSecond()));
+            backend.put(SchemaBucket.CLUSTER, PAUSE_KEY, since.toString().getBytes(US_ASCII));
+            pausedSince = since;
+        } else if (type == RESUME && pausedSince != null) {
+            backend.delete(SchemaBucket.CLUSTER, PAUSE_KEY);
+            pausedSince = null;
+        }
         AlarmMember alarm = alarm(memberId, type);
         if (!active.contains(alarm)) {
             return null;

@@ -2,6 +2,7 @@ package dev.plinth.server.autopilot;
 
 import dev.plinth.api.etcdserverpb.AlarmType;
 import java.util.List;
+import java.util.Locale;
 import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 
@@ -22,17 +23,23 @@ final class AlarmLifting implements Chore {
     }
 
     @Override
-    public boolean observe(Situation here, long now) {
-        return now >= notBefore
-                && here.space().hasRoom()
-                && !here.alarmed(AlarmType.NOSPACE).isEmpty();
+    public Action action() {
+        return Action.LIFT_NOSPACE;
     }
 
     @Override
-    public @Nullable Step plan(Situation here, ClusterSurvey survey, long now) {
-        if (!here.space().hasRoom()
-                || !survey.reports().values().stream().allMatch(Report::hasRoom)) {
+    public boolean observe(Situation here, long now) {
+        return !here.alarmed(AlarmType.NOSPACE).isEmpty();
+    }
+
+    @Override
+    public @Nullable Plan plan(Situation here, ClusterSurvey survey, long now) {
+        if (here.alarmed(AlarmType.NOSPACE).isEmpty()) {
             return null;
+        }
+        String obstacle = obstacle(here, survey, now);
+        if (obstacle != null) {
+            return new Hold(obstacle);
         }
         List<Long> lifted =
                 here.alarmed(AlarmType.NOSPACE).stream()
@@ -42,7 +49,12 @@ final class AlarmLifting implements Chore {
                                         || (id != 0 && !here.isMember(id)))
                         .toList();
         if (lifted.isEmpty()) {
-            return null;
+            long id = here.alarmed(AlarmType.NOSPACE).getFirst();
+            return new Hold(
+                    (id == 0
+                                    ? "the alarm names no member"
+                                    : "member " + here.name(id) + " does not say how full it is")
+                            + "; if there is room, run plinth ctl alarm disarm");
         }
         String names = lifted.stream().map(here::name).collect(Collectors.joining(", "));
         return new Step(
@@ -51,6 +63,24 @@ final class AlarmLifting implements Chore {
                 controls ->
                         controls.liftNoSpace(lifted)
                                 .thenApply(_ -> "lifted the alarm of " + names));
+    }
+
+    private @Nullable String obstacle(Situation here, ClusterSurvey survey, long now) {
+        Space space = here.space();
+        if (!space.hasRoom()) {
+            return String.format(
+                    Locale.ROOT,
+                    "the file takes %.0f %% of the quota, and must be below %d %%; delete keys and"
+                            + " compact, or raise --quota-backend-bytes",
+                    space.percentOfQuota(space.fileBytes()),
+                    Space.ROOM_PERCENT);
+        }
+        if (!survey.hasQuorum()) {
+            return ClusterSurvey.NO_QUORUM;
+        }
+        return survey.first(report -> !report.hasRoom())
+                .map(full -> "member " + here.name(full.memberId()) + " has no room yet")
+                .orElse(now < notBefore ? "the last attempt was only a moment ago" : null);
     }
 
     @Override

@@ -4,12 +4,11 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.LongSupplier;
-import org.jspecify.annotations.Nullable;
 
 /**
  * Lets a member's chores act, one member at a time and only in a healthy cluster.
  *
- * <p>No member commands another, and nothing is stored. A member with a due chore surveys the
+ * <p>No member commands another, and only a pause is stored. A member with a due chore surveys the
  * others. If all are healthy and idle, it reports itself as busy and surveys them <em>again</em>.
  * It acts only if they are still idle. Of two members that do this together, the one that became
  * busy later sees the other in its second survey, so they never both act. That needs no clocks and
@@ -73,7 +72,7 @@ final class Autopilot {
 
     /** What this member tells the others. Any thread. */
     Report report() {
-        return controls.report(isBusy, disk.typicalNanos());
+        return controls.report(isBusy, disk.typicalNanos(), logbook.notes());
     }
 
     /** Continues where it is possible. Call this several times per interval. */
@@ -96,19 +95,17 @@ final class Autopilot {
 
     private void observe(long now) {
         Situation here = controls.look();
+        logbook.setPaused(here.isPaused());
         disk.sample(here.syncs(), here.syncsNanos());
         List<Chore> due = new ArrayList<>();
         for (Chore chore : chores) {
             if (chore.observe(here, now)) {
                 due.add(chore);
+            } else if (!chore.keepsPlan(here)) {
+                logbook.release(chore.action());
             }
         }
-        if (!(phase instanceof Phase.Idle) || now < surveyAt) {
-            return;
-        }
-        if (due.isEmpty()) {
-            logbook.waitsNoMore();
-        } else {
+        if (phase instanceof Phase.Idle && now >= surveyAt && !due.isEmpty()) {
             survey(due);
         }
     }
@@ -119,31 +116,31 @@ final class Autopilot {
 
     private void surveyed(List<Chore> due, ClusterSurvey survey, long now) {
         Situation here = controls.look();
+        String trouble = survey.trouble(here, pace);
         for (Chore chore : due) {
-            Chore.Step step = chore.plan(here, survey, now);
-            if (step != null) {
-                attempt(chore, step, survey.trouble(here, pace), survey.isAnyBusy(), here, now);
-                return;
+            switch (chore.plan(here, survey, now)) {
+                case null -> logbook.release(chore.action());
+                case Chore.Hold(String reason) when reason.equals(trouble) ->
+                        logbook.waits(chore.action(), reason);
+                case Chore.Hold(String reason) -> logbook.holdsBack(chore.action(), reason);
+                case Chore.Step _ when survey.isPaused(here) ->
+                        logbook.defers(
+                                chore.action(), "it is paused until plinth ctl autopilot resume");
+                case Chore.Step _ when trouble != null -> logbook.waits(chore.action(), trouble);
+                case Chore.Step step -> {
+                    attempt(chore, step, survey, here, now);
+                    return;
+                }
             }
         }
-        logbook.waitsNoMore();
         rest(now, RETRY_INTERVALS);
     }
 
     private void attempt(
-            Chore chore,
-            Chore.Step step,
-            @Nullable String trouble,
-            boolean isAnotherBusy,
-            Situation here,
-            long now) {
-        if (trouble != null) {
-            logbook.waits(step, trouble);
-            rest(now, RETRY_INTERVALS);
-            return;
-        }
-        logbook.waitsNoMore();
-        if (isAnotherBusy) {
+            Chore chore, Chore.Step step, ClusterSurvey survey, Situation here, long now) {
+        Report busy = survey.first(Report::isBusy).orElse(null);
+        if (busy != null) {
+            logbook.defers(step.action(), "member " + here.name(busy.memberId()) + " has its turn");
             long rank = here.members().stream().filter(each -> each.id() < here.selfId()).count();
             rest(now, isBusy ? 2 * rank : 0);
         } else if (!isBusy) {

@@ -54,6 +54,10 @@ public final class AutopilotSetup implements PeerRouter.Endpoint {
         timers.every(pace.intervalNanos() / TURNS_PER_INTERVAL, autopilot::turn);
     }
 
+    Report report() {
+        return autopilot.report();
+    }
+
     @Override
     public RequestBody begin(PeerExchange exchange) {
         return RequestBody.ignored(() -> {

@@ -2,8 +2,11 @@ package dev.plinth.server.autopilot;
 
 import dev.plinth.api.etcdserverpb.AlarmType;
 import dev.plinth.server.member.ClusterMember;
+import java.util.Comparator;
 import java.util.Map;
+import java.util.Optional;
 import java.util.Set;
+import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -23,6 +26,8 @@ record ClusterSurvey(
         Set<Long> withoutAutopilot) {
     static final ClusterSurvey WITHOUT_QUORUM = new ClusterSurvey(false, 0, Map.of(), Set.of());
 
+    static final String NO_QUORUM = "no quorum confirms a leader";
+
     /** A member that is further behind refuses its own clients' writes. */
     private static final long LAG_MAX = 5000;
 
@@ -31,7 +36,7 @@ record ClusterSurvey(
     /** Why the cluster is not healthy; null if it is. Learners do not count. */
     @Nullable String trouble(Situation here, Pace pace) {
         if (!hasQuorum || here.leaderId() == 0) {
-            return "no quorum confirms a leader";
+            return NO_QUORUM;
         }
         if (!here.alarmed(AlarmType.CORRUPT).isEmpty()) {
             return "the alarm CORRUPT is raised";
@@ -62,7 +67,21 @@ record ClusterSurvey(
         return report.appliedIndex() < appliedIndex - LAG_MAX ? "is catching up" : null;
     }
 
-    boolean isAnyBusy() {
-        return reports.values().stream().anyMatch(Report::isBusy);
+    /** The report with the lowest id that meets a condition, so that a reason does not waver. */
+    Optional<Report> first(Predicate<Report> condition) {
+        return reports.values().stream()
+                .filter(condition)
+                .min(Comparator.comparingLong(Report::memberId));
+    }
+
+    /**
+     * Whether the cluster is paused. A member that ran an earlier release at that moment has
+     * skipped the entry, so the word of any other voter counts too.
+     */
+    boolean isPaused(Situation here) {
+        return here.isPaused()
+                || here.otherVoters().stream()
+                        .map(voter -> reports.get(voter.id()))
+                        .anyMatch(report -> report != null && report.mode() == Report.Mode.PAUSED);
     }
 }

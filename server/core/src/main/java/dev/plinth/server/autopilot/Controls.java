@@ -8,7 +8,7 @@ interface Controls {
     Situation look();
 
     /** This member's report. Any thread. */
-    Report report(boolean isBusy, long syncNanos);
+    Report report(boolean isBusy, long syncNanos, List<String> notes);
 
     /** Confirms the quorum, and then asks all other members for their reports. */
     CompletionStage<ClusterSurvey> survey();

@@ -1,6 +1,7 @@
 package dev.plinth.server.autopilot;
 
 import dev.plinth.api.etcdserverpb.AlarmType;
+import dev.plinth.server.config.GoDuration;
 import java.util.Locale;
 import org.jspecify.annotations.Nullable;
 
@@ -8,6 +9,9 @@ import org.jspecify.annotations.Nullable;
  * Defragments this member's database: at once if the file is close to the quota, and otherwise when
  * much of it has been free for a long time. Space that a compaction frees and writes soon fill
  * again is left alone.
+ *
+ * <p>Pages that a compaction has left half empty count as used, and only an attempt shows what
+ * merging them gives. So a file that is close to the quota gets one after a compaction.
  */
 final class Defragmenting implements Chore {
     private static final long NEVER = Long.MAX_VALUE;
@@ -17,6 +21,7 @@ final class Defragmenting implements Chore {
     private static final int TIGHT_GAIN_PERCENT = 10;
     private static final int PAUSE_INTERVALS = 5;
     private static final int PAUSE_INTERVALS_MAX = 120;
+    private static final int TRIAL_INTERVALS = 3600;
 
     private final Pace pace;
     private long sparseSince = NEVER;
@@ -24,8 +29,19 @@ final class Defragmenting implements Chore {
     private long usedAfterLast;
     private long pauseIntervals = PAUSE_INTERVALS;
 
+    /** The last compaction that had finished when the last attempt began. */
+    private long triedCompaction;
+
+    private long fullTrialAt;
+    private long routineTrialAt;
+
     Defragmenting(Pace pace) {
         this.pace = pace;
+    }
+
+    @Override
+    public Action action() {
+        return Action.DEFRAGMENT;
     }
 
     @Override
@@ -37,7 +53,20 @@ final class Defragmenting implements Chore {
             pauseIntervals = PAUSE_INTERVALS;
             notBefore = now;
         }
-        return isDue(here, now);
+        return isUrgent(here) || isDue(here, now) || isWorthATrial(here, now);
+    }
+
+    private boolean isWorthATrial(Situation here, long now) {
+        Space space = here.space();
+        boolean isNew = here.compactedRevision() > triedCompaction;
+        if (!space.hasRoom() && !here.alarmed(AlarmType.NOSPACE).isEmpty()) {
+            return isNew
+                    ? now >= fullTrialAt
+                    : here.compactedRevision() > 0 && now >= routineTrialAt;
+        }
+        return isNew
+                && now >= routineTrialAt
+                && space.percentOfQuota(space.fileBytes()) >= TIGHT_PERCENT;
     }
 
     private boolean isDue(Situation here, long now) {
@@ -64,12 +93,19 @@ final class Defragmenting implements Chore {
     }
 
     @Override
-    public @Nullable Step plan(Situation here, ClusterSurvey survey, long now) {
-        if (!isDue(here, now)) {
-            return null;
+    public @Nullable Plan plan(Situation here, ClusterSurvey survey, long now) {
+        boolean isTrial = !isDue(here, now);
+        if (isTrial && !isWorthATrial(here, now)) {
+            return isUrgent(here)
+                    ? new Hold(
+                            "the last attempt failed or freed too little, perhaps because a"
+                                    + " snapshot was being saved; it tries again "
+                                    + GoDuration.format(pace.times(pauseIntervals))
+                                    + " after that one")
+                    : null;
         }
         Space space = here.space();
-        boolean isUrgent = isUrgent(here);
+        boolean isUrgent = isTrial || isUrgent(here);
         String reason =
                 "%s of the file's %s are free"
                         .formatted(
@@ -84,10 +120,12 @@ final class Defragmenting implements Chore {
         }
         return new Step(
                 Action.DEFRAGMENT,
-                reason,
-                controls ->
-                        controls.defragment(isUrgent)
-                                .thenApply(bytes -> "the file has " + Space.mebibytes(bytes)));
+                isTrial ? reason + "; a compaction may have left pages half empty" : reason,
+                controls -> {
+                    triedCompaction = here.compactedRevision();
+                    return controls.defragment(isUrgent)
+                            .thenApply(bytes -> "the file has " + Space.mebibytes(bytes));
+                });
     }
 
     @Override
@@ -97,6 +135,9 @@ final class Defragmenting implements Chore {
         pauseIntervals =
                 hasHelped ? PAUSE_INTERVALS : Math.min(2 * pauseIntervals, PAUSE_INTERVALS_MAX);
         notBefore = now + pace.times(pauseIntervals);
+        fullTrialAt = hasSucceeded ? now + pace.times(PAUSE_INTERVALS) : notBefore;
+        routineTrialAt = now + pace.times(TRIAL_INTERVALS);
+        triedCompaction = hasSucceeded ? triedCompaction : 0;
         sparseSince = NEVER;
         usedAfterLast = here.space().usedBytes();
     }

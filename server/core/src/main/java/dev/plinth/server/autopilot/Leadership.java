@@ -1,5 +1,6 @@
 package dev.plinth.server.autopilot;
 
+import dev.plinth.server.config.GoDuration;
 import java.util.Comparator;
 import java.util.HashMap;
 import java.util.List;
@@ -53,6 +54,11 @@ final class Leadership implements Chore {
     }
 
     @Override
+    public Action action() {
+        return Action.MOVE_LEADER;
+    }
+
+    @Override
     public boolean observe(Situation here, long now) {
         if (here.leaderId() != 0 && here.leaderId() != leaderId) {
             if (leaderId != 0) {
@@ -75,26 +81,12 @@ final class Leadership implements Chore {
         losses.put(id, new Loss(now, doublings));
     }
 
-    private boolean isRested(long id, long now) {
-        Loss last = losses.get(id);
-        return last == null
-                || now - last.at() >= pace.times((long) REST_INTERVALS << last.doublings());
-    }
-
     @Override
-    public @Nullable Step plan(Situation here, ClusterSurvey survey, long now) {
+    public @Nullable Plan plan(Situation here, ClusterSurvey survey, long now) {
         if (here.leaderId() != here.selfId()) {
             return null;
         }
         long ownNanos = syncNanos.getAsLong();
-        return fitToLead(here, survey, ownNanos, now).stream()
-                .filter(other -> other.priority() > priority || isMuchFaster(other, ownNanos))
-                .max(WORST_FIRST)
-                .map(best -> handOver(best, here.name(best.memberId()), ownNanos))
-                .orElse(null);
-    }
-
-    private List<Report> fitToLead(Situation here, ClusterSurvey survey, long ownNanos, long now) {
         List<Report> voters =
                 here.otherVoters().stream()
                         .map(voter -> survey.reports().get(voter.id()))
@@ -105,13 +97,46 @@ final class Leadership implements Chore {
                         .mapToLong(Report::syncNanos)
                         .filter(nanos -> nanos > 0)
                         .reduce(ownNanos > 0 ? ownNanos : Long.MAX_VALUE, Math::min);
-        return voters.stream()
-                .filter(each -> here.isConnectedFor(each.memberId(), pace.times(STEADY_INTERVALS)))
-                .filter(each -> isRested(each.memberId(), now))
-                .filter(each ->
-                        each.syncNanos() < DOUBTFUL_NANOS
-                                || each.syncNanos() / DOUBTFUL_FACTOR < fastest)
-                .toList();
+        List<Report> better =
+                voters.stream()
+                        .filter(each -> each.priority() > priority || isMuchFaster(each, ownNanos))
+                        .sorted(WORST_FIRST.reversed())
+                        .toList();
+        Hold hold = null;
+        for (Report each : better) {
+            String name = here.name(each.memberId());
+            String flaw = flaw(each, here, fastest, now);
+            if (flaw == null) {
+                return handOver(each, name, ownNanos);
+            }
+            if (hold == null) {
+                hold = new Hold("member " + name + " would be the better leader, but " + flaw);
+            }
+        }
+        return hold;
+    }
+
+    /** Why a voter must not lead now; null if it may. */
+    private @Nullable String flaw(Report voter, Situation here, long fastestNanos, long now) {
+        if (!here.isConnectedFor(voter.memberId(), pace.times(STEADY_INTERVALS))) {
+            return "has not been connected for " + GoDuration.format(pace.times(STEADY_INTERVALS));
+        }
+        Loss last = losses.get(voter.memberId());
+        if (last != null) {
+            long restNanos = pace.times((long) REST_INTERVALS << last.doublings());
+            if (now - last.at() < restNanos) {
+                return "has lost the leadership less than " + GoDuration.format(restNanos) + " ago";
+            }
+        }
+        boolean isDoubtful =
+                voter.syncNanos() >= DOUBTFUL_NANOS
+                        && voter.syncNanos() / DOUBTFUL_FACTOR >= fastestNanos;
+        return isDoubtful ? "its disk is slow" : null;
+    }
+
+    @Override
+    public boolean keepsPlan(Situation here) {
+        return here.leaderId() == here.selfId() && !here.otherVoters().isEmpty();
     }
 
     private static boolean isMuchFaster(Report other, long ownNanos) {

@@ -6,18 +6,34 @@ import dev.plinth.server.observe.Gauge;
 import dev.plinth.server.observe.Labeled;
 import dev.plinth.server.observe.Log;
 import dev.plinth.server.observe.Metrics;
-import org.jspecify.annotations.Nullable;
+import java.util.ArrayList;
+import java.util.EnumMap;
+import java.util.List;
+import java.util.Map;
 
 /** Logs and counts what the autopilot does. One thread. */
 final class Logbook {
+    private static final String HOLDS_BACK = "autopilot holds back";
+
+    /** The notes are part of a report, whose size is limited. */
+    private static final int NOTE_LENGTH_MAX = 200;
+
     private final Log log;
     private final Labeled<Counter> actions;
     private final Labeled<Counter> failures;
     private final Counter warnings;
     private final Gauge waiting;
+    private final Gauge paused;
+    private final Labeled<Gauge> heldBack;
 
-    /** The last logged reason to wait, so that it is not logged in every interval. */
-    private @Nullable String trouble;
+    private record Held(String reason, boolean isUnhealthy) {}
+
+    /** A reason is only logged when it changes. */
+    private final Map<Action, Held> held = new EnumMap<>(Action.class);
+
+    private boolean isPaused;
+    private String latest = "";
+    private volatile List<String> notes = List.of();
 
     Logbook(Metrics metrics, Log log) {
         this.log = log;
@@ -40,18 +56,29 @@ final class Logbook {
                         "plinth_autopilot_waiting",
                         "1 if the autopilot holds back an action because the cluster is not"
                                 + " healthy.");
+        paused = metrics.gauge("plinth_autopilot_paused", "1 if the autopilot is paused.");
+        heldBack =
+                metrics.gauges(
+                        "plinth_autopilot_held_back",
+                        "1 if an action is due and the autopilot holds it back, for any reason.",
+                        "action");
         for (Action action : Action.values()) {
             // A rate needs the series before its first event.
             var _ = actions.with(action.word());
             var _ = failures.with(action.word());
+            var _ = heldBack.with(action.word());
         }
     }
 
     void began(Chore.Step step) {
+        release(step.action());
+        setLatest("is at work on " + step.action().word() + ": " + step.reason());
         log.info("autopilot acts", "action", step.action().word(), "reason", step.reason());
     }
 
     void completed(Chore.Step step, String result, long nanos) {
+        // The result may contain keys, and anybody on the peer port can read the notes.
+        setLatest("last action: " + step.action().word());
         actions.with(step.action().word()).increment();
         Object[] fields = {
             "action", step.action().word(), "result", result, "took", GoDuration.format(nanos)
@@ -65,6 +92,7 @@ final class Logbook {
     }
 
     void failed(Chore.Step step, String error) {
+        setLatest("last action: " + step.action().word() + ", which failed: " + error);
         failures.with(step.action().word()).increment();
         log.warn("autopilot failed to act", "action", step.action().word(), "error", error);
     }
@@ -74,22 +102,83 @@ final class Logbook {
         actions.with(Action.REPAIR.word()).increment();
     }
 
-    void waits(Chore.Step step, String why) {
-        waiting.set(1);
-        if (!why.equals(trouble)) {
-            trouble = why;
+    /** The action is due, but the cluster is not healthy. */
+    void waits(Action action, String trouble) {
+        if (hold(action, new Held(trouble, true))) {
             log.warn(
                     "autopilot waits for a healthy cluster",
                     "action",
-                    step.action().word(),
+                    action.word(),
                     "reason",
-                    why);
+                    trouble);
         }
     }
 
-    void waitsNoMore() {
-        waiting.set(0);
-        trouble = null;
+    /** One of the action's own rules forbids it. */
+    void holdsBack(Action action, String reason) {
+        if (hold(action, new Held(reason, false))) {
+            log.warn(HOLDS_BACK, "action", action.word(), "reason", reason);
+        }
+    }
+
+    /** The same for a reason that is no cause for concern. */
+    void defers(Action action, String reason) {
+        if (hold(action, new Held(reason, false))) {
+            log.info(HOLDS_BACK, "action", action.word(), "reason", reason);
+        }
+    }
+
+    /** The action is no longer due, or begins. */
+    void release(Action action) {
+        if (held.remove(action) != null) {
+            publish();
+        }
+    }
+
+    /** Returns whether the reason is new. */
+    private boolean hold(Action action, Held why) {
+        boolean isNew = !why.equals(held.put(action, why));
+        if (isNew) {
+            publish();
+        }
+        return isNew;
+    }
+
+    void setPaused(boolean isPausedNow) {
+        if (isPausedNow != isPaused) {
+            isPaused = isPausedNow;
+            paused.set(isPaused ? 1 : 0);
+            log.info(isPaused ? "autopilot is paused" : "autopilot is resumed");
+        }
+    }
+
+    /** What this member does, has last done, and holds back. Any thread. */
+    List<String> notes() {
+        return notes;
+    }
+
+    private void setLatest(String note) {
+        latest = note;
+        publish();
+    }
+
+    private void publish() {
+        waiting.set(held.values().stream().anyMatch(Held::isUnhealthy) ? 1 : 0);
+        List<String> all = new ArrayList<>();
+        for (Action action : Action.values()) {
+            Held why = held.get(action);
+            heldBack.with(action.word()).set(why == null ? 0 : 1);
+            if (why != null) {
+                all.add("holds back " + action.word() + ": " + why.reason());
+            }
+        }
+        if (!latest.isEmpty()) {
+            all.add(latest);
+        }
+        notes =
+                all.stream()
+                        .map(note -> note.substring(0, Math.min(note.length(), NOTE_LENGTH_MAX)))
+                        .toList();
     }
 
     void closeToQuota(String reason) {

@@ -41,6 +41,11 @@ final class MemberControls implements Controls {
     private final Defragmenter defragmenter;
     private final Histogram syncSeconds;
 
+    // Only look() uses these.
+    private CompletableFuture<Void> compaction = CompletableFuture.completedFuture(null);
+    private long compactingRevision;
+    private long compactedRevision;
+
     MemberControls(ServiceContext services, PeerTransport peers, PeerHttp http, long priority) {
         this.services = services;
         this.state = services.state();
@@ -70,8 +75,26 @@ final class MemberControls implements Controls {
                 connected,
                 state.alarms().active(),
                 space(),
+                compactedRevision(),
+                isPaused(),
                 syncSeconds.count(),
                 (long) (syncSeconds.sum() * 1e9));
+    }
+
+    private boolean isPaused() {
+        return state.alarms().autopilotPausedSince() != null;
+    }
+
+    private long compactedRevision() {
+        if (compaction.isDone()) {
+            compactedRevision = compactingRevision;
+            long latest = state.store().compactRevision();
+            if (latest != compactingRevision) {
+                compactingRevision = latest;
+                compaction = state.store().compactionBarrier().toCompletableFuture();
+            }
+        }
+        return compactedRevision;
     }
 
     private Space space() {
@@ -81,7 +104,7 @@ final class MemberControls implements Controls {
     }
 
     @Override
-    public Report report(boolean isBusy, long syncNanos) {
+    public Report report(boolean isBusy, long syncNanos, List<String> notes) {
         return new Report(
                 member.memberId(),
                 member.leaderId(),
@@ -89,7 +112,9 @@ final class MemberControls implements Controls {
                 isBusy,
                 space().hasRoom(),
                 priority,
-                syncNanos);
+                syncNanos,
+                isPaused() ? Report.Mode.PAUSED : Report.Mode.ACTIVE,
+                notes);
     }
 
     @Override

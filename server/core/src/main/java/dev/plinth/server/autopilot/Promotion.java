@@ -17,14 +17,22 @@ final class Promotion implements Chore {
     }
 
     @Override
+    public Action action() {
+        return Action.PROMOTE;
+    }
+
+    @Override
     public boolean observe(Situation here, long now) {
         return here.isLearner() && now >= notBefore;
     }
 
     @Override
-    public @Nullable Step plan(Situation here, ClusterSurvey survey, long now) {
-        if (!here.isLearner() || !survey.hasQuorum()) {
+    public @Nullable Plan plan(Situation here, ClusterSurvey survey, long now) {
+        if (!here.isLearner()) {
             return null;
+        }
+        if (!survey.hasQuorum()) {
+            return new Hold("this learner has not caught up, or " + ClusterSurvey.NO_QUORUM);
         }
         return new Step(
                 Action.PROMOTE,

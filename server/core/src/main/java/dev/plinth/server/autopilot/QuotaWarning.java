@@ -27,6 +27,11 @@ final class QuotaWarning implements Chore {
     }
 
     @Override
+    public Action action() {
+        return Action.LIST_PREFIXES;
+    }
+
+    @Override
     public boolean observe(Situation here, long now) {
         Space space = here.space();
         double percent = space.percentOfQuota(space.usedBytes());
@@ -56,7 +61,7 @@ final class QuotaWarning implements Chore {
     }
 
     @Override
-    public @Nullable Step plan(Situation here, ClusterSurvey survey, long now) {
+    public @Nullable Plan plan(Situation here, ClusterSurvey survey, long now) {
         return owesPrefixes
                 ? new Step(Action.LIST_PREFIXES, reason(here.space()), Controls::largestPrefixes)
                 : null;

@@ -1,10 +1,13 @@
 package dev.plinth.server.autopilot;
 
+import com.google.gson.JsonArray;
 import com.google.gson.JsonElement;
 import com.google.gson.JsonObject;
 import com.google.gson.JsonParseException;
 import com.google.gson.JsonParser;
 import dev.plinth.server.cluster.MemberIds;
+import java.util.ArrayList;
+import java.util.List;
 
 /**
  * What a member's autopilot tells the others.
@@ -14,6 +17,7 @@ import dev.plinth.server.cluster.MemberIds;
  * @param hasRoom as {@link Space#hasRoom}
  * @param priority its {@code --leader-priority}
  * @param syncNanos as {@link DiskSpeed#typicalNanos}
+ * @param notes what it does and holds back, for people
  */
 record Report(
         long memberId,
@@ -22,7 +26,15 @@ record Report(
         boolean isBusy,
         boolean hasRoom,
         long priority,
-        long syncNanos) {
+        long syncNanos,
+        Mode mode,
+        List<String> notes) {
+    enum Mode {
+        ACTIVE,
+        PAUSED,
+        /** The member runs a release that knows no pause. */
+        ALWAYS_ACTIVE
+    }
 
     String toJson() {
         JsonObject json = new JsonObject();
@@ -33,6 +45,10 @@ record Report(
         json.addProperty("room", hasRoom);
         json.addProperty("priority", priority);
         json.addProperty("syncNanos", syncNanos);
+        json.addProperty("paused", mode == Mode.PAUSED);
+        JsonArray texts = new JsonArray();
+        notes.forEach(texts::add);
+        json.add("notes", texts);
         return json.toString();
     }
 
@@ -44,6 +60,14 @@ record Report(
     static Report fromJson(String text) {
         try {
             JsonObject json = JsonParser.parseString(text).getAsJsonObject();
+            Mode mode = Mode.ALWAYS_ACTIVE;
+            List<String> notes = new ArrayList<>();
+            if (json.has("paused")) {
+                mode = field(json, "paused").getAsBoolean() ? Mode.PAUSED : Mode.ACTIVE;
+                field(json, "notes")
+                        .getAsJsonArray()
+                        .forEach(each -> notes.add(each.getAsString()));
+            }
             return new Report(
                     MemberIds.parse(field(json, "member").getAsString()),
                     MemberIds.parse(field(json, "leader").getAsString()),
@@ -51,7 +75,9 @@ record Report(
                     field(json, "busy").getAsBoolean(),
                     field(json, "room").getAsBoolean(),
                     field(json, "priority").getAsLong(),
-                    field(json, "syncNanos").getAsLong());
+                    field(json, "syncNanos").getAsLong(),
+                    mode,
+                    notes);
         } catch (JsonParseException | IllegalStateException | UnsupportedOperationException e) {
             throw new IllegalArgumentException("not a report: " + e.getMessage(), e);
         }

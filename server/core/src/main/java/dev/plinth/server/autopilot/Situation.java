@@ -12,6 +12,8 @@ import java.util.Map;
  *
  * @param leaderId 0 if there is none
  * @param connectedNanos for how long each other member has been connected; lacks those that are not
+ * @param compactedRevision the last compaction that has finished; at most 0 if there is none
+ * @param isPaused whether this member has applied a pause
  * @param syncs how often the log was synced since the start
  * @param syncsNanos how long all those syncs took
  */
@@ -22,6 +24,8 @@ record Situation(
         Map<Long, Long> connectedNanos,
         List<AlarmMember> alarms,
         Space space,
+        long compactedRevision,
+        boolean isPaused,
         long syncs,
         long syncsNanos) {
 

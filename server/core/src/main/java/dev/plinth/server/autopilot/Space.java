@@ -10,7 +10,7 @@ import java.util.Locale;
  * @param quotaBytes negative if there is no limit
  */
 record Space(long fileBytes, long usedBytes, long quotaBytes) {
-    private static final int ROOM_PERCENT = 95;
+    static final int ROOM_PERCENT = 95;
 
     /** Whether enough writes would be accepted to make it worth allowing them again. */
     boolean hasRoom() {

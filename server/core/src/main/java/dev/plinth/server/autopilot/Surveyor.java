@@ -51,6 +51,11 @@ final class Surveyor {
                         : CompletableFuture.completedStage(ClusterSurvey.WITHOUT_QUORUM));
     }
 
+    /** Asks without confirming the quorum first, for a person who wants to know the state. */
+    CompletionStage<ClusterSurvey> askAll() {
+        return new Round().askAll();
+    }
+
     private final class Round {
         private final long appliedIndex = member.appliedIndex();
         private final Map<Long, Report> reports = new ConcurrentHashMap<>();

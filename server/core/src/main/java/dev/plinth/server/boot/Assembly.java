@@ -9,6 +9,7 @@ import dev.plinth.server.auth.Caller;
 import dev.plinth.server.auth.PasswordFile;
 import dev.plinth.server.auth.Passwords;
 import dev.plinth.server.autopilot.AutopilotSetup;
+import dev.plinth.server.autopilot.Overview;
 import dev.plinth.server.call.CallThreads;
 import dev.plinth.server.call.ClusterActions;
 import dev.plinth.server.call.ServiceContext;
@@ -180,6 +181,8 @@ final class Assembly {
         ServiceContext services =
                 core.services(around, engine, cluster, threads, passwords, random);
         AutopilotSetup autopilot = autopilot(services, transport);
+        clients.showAutopilots(
+                new Overview(consensus.member(), new PeerHttp(peerPort.dialer()), autopilot));
         StatefulPod.Duties duties = duties(consensus.member(), transport, cluster.members());
         peerPort.serve(
                 parts,

@@ -19,6 +19,7 @@ import dev.plinth.server.gateway.MetricsHttp;
 import dev.plinth.server.gateway.Site;
 import dev.plinth.server.gateway.StatusEndpoints;
 import dev.plinth.server.gateway.WebConsole;
+import dev.plinth.server.insight.AutopilotService;
 import dev.plinth.server.listener.ClientListener;
 import dev.plinth.server.listener.ListenerOptions;
 import dev.plinth.server.listener.PlainHttp;
@@ -68,6 +69,7 @@ final class ClientPort implements AutoCloseable {
     private final List<AutoCloseable> httpListeners = new ArrayList<>();
     private @Nullable InProcessServices internal;
     private volatile @Nullable AutoCloseable tracing;
+    private AutopilotService.Source autopilots = AutopilotService.Source.NONE;
     private boolean isClosed;
 
     private ClientPort(
@@ -141,6 +143,11 @@ final class ClientPort implements AutoCloseable {
                                 most));
     }
 
+    /** Call this before {@link #serve}. */
+    synchronized void showAutopilots(AutopilotService.Source source) {
+        autopilots = source;
+    }
+
     /** Starts the listeners for metrics and health. */
     synchronized void serveMetrics(StatusEndpoints endpoints) throws StartException {
         for (ListenUrl url : config.listeners().metrics()) {
@@ -167,7 +174,8 @@ final class ClientPort implements AutoCloseable {
         if (isClosed) {
             return;
         }
-        Services services = new Services(context, config.gates().isOn("StopGRPCServiceOnDefrag"));
+        Services services =
+                new Services(context, config.gates().isOn("StopGRPCServiceOnDefrag"), autopilots);
         Executor background = context.threads().background();
         int messageBytesMax = (int) config.requests().requestBytesMax() + MESSAGE_OVERHEAD_BYTES;
         CallMetrics calls =

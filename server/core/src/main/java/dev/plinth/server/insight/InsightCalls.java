@@ -24,6 +24,18 @@ public final class InsightCalls {
     /** Takes nothing, and returns a {@code Checkup}. */
     public static final MethodDescriptor<StringValue, StringValue> DOCTOR = method("Doctor");
 
+    /** Takes nothing, and returns an {@link AutopilotStatus}. */
+    public static final MethodDescriptor<StringValue, StringValue> AUTOPILOT_STATUS =
+            method("AutopilotStatus");
+
+    /** The same, after it has paused the autopilots of all members. */
+    public static final MethodDescriptor<StringValue, StringValue> AUTOPILOT_PAUSE =
+            method("AutopilotPause");
+
+    /** The same, after it has ended a pause. */
+    public static final MethodDescriptor<StringValue, StringValue> AUTOPILOT_RESUME =
+            method("AutopilotResume");
+
     private InsightCalls() {}
 
     private static MethodDescriptor<StringValue, StringValue> method(String name) {

@@ -27,6 +27,12 @@ final class FakeMember implements Controls {
     final Metrics metrics = new Metrics();
     long fileMib = 10;
     long usedMib = 10;
+
+    /** The part of {@link #usedMib} that merging half-empty pages would free. */
+    long looseMib;
+
+    long compactedRevision;
+    boolean isPaused;
     long syncMillis = 1;
     long appliedIndex = 100_000;
     boolean isUp = true;
@@ -74,6 +80,10 @@ final class FakeMember implements Controls {
         usedMib = used;
     }
 
+    List<String> notes() {
+        return autopilot.report().notes();
+    }
+
     void comeBack() {
         isUp = true;
         upSince = cluster.now();
@@ -104,14 +114,24 @@ final class FakeMember implements Controls {
                 connected,
                 cluster.alarms,
                 space(),
+                compactedRevision,
+                isPaused,
                 syncs,
                 syncsNanos);
     }
 
     @Override
-    public Report report(boolean isBusy, long syncNanos) {
+    public Report report(boolean isBusy, long syncNanos, List<String> notes) {
         return new Report(
-                id, cluster.leaderId, appliedIndex, isBusy, space().hasRoom(), priority, syncNanos);
+                id,
+                cluster.leaderId,
+                appliedIndex,
+                isBusy,
+                space().hasRoom(),
+                priority,
+                syncNanos,
+                isPaused ? Report.Mode.PAUSED : Report.Mode.ACTIVE,
+                notes);
     }
 
     /** Each member is asked at a random time, and its response takes a random time. */
@@ -144,6 +164,8 @@ final class FakeMember implements Controls {
     public CompletionStage<Long> defragment(boolean isUrgent) {
         return cluster.act("m" + id + " defragments")
                 .thenApply(_ -> {
+                    usedMib -= looseMib;
+                    looseMib = 0;
                     fileMib = hasPinnedPages ? fileMib : usedMib + usedMib / 10;
                     return fileMib * MIB;
                 });

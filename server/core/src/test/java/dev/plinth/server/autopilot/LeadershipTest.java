@@ -34,6 +34,9 @@ class LeadershipTest {
         cluster.member(1).syncMillis = 15;
         cluster.pass(600);
         assertThat(cluster.leaderId).isEqualTo(3);
+        assertThat(cluster.member(3).notes())
+                .containsExactly(
+                        "holds back move-leader: member m1 would be the better leader, but its disk is slow");
         cluster.member(1).syncMillis = 2;
         cluster.pass(60);
         assertThat(cluster.leaderId).isEqualTo(1);
@@ -64,6 +67,7 @@ class LeadershipTest {
         }
         // After 1 minute, and then after 2, 4, 8 and 16 more.
         assertThat(cluster.actions).hasSize(5);
+        assertThat(cluster.members).anyMatch(each -> each.log.has("less than 16m0s ago"));
     }
 
     @Test
@@ -73,6 +77,7 @@ class LeadershipTest {
             cluster.member(3).comeBack();
             cluster.pass(50);
         }
+        assertThat(cluster.member(1).log.has("has not been connected for 1m0s")).isTrue();
         assertThat(cluster.actions).isEmpty();
     }
 

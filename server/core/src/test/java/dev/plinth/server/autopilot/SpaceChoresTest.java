@@ -45,6 +45,7 @@ class SpaceChoresTest {
         first.hasPinnedPages = true;
         cluster.pass(1200);
         assertThat(cluster.actions).hasSizeBetween(10, 14);
+        assertThat(first.log.has("the last attempt failed or freed too little")).isTrue();
         first.hasPinnedPages = false;
         first.holds(900, 40);
         cluster.pass(8);
@@ -77,6 +78,33 @@ class SpaceChoresTest {
     }
 
     @Test
+    void halfEmptyPagesAreMergedAfterEachCompactionUntilTheAlarmEnds() {
+        first.holds(1000, 990);
+        cluster.raise(AlarmType.NOSPACE, 1);
+        first.compactedRevision = 5;
+        cluster.pass(600);
+        assertThat(cluster.actions).containsOnlyOnce("m1 defragments");
+        assertThat(first.notes().getFirst()).contains("lift-nospace", "must be below 95 %");
+        assertThat(cluster.member(2).notes())
+                .containsExactly("holds back lift-nospace: member m1 has no room yet");
+        first.looseMib = 300;
+        first.compactedRevision = 9;
+        cluster.pass(30);
+        assertThat(cluster.alarms).isEmpty();
+        assertThat(first.notes()).noneMatch(note -> note.contains("holds back"));
+    }
+
+    @Test
+    void tightFileGetsATrialAtMostOnceAnHour() {
+        for (int compaction = 1; compaction <= 11; compaction++) {
+            first.holds(820, 750);
+            first.compactedRevision = compaction;
+            cluster.pass(300);
+        }
+        assertThat(cluster.actions).containsExactly("m1 defragments");
+    }
+
+    @Test
     void alarmsOfAnEtcdOrOfNoMemberStayAndThatOfARemovedMemberGoes() {
         cluster.member(3).isEtcd = true;
         for (long id : new long[] {0, 3, 77}) {
@@ -84,6 +112,10 @@ class SpaceChoresTest {
         }
         cluster.pass(60);
         assertThat(cluster.alarms).extracting(AlarmMember::getMemberID).containsExactly(0L, 3L);
+        assertThat(first.log.has("the alarm names no member")).isTrue();
+        cluster.alarms.removeFirst();
+        cluster.pass(5);
+        assertThat(first.log.has("member m3 does not say how full it is")).isTrue();
     }
 
     @Test

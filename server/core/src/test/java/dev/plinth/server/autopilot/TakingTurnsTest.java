@@ -38,6 +38,40 @@ class TakingTurnsTest {
         assertThat(cluster.actions).containsExactly("m1 defragments");
     }
 
+    /** Only one voter has applied the pause, as if the others had run an earlier release then. */
+    @Test
+    void nothingBeginsDuringAPauseAndAllIsDoneAfterIt() {
+        for (int seed = 0; seed < 20; seed++) {
+            FakeCluster three = new FakeCluster(seed, 0, 0, 9);
+            three.pass(10);
+            three.members.forEach(member -> member.holds(1000, 100));
+            three.raise(AlarmType.NOSPACE, 1);
+            three.pass(seed / 4);
+            three.member(1 + seed % 3).isPaused = true;
+            // A survey that is under way may have passed that member already.
+            three.pass(1);
+            List<String> before = List.copyOf(three.actions);
+            three.pass(90);
+            assertThat(three.actions).as("seed %d", seed).isEqualTo(before);
+            assertThat(three.member(1).notes()).anyMatch(note -> note.contains("is paused"));
+            three.member(1 + seed % 3).isPaused = false;
+            three.pass(90);
+            assertThat(three.alarms).as("seed %d", seed).isEmpty();
+            assertThat(three.leaderId).as("seed %d", seed).isEqualTo(3);
+        }
+    }
+
+    @Test
+    void reportOfAnEarlierReleaseIsRead() {
+        Report report =
+                Report.fromJson(
+                        """
+                        {"member": "1", "leader": "1", "appliedIndex": 5, "busy": false,
+                         "room": true, "priority": 0, "syncNanos": 0}
+                        """);
+        assertThat(report.mode()).isEqualTo(Report.Mode.ALWAYS_ACTIVE);
+    }
+
     @Test
     void nothingHappensWhileAVoterCatchesUp() {
         cluster.member(2).appliedIndex = 10;

@@ -6,6 +6,7 @@ import com.google.protobuf.ByteString;
 import dev.plinth.api.etcdserverpb.CompactionRequest;
 import dev.plinth.api.etcdserverpb.DeleteRangeRequest;
 import dev.plinth.api.etcdserverpb.RangeRequest;
+import dev.plinth.api.etcdserverpb.TxnRequest;
 import dev.plinth.server.harness.ClusterNode;
 import dev.plinth.server.harness.Http;
 import io.grpc.StatusRuntimeException;
@@ -95,6 +96,49 @@ class AutopilotIT {
                 .containsExactly("/kept");
         assertThat(first.revision()).as("the autopilot writes no keys").isEqualTo(revision);
         first.putPatiently(text("/after"), VALUE);
+    }
+
+    @Test
+    void noSpaceEndsAlthoughTheDeletedKeysLayBetweenOthers() {
+        ClusterNode member = ClusterNode.plinth("m1", dir);
+        members.add(member);
+        member.start(ClusterNode.cluster(members), "new", with("--quota-backend-bytes=33554432"))
+                .process()
+                .awaitReady();
+        ByteString small = VALUE.substring(0, 700);
+        int rounds = 0;
+        try {
+            for (; ; rounds++) {
+                TxnRequest.Builder txn = TxnRequest.newBuilder();
+                for (int i = 0; i < 126; i++) {
+                    String key = (i % 3 == 0 ? "/hog/" : "/app/") + (1000 + rounds) + "-" + i;
+                    txn.addSuccessBuilder()
+                            .getRequestPutBuilder()
+                            .setKey(text(key))
+                            .setValue(small);
+                }
+                var _ = member.keys().txn(txn.build());
+            }
+        } catch (StatusRuntimeException e) {
+            assertThat(e).hasMessageContaining("database space exceeded");
+        }
+        // One large compaction would let the file grow, and that alone starts a defragmentation.
+        for (int end = 10; end < rounds; end += 10) {
+            DeleteRangeRequest hogs =
+                    DeleteRangeRequest.newBuilder()
+                            .setKey(text("/hog/"))
+                            .setRangeEnd(text("/hog/" + (1000 + end)))
+                            .build();
+            long revision = member.keys().deleteRange(hogs).getHeader().getRevision();
+            var _ =
+                    member.keys()
+                            .compact(
+                                    CompactionRequest.newBuilder()
+                                            .setRevision(revision)
+                                            .setPhysical(true)
+                                            .build());
+        }
+        member.process().awaitLine("lifted the alarm");
     }
 
     /** Writes until a member has warned, and a write was refused. */

@@ -1,0 +1,43 @@
+package dev.plinth.tools.ctl;
+
+import dev.plinth.tools.cli.ArgumentCount;
+import dev.plinth.tools.cli.Command;
+import dev.plinth.tools.cli.ParsedFlags;
+import dev.plinth.tools.cli.ToolFailure;
+import dev.plinth.tools.insight.AutopilotControl;
+
+/** Declares {@code autopilot}. Every start of the tool runs this, so it has no lambdas. */
+final class AutopilotCommand implements Command.Action {
+    private final CtlContext context;
+
+    AutopilotCommand(CtlContext context) {
+        this.context = context;
+    }
+
+    Command command() {
+        return new Command("autopilot <subcommand>", "Shows, pauses and resumes the autopilot")
+                .fullNameOnly()
+                .add(
+                        subcommand(
+                                "status",
+                                "Shows what each member does, and what it holds back and why"),
+                        subcommand(
+                                        "pause",
+                                        "Pauses the autopilot of all members until it is resumed")
+                                .describe(
+                                        """
+                                        The pause holds under any leader and through restarts.
+                                        An action that has begun runs to its end. Warnings and repairs go on.
+                                        """),
+                        subcommand("resume", "Ends a pause"));
+    }
+
+    private Command subcommand(String name, String shortText) {
+        return new Command(name, shortText).arguments(ArgumentCount.exactly(0)).does(this);
+    }
+
+    @Override
+    public void run(ParsedFlags flags) throws ToolFailure {
+        new AutopilotControl(flags, context.console()).run(context.settings(flags));
+    }
+}
