@@ -16,11 +16,13 @@ import dev.plinth.mvcc.usage.PrefixLevels;
 import dev.plinth.mvcc.usage.Usage;
 import dev.plinth.mvcc.watch.PreviousPairs;
 import dev.plinth.mvcc.watch.WatchHub;
+
+import org.jspecify.annotations.Nullable;
+
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Locale;
 import java.util.concurrent.CompletionStage;
-import org.jspecify.annotations.Nullable;
 
 /**
  * etcd's multi-version key-value store, on top of a {@link Backend}.
@@ -379,10 +381,11 @@ public final class KeyValueStore implements PreviousPairs, AutoCloseable {
     }
 
     /**
-     * The part of that memory that is not free for new keys. Other threads see it a little late.
+     * The part of that memory that holds keys and revisions. Replaced nodes do not count, because
+     * the next write after their last reader reuses them. Other threads see it a little late.
      */
     public long indexUsedBytes() {
-        return published.index().usedBytes();
+        return published.index().liveBytes();
     }
 
     /**

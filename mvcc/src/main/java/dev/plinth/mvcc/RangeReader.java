@@ -8,13 +8,20 @@ import dev.plinth.mvcc.error.MvccException;
 import dev.plinth.mvcc.index.IndexReader;
 import dev.plinth.mvcc.index.KeyState;
 import dev.plinth.mvcc.quota.LiveKeys;
+
 import java.lang.foreign.MemorySegment;
 
 /**
  * Runs range queries on one state of the store. It follows etcd's behaviour exactly, even where it
  * is odd: if a request names a field to sort by but no order, the limit is applied before sorting.
+ *
+ * <p>A query with a limit needs memory in proportion to that limit, however many keys it examines.
+ * It reads only the pairs that it returns, unless it sorts by value.
  */
 final class RangeReader {
+    /** A sorted query drops the entries beyond its limit once it has at least this many. */
+    private static final int SURPLUS_MIN = 1024;
+
     private final IndexReader index;
     private final ValueLocator values;
 
@@ -64,21 +71,23 @@ final class RangeReader {
             result.count(count(query, root, at, current));
             return result;
         }
-        // Sorting by value needs the values, even if they are not returned.
-        boolean fromIndex =
-                query.keys() == KeysOnly.FROM_INDEX && query.target() != SortTarget.VALUE;
-        long fetchLimit = fetchLimit(query);
-        collect(query, root, at, fetchLimit, fromIndex, result);
-        boolean complete = fetchLimit == 0 || result.size() < fetchLimit;
-        result.count(complete || !isCounted ? result.size() : count(query, root, at, current));
-        if (!query.filter().isNone()) {
-            result.filter(query.filter());
+        Collector found = new Collector(query, result);
+        index.scan(root, query.key(), query.end(), at, found);
+        if (found.isComplete) {
+            result.count(found.seen);
+        } else {
+            result.count(isCounted ? count(query, root, at, current) : result.size());
         }
-        if (query.target() != SortTarget.KEY || query.order() != SortOrder.NONE) {
-            sort(query, result);
+        if (query.target() != SortTarget.KEY) {
+            result.sort(query.target(), query.order() == SortOrder.DESCEND);
+        } else if (query.order() == SortOrder.DESCEND) {
+            result.reverse();
         }
         result.cut(query.limit());
-        if (query.keys() != KeysOnly.NO && !fromIndex) {
+        if (found.source == Source.PAIR_LATER) {
+            result.locate(values);
+        }
+        if (query.keys() != KeysOnly.NO && found.source != Source.INDEX) {
             result.clearValues();
         }
         return result;
@@ -90,53 +99,87 @@ final class RangeReader {
                 : index.countAt(root, query.key(), query.end(), at);
     }
 
-    /**
-     * How many entries to read; 0 for no limit. We read one more than requested, to know whether
-     * there are more.
-     */
-    private static long fetchLimit(RangeQuery query) {
-        boolean unlimited =
-                query.limit() <= 0
-                        || query.limit() == Long.MAX_VALUE
-                        || !query.isDefaultOrder()
-                        || !query.filter().isNone();
-        return unlimited ? 0 : query.limit() + 1;
+    /** Where the bytes of an entry come from. */
+    private enum Source {
+        INDEX,
+        PAIR_NOW,
+        /** The stored pair, once it is known that the limit does not cut the entry off. */
+        PAIR_LATER;
+
+        static Source of(RangeQuery query) {
+            if (query.target() == SortTarget.VALUE) {
+                // Sorting by value needs the values, even if they are not returned.
+                return PAIR_NOW;
+            }
+            return query.keys() == KeysOnly.FROM_INDEX ? INDEX : PAIR_LATER;
+        }
     }
 
-    private void collect(
-            RangeQuery query,
-            int root,
-            long at,
-            long limit,
-            boolean fromIndex,
-            RangeResult result) {
-        index.scan(
-                root,
-                query.key(),
-                query.end(),
-                at,
-                (reader, state) -> {
-                    if (fromIndex) {
-                        byte[] pair =
-                                KeyValueEncoder.keyOnly(
-                                        reader.currentKey(),
-                                        state.create,
-                                        state.mod,
-                                        state.version);
-                        result.add(state, MemorySegment.ofArray(pair), 0, pair.length);
-                    } else {
-                        values.locate(state.mod, state.sub, result.usedPages());
-                        result.add(state, values.memory, values.offset, values.length);
-                    }
-                    return limit == 0 || result.size() < limit;
-                });
-    }
+    /** Adds the keys of a scan to a result, as far as they can be part of it. */
+    private final class Collector implements IndexReader.Visitor {
+        private final RangeQuery query;
+        private final RangeResult result;
+        private final Source source;
 
-    /** Does nothing for keys in ascending order, because that is the order of the index. */
-    private static void sort(RangeQuery query, RangeResult result) {
-        boolean descending = query.order() == SortOrder.DESCEND;
-        if (query.target() != SortTarget.KEY || descending) {
-            result.sort(query.target(), descending);
+        /** One more than the limit, to know whether there are more; 0 if there is no limit. */
+        private final int wanted;
+
+        /** Whether the first entries of the scan are the wanted ones. */
+        private final boolean stopsEarly;
+
+        private long seen;
+        private boolean isComplete = true;
+
+        Collector(RangeQuery query, RangeResult result) {
+            this.query = query;
+            this.result = result;
+            this.source = Source.of(query);
+            long limit = query.limit();
+            this.wanted = limit > 0 && limit < Integer.MAX_VALUE ? (int) limit + 1 : 0;
+            this.stopsEarly =
+                    query.isDefaultOrder()
+                            && (query.target() == SortTarget.KEY || query.filter().isNone());
+        }
+
+        @Override
+        public boolean visit(IndexReader reader, KeyState state) {
+            seen++;
+            if (!query.filter().accepts(state.create, state.mod)) {
+                return true;
+            }
+            add(reader, state);
+            if (wanted > 0 && stopsEarly) {
+                isComplete = result.size() < wanted;
+            } else if (wanted > 0 && result.size() - wanted >= Math.max(wanted, SURPLUS_MIN)) {
+                dropSurplus();
+            }
+            return isComplete;
+        }
+
+        private void add(IndexReader reader, KeyState state) {
+            switch (source) {
+                case INDEX -> {
+                    byte[] pair =
+                            KeyValueEncoder.keyOnly(
+                                    reader.currentKey(), state.create, state.mod, state.version);
+                    result.add(state, MemorySegment.ofArray(pair), 0, pair.length);
+                }
+                case PAIR_NOW -> {
+                    values.locate(state.mod, state.sub, result.usedPages());
+                    result.add(state, values.memory, values.offset, values.length);
+                }
+                case PAIR_LATER -> result.addUnlocated(state);
+            }
+        }
+
+        /** Sorting is stable, so equal entries stay in key order, as if all were sorted at once. */
+        private void dropSurplus() {
+            if (query.target() == SortTarget.KEY) {
+                result.keepLast(wanted);
+            } else {
+                result.sort(query.target(), query.order() == SortOrder.DESCEND);
+                result.cut(wanted);
+            }
         }
     }
 }

@@ -1,9 +1,11 @@
 package dev.plinth.mvcc;
 
+import dev.plinth.mvcc.codec.Bytes;
 import dev.plinth.mvcc.codec.KeyValueEncoder;
 import dev.plinth.mvcc.codec.KeyValueView;
 import dev.plinth.mvcc.index.KeyState;
 import dev.plinth.pagestore.UsedPages;
+
 import java.lang.foreign.MemorySegment;
 import java.util.Arrays;
 import java.util.Comparator;
@@ -17,7 +19,7 @@ import java.util.Comparator;
  * #key} and {@link #value} remain valid. Call {@link #recheck} before you pass on or act on any of
  * these.
  *
- * <p>Not thread-safe; owned by the caller. Needs 48 bytes per entry, in arrays.
+ * <p>Not thread-safe; owned by the caller. Needs 40 bytes per entry, in arrays that grow by half.
  */
 public final class RangeResult {
     private static final int INITIAL_ENTRIES = 4;
@@ -142,7 +144,7 @@ public final class RangeResult {
 
     void add(KeyState state, MemorySegment memory, long offset, int length) {
         if (size == lengths.length) {
-            int capacity = size * 2;
+            int capacity = size + size / 2;
             memories = Arrays.copyOf(memories, capacity);
             offsets = Arrays.copyOf(offsets, capacity);
             lengths = Arrays.copyOf(lengths, capacity);
@@ -159,6 +161,21 @@ public final class RangeResult {
         size++;
     }
 
+    /** Adds an entry without its pair. Until {@link #locate}, its length is its sub-revision. */
+    void addUnlocated(KeyState state) {
+        add(state, MemorySegment.NULL, 0, state.sub);
+    }
+
+    /** Finds the pairs of all entries, which {@link #addUnlocated} must have added. */
+    void locate(ValueLocator values) {
+        for (int i = 0; i < size; i++) {
+            values.locate(mods[i], lengths[i], usedPages);
+            memories[i] = values.memory;
+            offsets[i] = values.offset;
+            lengths[i] = values.length;
+        }
+    }
+
     /** Keeps at most {@code limit} entries. */
     void cut(long limit) {
         if (limit > 0 && size > limit) {
@@ -167,72 +184,95 @@ public final class RangeResult {
         }
     }
 
-    void filter(RangeQuery.RevisionFilter filter) {
-        int kept = 0;
-        for (int i = 0; i < size; i++) {
-            if (filter.accepts(creates[i], mods[i])) {
-                move(i, kept++);
-            }
+    void keepLast(int entries) {
+        for (int i = 0; i < entries; i++) {
+            swap(i, size - entries + i);
         }
-        size = kept;
-        parsed = -1;
+        size = entries;
     }
 
-    private void move(int from, int to) {
-        memories[to] = memories[from];
-        offsets[to] = offsets[from];
-        lengths[to] = lengths[from];
-        creates[to] = creates[from];
-        mods[to] = mods[from];
-        versions[to] = versions[from];
+    void reverse() {
+        for (int i = 0; i < size / 2; i++) {
+            swap(i, size - 1 - i);
+        }
     }
 
+    /** A stable sort. The entries are in key order already, so the target must be another one. */
     void sort(RangeQuery.SortTarget target, boolean descending) {
         Integer[] order = new Integer[size];
-        for (int i = 0; i < size; i++) {
-            order[i] = i;
-        }
+        Arrays.setAll(order, i -> i);
         Comparator<Integer> ascending =
                 switch (target) {
                     case CREATE -> Comparator.comparingLong(i -> creates[i]);
                     case MOD -> Comparator.comparingLong(i -> mods[i]);
                     case VERSION -> Comparator.comparingLong(i -> versions[i]);
-                    case KEY -> byBytes(copies(true));
-                    case VALUE -> byBytes(copies(false));
+                    case VALUE -> byValue();
+                    case KEY -> throw new IllegalArgumentException("sorting by key");
                 };
         Arrays.sort(order, descending ? ascending.reversed() : ascending);
         reorder(order);
     }
 
-    private static Comparator<Integer> byBytes(byte[][] bytes) {
-        return (a, b) -> Arrays.compareUnsigned(bytes[a], bytes[b]);
-    }
-
-    private byte[][] copies(boolean keys) {
-        byte[][] copies = new byte[size][];
+    /** Compares the values where they are stored, because copies might not fit into the heap. */
+    private Comparator<Integer> byValue() {
+        long[] starts = new long[size];
+        int[] sizes = new int[size];
         for (int i = 0; i < size; i++) {
-            copies[i] = keys ? key(i) : value(i);
+            starts[i] = parse(i).valueOffset();
+            sizes[i] = parse(i).valueLength();
         }
-        return copies;
+        return (a, b) -> {
+            int common = Math.min(sizes[a], sizes[b]);
+            long at =
+                    MemorySegment.mismatch(
+                            memories[a],
+                            starts[a],
+                            starts[a] + common,
+                            memories[b],
+                            starts[b],
+                            starts[b] + common);
+            return at < 0
+                    ? Integer.compare(sizes[a], sizes[b])
+                    : Byte.compareUnsigned(
+                            memories[a].get(Bytes.BYTE, starts[a] + at),
+                            memories[b].get(Bytes.BYTE, starts[b] + at));
+        };
     }
 
+    /** Moves entry {@code order[i]} to place {@code i}, one cycle at a time. Uses up the array. */
     private void reorder(Integer[] order) {
-        MemorySegment[] oldMemories = memories.clone();
-        long[] oldOffsets = offsets.clone();
-        int[] oldLengths = lengths.clone();
-        long[] oldCreates = creates.clone();
-        long[] oldMods = mods.clone();
-        long[] oldVersions = versions.clone();
-        for (int i = 0; i < size; i++) {
-            int from = order[i];
-            memories[i] = oldMemories[from];
-            offsets[i] = oldOffsets[from];
-            lengths[i] = oldLengths[from];
-            creates[i] = oldCreates[from];
-            mods[i] = oldMods[from];
-            versions[i] = oldVersions[from];
+        Integer done = -1;
+        for (int start = 0; start < size; start++) {
+            int at = start;
+            while (order[at] >= 0) {
+                int from = order[at];
+                order[at] = done;
+                if (from != start) {
+                    swap(at, from);
+                    at = from;
+                }
+            }
         }
+    }
+
+    private void swap(int a, int b) {
+        MemorySegment memory = memories[a];
+        memories[a] = memories[b];
+        memories[b] = memory;
+        int length = lengths[a];
+        lengths[a] = lengths[b];
+        lengths[b] = length;
+        swap(offsets, a, b);
+        swap(creates, a, b);
+        swap(mods, a, b);
+        swap(versions, a, b);
         parsed = -1;
+    }
+
+    private static void swap(long[] numbers, int a, int b) {
+        long number = numbers[a];
+        numbers[a] = numbers[b];
+        numbers[b] = number;
     }
 
     /** Removes the value from each pair. */

@@ -74,6 +74,11 @@ public final class KeyValueView {
         return copy(valueAt, valueLength);
     }
 
+    /** Where the value begins in {@link #segment}. */
+    public long valueOffset() {
+        return valueAt;
+    }
+
     public int valueLength() {
         return valueLength;
     }

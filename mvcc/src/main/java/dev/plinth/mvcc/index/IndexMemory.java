@@ -44,6 +44,7 @@ final class IndexMemory implements AutoCloseable {
     private int openOffset = SLAB_BYTES;
     private long reservedBytes;
     private long usedBytes;
+    private long liveBytes;
 
     IndexMemory() {
         this(SLABS_MAX);
@@ -88,12 +89,24 @@ final class IndexMemory implements AutoCloseable {
         int units = size >>> UNIT_SHIFT;
         int ref = freeCounts[units] > 0 ? freeBlocks[units][--freeCounts[units]] : carve(size);
         usedBytes += size;
+        liveBytes += size;
         slab(ref).set(INT, offset(ref), size);
         return ref;
     }
 
     /** Frees a block. No reader may be able to reach it. */
     void free(int ref) {
+        retire(ref);
+        freeRetired(ref);
+    }
+
+    /** Notes that a block has left the index. Readers may use it until {@link #freeRetired}. */
+    void retire(int ref) {
+        liveBytes -= slab(ref).get(INT, offset(ref));
+    }
+
+    /** Frees a retired block. No reader may be able to reach it. */
+    void freeRetired(int ref) {
         int size = slab(ref).get(INT, offset(ref));
         usedBytes -= size;
         int units = size >>> UNIT_SHIFT;
@@ -113,6 +126,11 @@ final class IndexMemory implements AutoCloseable {
     /** Size of all blocks that are in use or wait for their last reader. */
     long usedBytes() {
         return usedBytes;
+    }
+
+    /** Size of the blocks that are in use and not retired. */
+    long liveBytes() {
+        return liveBytes;
     }
 
     @Override
@@ -144,7 +162,7 @@ final class IndexMemory implements AutoCloseable {
             int ref = openSlab << 16 | openOffset >>> 4;
             slab(ref).set(INT, offset(ref), size);
             usedBytes += size;
-            free(ref);
+            freeRetired(ref);
             openOffset += size;
         }
     }

@@ -38,7 +38,7 @@ public final class KeyIndex implements AutoCloseable {
 
     private final Epochs epochs;
     private final IndexMemory memory;
-    private final RetiredBlocks retired = new RetiredBlocks();
+    private final RetiredBlocks retired;
     private final TreeNodes nodes;
     private final RecordWriter record;
     private final IndexReader reader;
@@ -72,6 +72,7 @@ public final class KeyIndex implements AutoCloseable {
     KeyIndex(Epochs epochs, IndexMemory memory) {
         this.epochs = epochs;
         this.memory = memory;
+        this.retired = new RetiredBlocks(memory);
         this.nodes = new TreeNodes(memory, retired);
         this.record = new RecordWriter(memory);
         this.reader = new IndexReader(memory);
@@ -158,7 +159,7 @@ public final class KeyIndex implements AutoCloseable {
         retired.seal(epoch);
         // Looking for readers takes time, so wait until it is worthwhile.
         if (retired.waiting() > 64) {
-            retired.free(epochs.minimumPinned(), memory);
+            retired.free(epochs.minimumPinned());
         }
     }
 
@@ -208,6 +209,11 @@ public final class KeyIndex implements AutoCloseable {
     /** Size of all nodes and blocks, including those that wait for their last reader. */
     public long usedBytes() {
         return memory.usedBytes();
+    }
+
+    /** Size of the nodes and blocks of the writer's tree. It does not depend on readers. */
+    public long liveBytes() {
+        return memory.liveBytes();
     }
 
     /** Frees the memory. There must be no readers left. */

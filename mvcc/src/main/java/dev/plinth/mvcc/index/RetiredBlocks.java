@@ -7,6 +7,7 @@ import java.util.Arrays;
  * are two ring buffers: the blocks, and their number for each epoch. Their sizes are powers of two.
  */
 final class RetiredBlocks {
+    private final IndexMemory memory;
     private int[] refs = new int[256];
     private int refHead;
     private int refCount;
@@ -18,8 +19,13 @@ final class RetiredBlocks {
     /** Number of blocks added since the last {@link #seal}. */
     private int openBatch;
 
+    RetiredBlocks(IndexMemory memory) {
+        this.memory = memory;
+    }
+
     /** Adds a block that will be unreachable after the next publication. */
     void add(int ref) {
+        memory.retire(ref);
         if (refCount == refs.length) {
             refs = unrolled(refs, refHead, refs.length * 2);
             refHead = 0;
@@ -50,10 +56,10 @@ final class RetiredBlocks {
     }
 
     /** Frees all blocks that readers of epoch {@code minimumPinned} and later cannot reach. */
-    void free(long minimumPinned, IndexMemory memory) {
+    void free(long minimumPinned) {
         while (batchCount > 0 && batchEpochs[batchHead] <= minimumPinned) {
             for (int i = batchSizes[batchHead]; i > 0; i--) {
-                memory.free(refs[refHead]);
+                memory.freeRetired(refs[refHead]);
                 refHead = (refHead + 1) & (refs.length - 1);
                 refCount--;
             }

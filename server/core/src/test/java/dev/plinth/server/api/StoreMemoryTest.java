@@ -7,17 +7,20 @@ import dev.plinth.api.etcdserverpb.DeleteRangeRequest;
 import dev.plinth.api.etcdserverpb.PutRequest;
 import dev.plinth.api.etcdserverpb.RequestOp;
 import dev.plinth.api.etcdserverpb.TxnRequest;
+import dev.plinth.mvcc.ReadView;
 import dev.plinth.mvcc.WriteView;
 import dev.plinth.mvcc.lease.Lessor;
 import dev.plinth.server.call.MemoryBudget;
 import dev.plinth.server.call.StoreMemory;
 import dev.plinth.server.member.RefusedException;
-import java.nio.file.Path;
-import java.util.Arrays;
+
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
+
+import java.nio.file.Path;
+import java.util.Arrays;
 
 final class StoreMemoryTest {
     private static final long MEBIBYTE = 1 << 20;
@@ -66,6 +69,18 @@ final class StoreMemoryTest {
         assertThatThrownBy(() -> memory.check(PLAIN))
                 .as("only one after a compaction")
                 .isInstanceOf(RefusedException.class);
+    }
+
+    @Test
+    void nodesThatOnlyWaitForAReaderDoNotFillTheIndex() throws RefusedException {
+        StoreMemory memory = StoreMemory.of(around.store, 48 * MEBIBYTE, () -> 128 * MEBIBYTE);
+        try (ReadView _ = around.store.read()) {
+            for (int i = 0; around.store.indexMemoryBytes() < 10 * MEBIBYTE; i++) {
+                put(i, 100, 0);
+            }
+            memory.check(PLAIN);
+        }
+        memory.check(PLAIN);
     }
 
     @Test
