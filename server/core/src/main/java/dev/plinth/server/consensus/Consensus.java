@@ -27,10 +27,12 @@ import dev.plinth.server.member.RequestIds;
 import dev.plinth.server.observe.Log;
 import dev.plinth.server.observe.RaftLoggerAdapter;
 import dev.plinth.walio.io.Clock;
+
+import org.jspecify.annotations.Nullable;
+
 import java.util.List;
 import java.util.function.Supplier;
 import java.util.random.RandomGenerator;
-import org.jspecify.annotations.Nullable;
 
 /**
  * Creates and connects the three loops and everything that belongs to them. It starts no threads.
@@ -50,7 +52,8 @@ public final class Consensus implements AutoCloseable {
      * @param version the version to announce to other members
      * @param drivesWorkers whether the raft loop runs the workers itself when this member is the
      *     only voter
-     * @param waitingBytesMax limit for the proposals that wait to enter the log
+     * @param waitingBytesMax limit for the proposals that wait to enter the log; forwarded ones
+     *     have as much again
      * @param backlogBytesMax limit for the entries in the log that are not applied yet
      * @param snapshots when to take snapshots
      */
@@ -153,6 +156,7 @@ public final class Consensus implements AutoCloseable {
     private final ApplyLoop apply;
     private final MemberChanges changes;
     private final ProposalQueue proposals;
+    private final ForwardedProposals forwarded;
     private final PeerInput peers;
     private final RaftLoop raft;
     private final SnapshotKeeper snapshots;
@@ -235,12 +239,16 @@ public final class Consensus implements AutoCloseable {
                         parts.backend(), membership, applied, changes, parts.installer(), log);
         departure = new Departure(inbox, hooks::removedFromCluster);
         Backlog backlog = new Backlog(node, recovered.entries(), settings.backlogBytesMax());
+        forwarded =
+                new ForwardedProposals(
+                        node, backlog, wal::isBehind, inbox::step, settings.waitingBytesMax(), log);
         peers =
                 new PeerInput(
                         inbox,
                         publisher,
                         wal,
                         backlog,
+                        forwarded,
                         new EndedLeader(settings.isPreVote(), settings.electionTicks()),
                         departure,
                         clock);
@@ -307,6 +315,11 @@ public final class Consensus implements AutoCloseable {
     /** Size of the proposals that wait to enter the log. Any thread. */
     public long waitingProposalBytes() {
         return proposals.bytes();
+    }
+
+    /** How many writes of other members this one has dropped. Any thread. */
+    public long droppedForwardedWrites() {
+        return forwarded.dropped();
     }
 
     /** Size of the log entries in memory. Any thread. */

@@ -1,12 +1,10 @@
 package dev.plinth.server.consensus;
 
-import dev.plinth.raft.Entry;
 import dev.plinth.raft.Message;
 import dev.plinth.raft.MessageType;
 import dev.plinth.raft.RawNode;
 import dev.plinth.walio.io.Clock;
 
-import java.util.ArrayList;
 import java.util.List;
 
 /**
@@ -15,11 +13,6 @@ import java.util.List;
  * otherwise bypass the {@link ProposalPacer} with most of their writes.
  */
 final class PeerInput implements MessageReceiver {
-    /** So much of forwarded proposals is a full batch. */
-    private static final long BATCH_BYTES = 1 << 20;
-
-    private record Forwarded(Message message, long receivedNanos) {}
-
     private final RaftInbox inbox;
     private final StatusPublisher publisher;
     private final WalWriter wal;
@@ -28,17 +21,14 @@ final class PeerInput implements MessageReceiver {
     private final Departure departure;
     private final Clock clock;
     private final SnapshotDeliveries deliveries = new SnapshotDeliveries();
-
-    // Only for the raft loop.
-    private final List<Forwarded> forwarded = new ArrayList<>();
-    private int forwardedEntries;
-    private long forwardedBytes;
+    private final ForwardedProposals forwarded;
 
     PeerInput(
             RaftInbox inbox,
             StatusPublisher publisher,
             WalWriter wal,
             Backlog backlog,
+            ForwardedProposals forwarded,
             EndedLeader endedLeader,
             Departure departure,
             Clock clock) {
@@ -46,6 +36,7 @@ final class PeerInput implements MessageReceiver {
         this.publisher = publisher;
         this.wal = wal;
         this.backlog = backlog;
+        this.forwarded = forwarded;
         this.endedLeader = endedLeader;
         this.departure = departure;
         this.clock = clock;
@@ -58,11 +49,9 @@ final class PeerInput implements MessageReceiver {
             for (int i = 0; i < messages.size(); i++) {
                 Message message = messages.get(i);
                 endedLeader.heard(message);
-                if (message.type() == MessageType.PROP && publisher.status().isLeader()) {
-                    forwarded.add(new Forwarded(message, receivedNanos));
-                    forwardedEntries += message.entries().size();
-                    forwardedBytes += Backlog.bytesOf(message.entries());
-                } else if (isAccepted(message, receivedNanos)) {
+                if (message.type() == MessageType.PROP) {
+                    forwarded.add(message, receivedNanos);
+                } else if (isAccepted(message)) {
                     inbox.step(message);
                 }
             }
@@ -74,42 +63,17 @@ final class PeerInput implements MessageReceiver {
      * How many forwarded entries wait. Much data counts as a full batch. Only for the raft loop.
      */
     int waitingProposals() {
-        return forwardedBytes < BATCH_BYTES ? forwardedEntries : ProposalPacer.FULL_BATCH_ENTRIES;
+        return forwarded.waiting();
     }
 
-    /**
-     * Passes the forwarded proposals to raft, joined so that each follower gets few appends.
-     * Returns their number. Only for the raft loop.
-     */
+    /** Passes forwarded proposals to raft. Returns their number. Only for the raft loop. */
     int stepProposals() {
-        int taken = forwarded.size();
-        for (int next = 0; next < taken; ) {
-            long from = forwarded.get(next).message().from();
-            List<Entry> entries = new ArrayList<>();
-            for (long bytes = 0; next < taken && bytes < BATCH_BYTES; next++) {
-                Forwarded one = forwarded.get(next);
-                if (isAccepted(one.message(), one.receivedNanos())) {
-                    entries.addAll(one.message().entries());
-                    bytes += Backlog.bytesOf(one.message().entries());
-                }
-            }
-            if (!entries.isEmpty()) {
-                inbox.step(Message.of(MessageType.PROP).from(from).entries(entries).build());
-            }
-        }
-        forwarded.clear();
-        forwardedEntries = 0;
-        forwardedBytes = 0;
-        return taken;
+        return forwarded.step(clock.monotonicNanos());
     }
 
     /** A message that is not accepted is lost, as on a broken connection. */
-    private boolean isAccepted(Message message, long receivedNanos) {
+    private boolean isAccepted(Message message) {
         return switch (message.type()) {
-            case PROP ->
-                    clock.monotonicNanos() - receivedNanos < PROPOSAL_WAIT_NANOS_MAX
-                            && !wal.isBehind()
-                            && backlog.admitsProposal(message);
             // Even an empty append needs a response from the log writer. raft repeats appends.
             case APP -> !wal.isBehind() && backlog.admitsAppend(message);
             case PRE_VOTE, VOTE -> endedLeader.mayConsider(message);
@@ -158,6 +122,7 @@ final class PeerInput implements MessageReceiver {
         deliveries.tick(node, publisher.progress(), nowNanos);
         departure.tick(nowNanos);
         endedLeader.forgetIfSilent(node, publisher.members());
+        forwarded.tick(nowNanos);
         return endedLeader.tick(node);
     }
 }

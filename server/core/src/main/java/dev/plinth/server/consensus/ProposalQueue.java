@@ -10,14 +10,16 @@ import dev.plinth.server.error.EtcdError;
 import dev.plinth.server.member.Proposal;
 import dev.plinth.server.member.RefusedException;
 import dev.plinth.walio.io.Clock;
+
 import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.BooleanSupplier;
 
 /**
- * Proposals waiting to enter the log. While there is no leader, leadership is being transferred or
- * the {@link Backlog} is full, they wait here until raft accepts them or they time out.
+ * Proposals waiting to enter the log. While there is no leader, leadership is being transferred, or
+ * the {@link Backlog} or the {@link ForwardingWindow} is full, they wait here until raft accepts
+ * them or they time out.
  *
  * <p>A proposal whose caller has already received an error must never enter the log. The caller may
  * have written something else since, and the old value would overwrite it. So we check each
@@ -30,7 +32,14 @@ final class ProposalQueue {
     private static final int APPEND_ENTRIES_MAX = 4096;
     private static final long APPEND_BYTES_MAX = 4L << 20;
 
+    /**
+     * A follower forwards this part of {@code waitingBytesMax} at a time. The leader keeps all of
+     * that for forwarded proposals, which is enough for four followers and their last entries.
+     */
+    private static final int WINDOW_PARTS = 8;
+
     private final WaitRegistry waiters;
+    private final ForwardingWindow window;
     private final BooleanSupplier isRemoved;
     private final Clock clock;
     private final MpscQueue<Proposal> queue = new MpscQueue<>(PROPOSALS_MAX);
@@ -52,6 +61,7 @@ final class ProposalQueue {
     ProposalQueue(
             WaitRegistry waiters, BooleanSupplier isRemoved, Clock clock, long waitingBytesMax) {
         this.waiters = waiters;
+        this.window = new ForwardingWindow(waiters::isWaiting, waitingBytesMax / WINDOW_PARTS);
         this.isRemoved = isRemoved;
         this.clock = clock;
         this.waitingBytesMax = waitingBytesMax;
@@ -101,11 +111,14 @@ final class ProposalQueue {
             return 0;
         }
         long nowNanos = clock.monotonicNanos();
+        long bytesMax =
+                Math.min(
+                        Math.min(roomBytes, APPEND_BYTES_MAX),
+                        window.room(node.basicStatus(), nowNanos));
         long bytes = 0;
         long takenBytes = 0;
         int taken = 0;
-        while (entries.size() < APPEND_ENTRIES_MAX
-                && bytes < Math.min(roomBytes, APPEND_BYTES_MAX)) {
+        while (entries.size() < APPEND_ENTRIES_MAX && bytes < bytesMax) {
             Proposal proposal = queue.poll();
             if (proposal == null) {
                 break;
@@ -120,6 +133,7 @@ final class ProposalQueue {
         }
         waitingBytes.addAndGet(-takenBytes);
         if (!entries.isEmpty()) {
+            window.proposed(appending.getLast().requestId(), bytes, nowNanos);
             propose(node);
         }
         return taken;

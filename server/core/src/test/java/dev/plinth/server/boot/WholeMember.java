@@ -50,6 +50,9 @@ import dev.plinth.walio.WalObserver;
 import dev.plinth.walio.WalOptions;
 import dev.plinth.walio.io.Clock;
 import dev.plinth.walio.io.Disk;
+
+import org.jspecify.annotations.Nullable;
+
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.security.SecureRandom;
@@ -62,7 +65,6 @@ import java.util.concurrent.Executor;
 import java.util.function.Consumer;
 import java.util.function.UnaryOperator;
 import java.util.random.RandomGenerator;
-import org.jspecify.annotations.Nullable;
 
 /**
  * A complete member without sockets and threads, from opening its files to its end. The caller runs
@@ -422,6 +424,11 @@ public final class WholeMember {
     /** Size of the proposals that wait to enter the log. */
     public long waitingProposalBytes() {
         return consensus.waitingProposalBytes();
+    }
+
+    /** How many writes of other members this one has given up. */
+    public long droppedForwardedWrites() {
+        return consensus.droppedForwardedWrites();
     }
 
     public Agent agent(Loop loop) {

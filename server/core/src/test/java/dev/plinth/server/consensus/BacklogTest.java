@@ -2,13 +2,14 @@ package dev.plinth.server.consensus;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import java.nio.file.Path;
-import java.util.ArrayList;
-import java.util.List;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
+
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.List;
 
 /** The log in memory stays within its limits when an apply loop is slower than the log. */
 final class BacklogTest {
@@ -62,6 +63,15 @@ final class BacklogTest {
         assertThat(entriesInMemory(leader)).isEqualTo(FITTING_ENTRIES / 2);
         write(leader, 1);
         assertThat(entriesInMemory(leader)).isEqualTo(FITTING_ENTRIES / 2 + 1);
+    }
+
+    @Test
+    void forwardedProposalsWaitUntilTheLeaderHasAppliedItsBacklog() {
+        leader.isApplyStalled = true;
+        write(follower, FITTING_ENTRIES);
+        leader.isApplyStalled = false;
+        cluster.settle();
+        assertThat(writes).allMatch(write -> write.result != null);
     }
 
     @Test

@@ -11,9 +11,11 @@ import dev.plinth.raft.RawNode;
 import dev.plinth.raft.Ready;
 import dev.plinth.server.error.EtcdError;
 import dev.plinth.server.member.RefusedException;
+
+import org.junit.jupiter.api.Test;
+
 import java.util.List;
 import java.util.Random;
-import org.junit.jupiter.api.Test;
 
 final class ProposalQueueTest {
     private static final int ENTRY_BYTES = 600;
@@ -36,7 +38,7 @@ final class ProposalQueueTest {
         assertThat(offer()).isFalse();
     }
 
-    private static RawNode leader() throws RaftException {
+    static RawNode leader() throws RaftException {
         MemoryStorage storage = new MemoryStorage();
         RawNode node = new RawNode(RaftConfig.of(1, storage, new Random(1)).build());
         node.bootstrap(List.of(new Peer(1, Bytes.EMPTY)));

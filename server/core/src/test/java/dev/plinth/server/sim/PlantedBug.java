@@ -5,6 +5,7 @@ import dev.plinth.server.agent.Agent;
 import dev.plinth.server.consensus.WalWriter;
 import dev.plinth.server.member.Barrier;
 import dev.plinth.walio.io.DiskFile;
+
 import java.lang.classfile.CodeBuilder;
 import java.lang.classfile.CodeElement;
 import java.lang.classfile.CodeTransform;
@@ -176,6 +177,10 @@ enum PlantedBug {
     /** A member accepts entries however many bytes of them it has not applied yet. */
     BACKLOG_UNBOUNDED(
             in("dev.plinth.server.consensus.Backlog", "appended", atStart(CodeBuilder::return_))),
+
+    /** The leader drops forwarded writes for which its log has no room yet. */
+    FORWARDED_WRITES_DO_NOT_WAIT(
+            in("dev.plinth.server.consensus.ForwardedProposals", "isFull", readAs("bytesMax", 1))),
 
     /** A compaction deletes revisions that a start needs to bring the saved index up to date. */
     COMPACTION_OVERTAKES_SAVED_INDEX(

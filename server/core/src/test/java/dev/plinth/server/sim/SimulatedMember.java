@@ -2,6 +2,7 @@ package dev.plinth.server.sim;
 
 import dev.plinth.mvcc.lease.Lessor;
 import dev.plinth.raft.Entry;
+import dev.plinth.raft.Message;
 import dev.plinth.server.agent.Agent;
 import dev.plinth.server.boot.WholeMember;
 import dev.plinth.server.boot.WholeMember.Joining;
@@ -13,6 +14,9 @@ import dev.plinth.server.testing.QuietLog;
 import dev.plinth.walio.io.PosixException;
 import dev.plinth.walio.io.sim.PowerLossException;
 import dev.plinth.walio.io.sim.SimulatedDisk;
+
+import org.jspecify.annotations.Nullable;
+
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.util.ArrayList;
@@ -20,7 +24,6 @@ import java.util.List;
 import java.util.Objects;
 import java.util.function.LongUnaryOperator;
 import java.util.random.RandomGenerator;
-import org.jspecify.annotations.Nullable;
 
 /**
  * A slot for a member, which crashes and restarts on a simulated disk. Its event loops take turns
@@ -99,6 +102,7 @@ final class SimulatedMember implements SimulatedNetwork.Slot, LoopSchedule.Host 
     private LongUnaryOperator batchNanos = _ -> 0;
     private long batchEnd;
     private @Nullable MemoryCheck memory;
+    private @Nullable ForwardedCheck forwarded;
     private boolean isErrorExpected;
     private End endWithinCall = End.POWER_LOSS;
     private @Nullable LoopSchedule schedule;
@@ -357,6 +361,7 @@ final class SimulatedMember implements SimulatedNetwork.Slot, LoopSchedule.Host 
         observer = new MemberObserver(index, started, record, committed, time, clock, options);
         batchEnd = observer.seenApplied();
         memory = new MemoryCheck(index, started, record, options);
+        forwarded = new ForwardedCheck(index, started, clock, options);
         started.afterEachBatch(() -> afterBatch(ownLife));
         time.tell(() ->
                 "member %d: started, applied %d, revision %d"
@@ -400,6 +405,12 @@ final class SimulatedMember implements SimulatedNetwork.Slot, LoopSchedule.Host 
 
     private void beforeAppend(List<Entry> entries) {
         Objects.requireNonNull(memory).appending(entries);
+        Objects.requireNonNull(forwarded).appending(entries);
+    }
+
+    @Override
+    public void receiving(Message message) {
+        Objects.requireNonNull(forwarded).receiving(message);
     }
 
     private void afterBatch(int ownLife) {

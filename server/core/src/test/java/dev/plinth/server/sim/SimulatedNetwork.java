@@ -12,6 +12,9 @@ import dev.plinth.server.consensus.PeerTransport;
 import dev.plinth.server.member.SnapshotSink;
 import dev.plinth.server.member.SnapshotSink.IncomingDatabase;
 import dev.plinth.server.member.SnapshotSource;
+
+import org.jspecify.annotations.Nullable;
+
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;
 import java.nio.ByteBuffer;
@@ -26,7 +29,6 @@ import java.util.Set;
 import java.util.TreeMap;
 import java.util.function.IntConsumer;
 import java.util.random.RandomGenerator;
-import org.jspecify.annotations.Nullable;
 
 /**
  * Carries encoded raft messages and snapshot databases between members. It delays, loses,
@@ -64,6 +66,9 @@ final class SimulatedNetwork {
 
         /** Whether the process was not paused at a time, which must be now or shortly before. */
         boolean wasAwakeAt(long nanos);
+
+        /** Called before the running member gets a message. */
+        void receiving(Message message);
     }
 
     interface Work {
@@ -411,7 +416,12 @@ final class SimulatedNetwork {
     }
 
     private void receive(int to, Connected end, Message message) {
-        slots[to].run(end.life, () -> require(end.receiver.receive(List.of(message), () -> {})));
+        slots[to].run(
+                end.life,
+                () -> {
+                    slots[to].receiving(message);
+                    require(end.receiver.receive(List.of(message), () -> {}));
+                });
     }
 
     private static void require(boolean isTaken) {
