@@ -8,7 +8,6 @@ import dev.plinth.mvcc.error.MvccException;
 import dev.plinth.mvcc.index.IndexReader;
 import dev.plinth.mvcc.index.KeyState;
 import dev.plinth.mvcc.quota.LiveKeys;
-
 import java.lang.foreign.MemorySegment;
 
 /**

@@ -30,6 +30,9 @@ import org.jspecify.annotations.Nullable;
  * value once, into the write buffer, and allocates nothing.
  */
 public final class WriteView implements ReadView {
+    /** A delete copies this many keys out of the index at a time. */
+    private static final int DELETED_AT_ONCE = 1024;
+
     private final KeyValueStore store;
     private final Lessor lessor;
     private final NamespaceQuotas quotas;
@@ -155,18 +158,25 @@ public final class WriteView implements ReadView {
         if (end == null) {
             return delete(key) ? 1 : 0;
         }
+        long deleted = 0;
         List<byte[]> keys = new ArrayList<>();
-        indexReader.scan(
-                index.root(),
-                key,
-                end,
-                beginRevision + 1,
-                (reader, found) -> {
-                    keys.add(reader.currentKey());
-                    return true; // continue
-                });
-        keys.forEach(this::delete);
-        return keys.size();
+        for (byte[] from = key; ; from = keys.getLast()) {
+            keys.clear();
+            indexReader.scan(
+                    index.root(),
+                    from,
+                    end,
+                    beginRevision + 1,
+                    (reader, found) -> {
+                        keys.add(reader.currentKey());
+                        return keys.size() < DELETED_AT_ONCE;
+                    });
+            keys.forEach(this::delete);
+            deleted += keys.size();
+            if (keys.size() < DELETED_AT_ONCE) {
+                return deleted;
+            }
+        }
     }
 
     private boolean delete(byte[] key) {

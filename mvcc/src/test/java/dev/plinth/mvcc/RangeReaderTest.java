@@ -1,17 +1,12 @@
 package dev.plinth.mvcc;
 
-import static org.assertj.core.api.Assertions.assertThat;
-
 import static java.nio.charset.StandardCharsets.UTF_8;
+import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.plinth.mvcc.RangeQuery.KeysOnly;
 import dev.plinth.mvcc.RangeQuery.RevisionFilter;
 import dev.plinth.mvcc.RangeQuery.SortOrder;
 import dev.plinth.mvcc.RangeQuery.SortTarget;
-
-import org.junit.jupiter.api.Test;
-import org.junit.jupiter.api.io.TempDir;
-
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.Comparator;
@@ -19,6 +14,8 @@ import java.util.HexFormat;
 import java.util.List;
 import java.util.Random;
 import java.util.stream.IntStream;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
 
 /** Compares queries with sorting, filtering and cutting the whole range. */
 final class RangeReaderTest {
@@ -55,7 +52,7 @@ final class RangeReaderTest {
     private static RangeQuery query(int limit, SortOrder order, SortTarget target, Random random) {
         RevisionFilter filter =
                 random.nextBoolean() ? RevisionFilter.NONE : new RevisionFilter(200, 0, 0, 2400);
-        KeysOnly keys = KeysOnly.values()[random.nextInt(KeysOnly.values().length)];
+        KeysOnly keys = List.of(KeysOnly.values()).get(random.nextInt(KeysOnly.values().length));
         return new RangeQuery(ALL, ALL, limit, 0, order, target, keys, false, filter);
     }
 
@@ -70,9 +67,9 @@ final class RangeReaderTest {
                 switch (query.target()) {
                     case KEY -> Comparator.comparing(Pair::key);
                     case VALUE -> Comparator.comparing(Pair::value);
-                    case CREATE -> Comparator.comparing(Pair::create);
-                    case MOD -> Comparator.comparing(Pair::mod);
-                    case VERSION -> Comparator.comparing(Pair::version);
+                    case CREATE -> Comparator.comparingLong(Pair::create);
+                    case MOD -> Comparator.comparingLong(Pair::mod);
+                    case VERSION -> Comparator.comparingLong(Pair::version);
                 };
         sorted.sort(query.order() == SortOrder.DESCEND ? ascending.reversed() : ascending);
         List<Pair> expected =

@@ -1,7 +1,9 @@
 package dev.plinth.mvcc.buffer;
 
+import dev.plinth.mvcc.codec.KeyValueView;
 import java.lang.foreign.MemorySegment;
 import java.util.Arrays;
+import org.jspecify.annotations.Nullable;
 
 /**
  * The changes of one write transaction, in order, with their positions in the write buffer. One
@@ -11,12 +13,13 @@ public final class Changes {
     /** Arrays for more changes than this are not kept for the next transaction. */
     static final int KEPT_MAX = 1024;
 
-    private byte[][] keys = new byte[8][];
+    private byte[] @Nullable [] keys = new byte[8][];
     private RevisionSegment[] segments = new RevisionSegment[8];
     private int[] offsets = new int[8];
     private int[] lengths = new int[8];
     private boolean[] tombstones = new boolean[8];
     private long[] creates = new long[8];
+    private final KeyValueView parser = new KeyValueView();
     private int count;
 
     /** Removes all changes. Afterwards, this object keeps no key and no segment in memory. */
@@ -38,9 +41,10 @@ public final class Changes {
             int offset,
             int length) {
         if (count == keys.length) {
-            resize(count * 2);
+            resize(count + count / 2);
         }
-        keys[count] = key;
+        // The keys of a large delete would take as much memory as its tombstones.
+        keys[count] = tombstone && count >= KEPT_MAX ? null : key;
         segments[count] = segment;
         offsets[count] = offset;
         lengths[count] = length;
@@ -68,7 +72,8 @@ public final class Changes {
     }
 
     public byte[] key(int i) {
-        return keys[i];
+        byte[] key = keys[i];
+        return key != null ? key : parser.wrap(memory(i), offsets[i], lengths[i]).key();
     }
 
     public boolean isTombstone(int i) {

@@ -53,11 +53,19 @@ public final class RevisionBuffer {
         return open.data();
     }
 
-    /** A long pair gets a segment of its own size, because the rest might not hold another one. */
-    private static int segmentBytes(int firstPairBytes) {
-        return firstPairBytes > RevisionSegment.DATA_BYTES / 4
-                ? firstPairBytes
-                : RevisionSegment.DATA_BYTES;
+    /**
+     * A long pair gets a segment of its own size, because the rest might not hold another one.
+     * After a segment that ran out of entries, the next one has little more than that one used. The
+     * tombstones of a large delete would otherwise take four times their size.
+     */
+    private int segmentBytes(int firstPairBytes) {
+        if (firstPairBytes > RevisionSegment.DATA_BYTES / 4) {
+            return firstPairBytes;
+        }
+        if (open.hasRoom(0)) {
+            return RevisionSegment.DATA_BYTES;
+        }
+        return Math.clamp(open.bytes() * 17L / 16, firstPairBytes, RevisionSegment.DATA_BYTES);
     }
 
     /** Where the data of the last appended entry starts in its segment. */

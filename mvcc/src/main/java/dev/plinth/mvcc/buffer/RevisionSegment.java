@@ -12,7 +12,7 @@ import java.util.Arrays;
  * <p>The apply thread writes to it in place. Others only read up to the revision that was published
  * to them, so plain memory accesses are sufficient, except for the two counters: the apply thread
  * changes them while others look for the end of a published revision. It is full when it runs out
- * of either entries or bytes, and never grows. It takes about {@value #DATA_BYTES} bytes of heap,
+ * of either entries or bytes, and never grows. It takes up to {@value #DATA_BYTES} bytes of heap,
  * which are garbage collected when no reader and no watch event uses them.
  */
 public final class RevisionSegment {

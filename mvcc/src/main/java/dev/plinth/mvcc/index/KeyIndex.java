@@ -1,11 +1,9 @@
 package dev.plinth.mvcc.index;
 
 import dev.plinth.mvcc.reclaim.Epochs;
-
-import org.jspecify.annotations.Nullable;
-
 import java.lang.foreign.MemorySegment;
 import java.util.function.IntBinaryOperator;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Maps keys to their revisions. It is an ordered tree in native memory with one writer and any

@@ -2,7 +2,6 @@ package dev.plinth.mvcc.watch;
 
 import dev.plinth.mvcc.buffer.Changes;
 import dev.plinth.pagestore.error.DatabaseException;
-
 import java.util.ArrayList;
 import java.util.Iterator;
 import java.util.LinkedHashSet;
@@ -186,6 +185,16 @@ public final class WatchHub {
             if (fellBehind) {
                 wakeUp();
             }
+        } finally {
+            lock.unlock();
+        }
+    }
+
+    /** Whether a change of this key would become an event at once. Any thread. */
+    public boolean isWatched(byte[] key) {
+        lock.lock();
+        try {
+            return synced.concerns(key);
         } finally {
             lock.unlock();
         }

@@ -2,6 +2,7 @@ package dev.plinth.mvcc.buffer;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import dev.plinth.mvcc.codec.KeyValueEncoder;
 import java.lang.ref.WeakReference;
 import java.util.ArrayList;
 import java.util.List;
@@ -32,6 +33,22 @@ class ChangesTest {
         RevisionSegment segment = new RevisionSegment(1, 0, 1);
         changes.add(key, false, 1, segment, 0, 1);
         return List.of(new WeakReference<>(key), new WeakReference<>(segment));
+    }
+
+    @Test
+    void keysOfALargeDeleteAreReadFromItsTombstones() {
+        RevisionBuffer buffer = new RevisionBuffer();
+        byte[] none = {};
+        for (int i = 0; i < 3 * Changes.KEPT_MAX; i++) {
+            byte[] key = {(byte) (i >> 8), (byte) i};
+            int size = KeyValueEncoder.size(key, 0, 0, 0, none, 0);
+            byte[] target = buffer.append(2, i, true, size);
+            KeyValueEncoder.write(target, buffer.lastOffset(), key, 0, 0, 0, none, 0);
+            changes.add(key, true, 0, buffer.lastSegment(), buffer.lastOffset(), size);
+        }
+        for (int i = 0; i < changes.count(); i++) {
+            assertThat(changes.key(i)).containsExactly(i >> 8, i);
+        }
     }
 
     @Test

@@ -27,12 +27,10 @@ import dev.plinth.server.member.RequestIds;
 import dev.plinth.server.observe.Log;
 import dev.plinth.server.observe.RaftLoggerAdapter;
 import dev.plinth.walio.io.Clock;
-
-import org.jspecify.annotations.Nullable;
-
 import java.util.List;
 import java.util.function.Supplier;
 import java.util.random.RandomGenerator;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Creates and connects the three loops and everything that belongs to them. It starts no threads.

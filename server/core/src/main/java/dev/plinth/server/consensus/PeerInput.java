@@ -4,7 +4,6 @@ import dev.plinth.raft.Message;
 import dev.plinth.raft.MessageType;
 import dev.plinth.raft.RawNode;
 import dev.plinth.walio.io.Clock;
-
 import java.util.List;
 
 /**

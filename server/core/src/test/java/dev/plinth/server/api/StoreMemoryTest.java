@@ -13,14 +13,12 @@ import dev.plinth.mvcc.lease.Lessor;
 import dev.plinth.server.call.MemoryBudget;
 import dev.plinth.server.call.StoreMemory;
 import dev.plinth.server.member.RefusedException;
-
+import java.nio.file.Path;
+import java.util.Arrays;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
-
-import java.nio.file.Path;
-import java.util.Arrays;
 
 final class StoreMemoryTest {
     private static final long MEBIBYTE = 1 << 20;

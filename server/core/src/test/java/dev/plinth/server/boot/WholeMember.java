@@ -50,9 +50,6 @@ import dev.plinth.walio.WalObserver;
 import dev.plinth.walio.WalOptions;
 import dev.plinth.walio.io.Clock;
 import dev.plinth.walio.io.Disk;
-
-import org.jspecify.annotations.Nullable;
-
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.security.SecureRandom;
@@ -65,6 +62,7 @@ import java.util.concurrent.Executor;
 import java.util.function.Consumer;
 import java.util.function.UnaryOperator;
 import java.util.random.RandomGenerator;
+import org.jspecify.annotations.Nullable;
 
 /**
  * A complete member without sockets and threads, from opening its files to its end. The caller runs

@@ -5,7 +5,6 @@ import dev.plinth.server.agent.Agent;
 import dev.plinth.server.consensus.WalWriter;
 import dev.plinth.server.member.Barrier;
 import dev.plinth.walio.io.DiskFile;
-
 import java.lang.classfile.CodeBuilder;
 import java.lang.classfile.CodeElement;
 import java.lang.classfile.CodeTransform;

@@ -12,9 +12,6 @@ import dev.plinth.server.consensus.PeerTransport;
 import dev.plinth.server.member.SnapshotSink;
 import dev.plinth.server.member.SnapshotSink.IncomingDatabase;
 import dev.plinth.server.member.SnapshotSource;
-
-import org.jspecify.annotations.Nullable;
-
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;
 import java.nio.ByteBuffer;
@@ -29,6 +26,7 @@ import java.util.Set;
 import java.util.TreeMap;
 import java.util.function.IntConsumer;
 import java.util.random.RandomGenerator;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Carries encoded raft messages and snapshot databases between members. It delays, loses,
