@@ -69,13 +69,10 @@ public final class Admission implements PeerRequests {
         return new PeerRequests() {
             @Override
             public RequestBody route(PeerExchange exchange) {
-                return RequestBody.ignored(() -> {
-                    if (exchange.path().equals("/livez")) {
-                        exchange.answer(200, PeerExchange.TEXT, "ok\n");
-                    } else {
-                        exchange.refuse(503, NO_MEMBER);
-                    }
-                });
+                boolean isLive = exchange.path().equals("/livez");
+                // A connection that stayed open would never reach the member's own listener.
+                return RequestBody.ignored(() ->
+                        exchange.refuseAndClose(isLive ? 200 : 503, isLive ? "ok" : NO_MEMBER));
             }
 
             @Override
