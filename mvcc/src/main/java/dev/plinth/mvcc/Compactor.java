@@ -17,15 +17,15 @@ import dev.plinth.pagestore.ReadTransaction;
 import dev.plinth.pagestore.Scan;
 import dev.plinth.pagestore.WriteTransaction;
 import dev.plinth.pagestore.error.DatabaseException;
-
-import org.jspecify.annotations.Nullable;
-
 import java.util.ArrayDeque;
+import java.util.ArrayList;
 import java.util.Arrays;
+import java.util.List;
 import java.util.Objects;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.atomic.LongAdder;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Deletes history after a compaction was accepted. Handles one compaction at a time, in small
@@ -109,6 +109,7 @@ public final class Compactor {
     private final int batchLimit;
     private final long pauseNanos;
     private final ArrayDeque<Job> jobs = new ArrayDeque<>();
+    private final List<CompletableFuture<Void>> awaitedSaves = new ArrayList<>();
     private final KeyValueView pair = new KeyValueView();
     private final ByteView key = new ByteView();
     private final ByteView value = new ByteView();
@@ -205,7 +206,11 @@ public final class Compactor {
             return false;
         }
         try {
-            saved.step(store);
+            if (saved.step(store) && !awaitedSaves.isEmpty() && !saved.hasWork()) {
+                backend().forceCommit();
+                awaitedSaves.forEach(done -> done.complete(null));
+                awaitedSaves.clear();
+            }
         } catch (DatabaseException.Corrupted e) {
             // No revision may be deleted before this save has ended.
             backend().stopWriting(e);
@@ -215,13 +220,16 @@ public final class Compactor {
 
     /**
      * Saves the index soon, so that the next start need not read a page that is known to be
-     * damaged.
+     * damaged. The result completes once that is durable, if ever.
      */
-    public synchronized void saveIndexSoon() {
+    public synchronized CompletionStage<Void> saveIndexSoon() {
         if (saved != null) {
             saved.saveSoon();
             wakeUp.run();
         }
+        CompletableFuture<Void> done = new CompletableFuture<>();
+        awaitedSaves.add(done);
+        return done.minimalCompletionStage();
     }
 
     private Backend backend() {

@@ -1,9 +1,8 @@
 package dev.plinth.mvcc;
 
+import static java.nio.charset.StandardCharsets.ISO_8859_1;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
-
-import static java.nio.charset.StandardCharsets.ISO_8859_1;
 
 import dev.plinth.mvcc.backend.Backend;
 import dev.plinth.mvcc.backend.BackendOptions;
@@ -15,12 +14,6 @@ import dev.plinth.mvcc.watch.WatchStream;
 import dev.plinth.pagestore.Database;
 import dev.plinth.pagestore.error.DatabaseException;
 import dev.plinth.walio.io.LinuxDisk;
-
-import org.junit.jupiter.api.AfterEach;
-import org.junit.jupiter.api.BeforeEach;
-import org.junit.jupiter.api.Test;
-import org.junit.jupiter.api.io.TempDir;
-
 import java.io.IOException;
 import java.io.RandomAccessFile;
 import java.nio.file.Files;
@@ -28,6 +21,10 @@ import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
 
 /** A page in the middle of the history is damaged. It has old puts of "gone" and "kept". */
 class DamagedHistoryTest {
@@ -131,8 +128,9 @@ class DamagedHistoryTest {
 
     @Test
     void startAfterASaveOfTheIndexDoesNotNeedThePage() {
-        member.store().compactor().saveIndexSoon();
+        var saved = member.store().compactor().saveIndexSoon();
         member.finishCompactions();
+        assertThat(saved).isCompleted();
         member.close();
         open();
         try (ReadView view = member.store().read()) {

@@ -20,6 +20,8 @@ class ReasonsTest {
                 "INVALID_NAMESPACE_QUOTA",
                 "NAMESPACE_QUOTA_EXCEEDED",
                 "MEMORY_BUDGET_EXCEEDED",
+                "DAMAGED_PAGE",
+                "DAMAGED_MEMBER",
                 "NAME_TOO_LONG",
                 "RANGE_STREAM_SORT_UNSUPPORTED",
                 "RANGE_STREAM_FILTER_UNSUPPORTED"

@@ -91,6 +91,14 @@ public enum EtcdError {
     /** Not in etcd: a key prefix has reached its quota. The exception contains the text. */
     NAMESPACE_QUOTA_EXCEEDED(Code.RESOURCE_EXHAUSTED, "plinth: quota of a prefix exceeded"),
 
+    /** Not in etcd: a response needs a damaged page. The exception contains the text. */
+    DAMAGED_PAGE(Code.DATA_LOSS, "plinth: a page is damaged"),
+
+    /**
+     * Not in etcd: a damaged page keeps this member from writing. The exception contains the text.
+     */
+    DAMAGED_MEMBER(Code.UNAVAILABLE, "plinth: this member takes no writes"),
+
     /** Not in etcd: the value of a quota key is invalid. */
     INVALID_NAMESPACE_QUOTA(
             Code.INVALID_ARGUMENT,

@@ -13,6 +13,7 @@ import dev.plinth.mvcc.RangeResult;
 import dev.plinth.mvcc.ReadView;
 import dev.plinth.mvcc.backend.Backend;
 import dev.plinth.mvcc.error.MvccException;
+import dev.plinth.pagestore.error.DatabaseException;
 import dev.plinth.server.apply.ApplyRecorder;
 import dev.plinth.server.apply.BackendQuota;
 import dev.plinth.server.apply.MvccRefusals;
@@ -479,7 +480,17 @@ final class KvService {
 
         private void after(CompletionStage<Void> stage, Runnable response) {
             if (physical) {
-                stage.whenCompleteAsync((_, _) -> commitThen(response), computations);
+                stage.whenCompleteAsync(
+                        (_, failure) -> {
+                            if (failure != null
+                                    && failure.getCause()
+                                            instanceof DatabaseException.Corrupted damage) {
+                                call.failUnexpectedly(damage);
+                            } else {
+                                commitThen(response);
+                            }
+                        },
+                        computations);
             } else {
                 response.run();
             }

@@ -23,6 +23,7 @@ import dev.plinth.mvcc.WriteView;
 import dev.plinth.mvcc.error.MvccException;
 import dev.plinth.mvcc.lease.LeaseCheckpoint;
 import dev.plinth.mvcc.lease.Lessor;
+import dev.plinth.pagestore.error.DatabaseException;
 import dev.plinth.server.auth.AuthApplier;
 import dev.plinth.server.auth.AuthStore;
 import dev.plinth.server.auth.Caller;
@@ -181,6 +182,7 @@ public final class Applier {
         } catch (MvccException refused) {
             result = new ApplyResult.Refused(MvccRefusals.refusal(refused));
         }
+        result = unlessUnread(result);
         if (isRefused(result, EtcdError.NAMESPACE_QUOTA_EXCEEDED)) {
             // Counts this for the metrics.
             store.quotas().refused();
@@ -194,6 +196,19 @@ public final class Applier {
             waiters.complete(id, result);
         }
         recorder.applied(entry, result, startNanos);
+    }
+
+    private ApplyResult unlessUnread(ApplyResult result) {
+        DatabaseException.Corrupted unread = executor.takeUnread();
+        return unread == null || !(result instanceof ApplyResult.Done done)
+                ? result
+                : new ApplyResult.Refused(
+                        RefusedException.of(
+                                EtcdError.DAMAGED_PAGE,
+                                "the request was applied at revision "
+                                        + done.revision()
+                                        + ", but its response needs a damaged page: "
+                                        + unread.getMessage()));
     }
 
     private static boolean isRefused(ApplyResult result, EtcdError error) {

@@ -5,6 +5,7 @@ import dev.plinth.api.etcdserverpb.Compare;
 import dev.plinth.mvcc.RangeQuery;
 import dev.plinth.mvcc.RangeResult;
 import dev.plinth.mvcc.ReadView;
+import dev.plinth.pagestore.error.DatabaseException;
 import java.util.Arrays;
 
 /**
@@ -19,7 +20,7 @@ final class Comparison {
     private Comparison() {}
 
     static boolean holds(Compare compare, ReadView view) {
-        RangeResult pairs = view.range(query(compare));
+        RangeResult pairs = pairs(compare, view);
         if (pairs.size() == 0) {
             return compare.getTarget() != Compare.CompareTarget.VALUE
                     && satisfied(compare, Long.compare(0, operand(compare)));
@@ -40,7 +41,20 @@ final class Comparison {
                 || compare.getTarget() == Compare.CompareTarget.LEASE;
     }
 
-    private static RangeQuery query(Compare compare) {
+    private static RangeResult pairs(Compare compare, ReadView view) {
+        if (needsPairs(compare) || compare.getRangeEnd().isEmpty()) {
+            return view.range(query(compare, !needsPairs(compare)));
+        }
+        try {
+            // For an interval, the copies of its keys would take more memory than the pairs'
+            // places.
+            return view.range(query(compare, false));
+        } catch (DatabaseException.Corrupted _) {
+            return view.range(query(compare, true));
+        }
+    }
+
+    private static RangeQuery query(Compare compare, boolean isFromIndex) {
         byte[] end = RangeQueries.end(compare.getRangeEnd());
         return new RangeQuery(
                 compare.getKey().toByteArray(),
@@ -49,11 +63,7 @@ final class Comparison {
                 0,
                 RangeQuery.SortOrder.NONE,
                 RangeQuery.SortTarget.KEY,
-                // For an interval, the copies of its keys would take more memory than the pairs'
-                // places.
-                needsPairs(compare) || end != null
-                        ? RangeQuery.KeysOnly.NO
-                        : RangeQuery.KeysOnly.FROM_INDEX,
+                isFromIndex ? RangeQuery.KeysOnly.FROM_INDEX : RangeQuery.KeysOnly.NO,
                 /* countOnly= */ false,
                 RangeQuery.RevisionFilter.NONE);
     }

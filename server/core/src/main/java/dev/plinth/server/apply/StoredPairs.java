@@ -13,6 +13,8 @@ final class StoredPairs {
         try {
             return KeyValue.parseFrom(result.encoded(i).asByteBuffer());
         } catch (InvalidProtocolBufferException e) {
+            // If the page has changed since its check, this names it.
+            result.recheck();
             throw new IllegalStateException(
                     "stored pair at revision " + result.modRevision(i) + " is damaged", e);
         }

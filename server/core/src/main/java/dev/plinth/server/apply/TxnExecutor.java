@@ -19,10 +19,13 @@ import dev.plinth.mvcc.ReadView;
 import dev.plinth.mvcc.WriteView;
 import dev.plinth.mvcc.codec.ValueBytes;
 import dev.plinth.mvcc.lease.Lessor;
+import dev.plinth.pagestore.error.DatabaseException;
 import dev.plinth.server.error.EtcdError;
 import dev.plinth.server.member.ApplyResult;
 import dev.plinth.server.member.RefusedException;
 import dev.plinth.server.member.ResponseBody;
+import java.util.List;
+import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -34,12 +37,18 @@ import org.jspecify.annotations.Nullable;
  * So nothing is rejected after the first change, and all members decide the same way, including
  * those that do not need the result.
  *
- * <p>Stateless. Writes run on the apply thread, reads on any thread.
+ * <p>Only the member that responds reads the pairs for the response. So a damaged page among them
+ * must not change what a write does; see {@link #takeUnread}.
+ *
+ * <p>Writes run on the apply thread, reads on any thread.
  */
 public final class TxnExecutor {
     private final Lessor lessor;
     private final NamespaceCheck namespaces;
     private final OperationMetrics metrics;
+
+    /** Only for the apply thread. */
+    private DatabaseException.@Nullable Corrupted unread;
 
     /** Creates an executor. */
     public TxnExecutor(Lessor lessor, NamespaceCheck namespaces, OperationMetrics metrics) {
@@ -111,6 +120,25 @@ public final class TxnExecutor {
         }
         metrics.readTxn(request, path);
         return new ApplyResult.Done(view.revision(), ResponseBody.of(response.build()));
+    }
+
+    /**
+     * The damaged page that has left the result of the last write incomplete; null if there is
+     * none.
+     */
+    DatabaseException.@Nullable Corrupted takeUnread() {
+        DatabaseException.Corrupted taken = unread;
+        unread = null;
+        return taken;
+    }
+
+    private <T> @Nullable T readForResponse(Supplier<@Nullable T> reading) {
+        try {
+            return reading.get();
+        } catch (DatabaseException.Corrupted e) {
+            unread = e;
+            return null;
+        }
     }
 
     /** Throws if the transaction would be rejected in this state. */
@@ -225,7 +253,9 @@ public final class TxnExecutor {
     private ResponseOp executeOther(RequestOp op, WriteView view, TxnPath path, boolean withPairs) {
         ResponseOp.Builder response = ResponseOp.newBuilder();
         if (op.hasRequestRange()) {
-            response.setResponseRange(executeRange(op.getRequestRange(), view, withPairs));
+            RangeResponse range =
+                    readForResponse(() -> executeRange(op.getRequestRange(), view, withPairs));
+            response.setResponseRange(range == null ? RangeResponse.getDefaultInstance() : range);
         } else if (op.hasRequestDeleteRange()) {
             DeleteRangeResponse.Builder delete =
                     executeDelete(op.getRequestDeleteRange(), view, withPairs);
@@ -251,14 +281,13 @@ public final class TxnExecutor {
     }
 
     /** Returns the previous pair, if there is one and the response needs it. */
-    private static @Nullable KeyValue executePut(
-            PutRequest request, WriteView view, boolean withPairs) {
+    private @Nullable KeyValue executePut(PutRequest request, WriteView view, boolean withPairs) {
         boolean withPrevious = withPairs && request.getPrevKv();
         KeyValue replaced = null;
         byte[] key = request.getKey().toByteArray();
         long lease = request.getLease();
         byte[] value = null;
-        if (withPrevious || needsPair(request)) {
+        if (needsPair(request)) {
             RangeResult previous = view.range(RangeQuery.ofKey(key));
             if (previous.size() != 0) {
                 value = request.getIgnoreValue() ? previous.value(0) : null;
@@ -266,6 +295,10 @@ public final class TxnExecutor {
                 replaced = withPrevious ? StoredPairs.message(previous, 0) : null;
                 previous.recheck();
             }
+        } else if (withPrevious) {
+            replaced =
+                    readForResponse(() ->
+                            pairs(view, RangeQuery.ofKey(key)).stream().findAny().orElse(null));
         }
         view.put(
                 key,
@@ -287,18 +320,20 @@ public final class TxnExecutor {
         }
     }
 
-    private static DeleteRangeResponse.Builder executeDelete(
+    private static List<KeyValue> pairs(ReadView view, RangeQuery query) {
+        return StoredPairs.response(view.range(query)).getKvsList();
+    }
+
+    private DeleteRangeResponse.Builder executeDelete(
             DeleteRangeRequest request, WriteView view, boolean withPairs) {
         DeleteRangeResponse.Builder response = DeleteRangeResponse.newBuilder();
         ByteString key = request.getKey();
         byte[] from = key.toByteArray();
         byte[] end = RangeQueries.end(request.getRangeEnd());
         if (withPairs && request.getPrevKv()) {
-            RangeResult previous = view.range(RangeQuery.of(from, end, 0, 0));
-            for (int i = 0; i < previous.size(); i++) {
-                response.addPrevKvs(StoredPairs.message(previous, i));
-            }
-            previous.recheck();
+            var _ =
+                    readForResponse(() ->
+                            response.addAllPrevKvs(pairs(view, RangeQuery.of(from, end, 0, 0))));
         }
         return response.setDeleted(view.deleteRange(from, end));
     }

@@ -63,6 +63,7 @@ import java.time.Instant;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.ScheduledExecutorService;
 import java.util.concurrent.TimeUnit;
+import java.util.function.Consumer;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
@@ -155,6 +156,13 @@ final class Assembly {
         CallThreads threads = pools.calls();
         BackupSetup backup = new BackupSetup(around);
         backup.prepare(engine, core, parts);
+        Consumer<Timers> damageWatch =
+                new ScrubSetup(around)
+                        .watch(
+                                engine,
+                                core,
+                                id -> transport.connectedSinceNanos(id).isPresent(),
+                                lifecycle::startAgain);
         Loops loops = new Loops(clock, metrics, lifecycle, parts, cores());
         loops.start(engine, consensus, transport, sockets.group());
         parts.onClose("peers", transport);
@@ -220,6 +228,7 @@ final class Assembly {
         if (autopilot != null) {
             autopilot.addTo(timers);
         }
+        damageWatch.accept(timers);
         loops.startOne("maintenance", timers);
         new ScrubSetup(around)
                 .start(

@@ -113,9 +113,15 @@ public final class Bootstrap {
             if (!repairs || !DamageException.isDamage(e)) {
                 throw e;
             }
-            // A new object, because this one's metrics still read the parts of the failed start.
-            return new Bootstrap(config, clock, log, lifecycle, pod)
-                    .rejoin(dir, String.valueOf(e.getMessage()));
+            try {
+                // A new object, because this one's metrics still read the parts of the failed
+                // start.
+                return new Bootstrap(config, clock, log, lifecycle, pod)
+                        .rejoin(dir, String.valueOf(e.getMessage()));
+            } catch (StartException refused) {
+                refused.addSuppressed(e);
+                throw refused;
+            }
         }
     }
 

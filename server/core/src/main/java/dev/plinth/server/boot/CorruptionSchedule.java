@@ -3,6 +3,7 @@ package dev.plinth.server.boot;
 import dev.plinth.mvcc.HashResult;
 import dev.plinth.mvcc.KeyValueStore;
 import dev.plinth.mvcc.error.MvccException;
+import dev.plinth.pagestore.error.DatabaseException;
 import dev.plinth.server.agent.Timers;
 import dev.plinth.server.cluster.MemberIds;
 import dev.plinth.server.config.ServerConfig;
@@ -94,6 +95,9 @@ final class CorruptionSchedule {
             throw new StartException("interrupted during the initial corruption check", e);
         } catch (MvccException e) {
             throw new StartException("initial corruption check: " + e.getMessage(), e);
+        } catch (DatabaseException.Corrupted e) {
+            // No one gets data from that page, so the member may serve the rest.
+            log.warn("skipped the initial corruption check", "error", e.getMessage());
         }
     }
 
@@ -134,7 +138,7 @@ final class CorruptionSchedule {
         } catch (InterruptedException _) {
             // The member is stopping.
             Thread.currentThread().interrupt();
-        } catch (MvccException e) {
+        } catch (MvccException | DatabaseException.Corrupted e) {
             log.warn("corruption check failed", "error", String.valueOf(e.getMessage()));
         } finally {
             isRunning.set(false);

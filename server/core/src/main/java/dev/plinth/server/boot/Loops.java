@@ -96,7 +96,9 @@ final class Loops {
                     engine.store().compactor().saveIndexForStart();
                     // The checkpoint may cause a snapshot, which must be noted in the log. The log
                     // writer's thread has ended, so this one can do that.
-                    engine.backend().get().forceCommit();
+                    if (engine.backend().get().damage() == null) {
+                        engine.backend().get().forceCommit();
+                    }
                     consensus.walWriter().doWork();
                 });
         Agents agents = Agents.of(engine, consensus, clock, metrics);

@@ -1,26 +1,45 @@
 package dev.plinth.server.boot;
 
+import dev.plinth.server.agent.Timers;
 import dev.plinth.server.config.ServerConfig;
+import dev.plinth.server.consensus.ConsensusMember;
 import dev.plinth.server.member.LocalMember;
 import dev.plinth.server.member.StartException;
 import dev.plinth.server.observe.Log;
 import dev.plinth.server.observe.Metrics;
+import dev.plinth.server.repair.DamageHandover;
+import dev.plinth.server.repair.DamageWatch;
 import dev.plinth.server.repair.FoundDamage;
 import dev.plinth.server.repair.Scrub;
 import dev.plinth.server.repair.ScrubMetrics;
 import dev.plinth.server.storage.DataDir;
 import dev.plinth.server.storage.MarkFile;
+import dev.plinth.server.storage.PageDamage;
 import dev.plinth.server.storage.WalEntryLog;
 import dev.plinth.server.threads.RunningParts;
 import dev.plinth.walio.WriteAheadLog;
 import dev.plinth.walio.io.Clock;
 import dev.plinth.walio.io.Disk;
 import java.io.IOException;
+import java.util.concurrent.TimeUnit;
+import java.util.function.Consumer;
 import java.util.function.LongPredicate;
 import org.jspecify.annotations.Nullable;
 
-/** Starts the scrub of a member with automatic repair. */
+/**
+ * Sets up what a running member does about damage: the watch for it, and with automatic repair, the
+ * scrub.
+ */
 final class ScrubSetup {
+    private static final long WATCH_NANOS = TimeUnit.MILLISECONDS.toNanos(200);
+
+    /**
+     * Each attempt restarts the member, and the next reader of the page would cause another one.
+     */
+    private static final long AFTER_REFUSAL_NANOS = TimeUnit.MINUTES.toNanos(5);
+
+    private static final long NEVER_NANOS = Long.MAX_VALUE / 2;
+
     private final ServerConfig config;
     private final Disk disk;
     private final DataDir dir;
@@ -38,6 +57,51 @@ final class ScrubSetup {
     }
 
     /**
+     * Creates the tasks of every member. Call this before its loops start.
+     *
+     * @return adds them to the member's timers
+     */
+    Consumer<Timers> watch(
+            Engine engine, MemberCore core, LongPredicate isReached, Runnable startAgain)
+            throws StartException {
+        ConsensusMember member = core.consensus().member();
+        PageDamage pages = engine.opener().damage();
+        DamageWatch watch;
+        try {
+            watch =
+                    new DamageWatch(
+                            core.consensus(),
+                            pages,
+                            engine.store().compactor(),
+                            MarkFile.ofStall(disk, dir),
+                            startAgain,
+                            log);
+        } catch (IOException e) {
+            throw new StartException("cannot access member directory: " + e.getMessage(), e);
+        }
+        DamageHandover handover =
+                new DamageHandover(
+                        member,
+                        core.states()::takeDamagedTransfer,
+                        isReached,
+                        clock::monotonicNanos,
+                        TimeUnit.MILLISECONDS.toNanos(config.raft().electionMillis()),
+                        log);
+        metrics.gauge(
+                "plinth_damaged_pages",
+                "Damaged pages that this member has met in its database since it opened the file.",
+                pages::pages);
+        metrics.gauge(
+                "plinth_damage_stops_writes",
+                "1 if this member takes no writes, because they need a damaged page.",
+                () -> member.damage() == null ? 0 : 1);
+        return timers -> {
+            timers.every(WATCH_NANOS, watch::turn);
+            timers.every(WATCH_NANOS, handover::turn);
+        };
+    }
+
+    /**
      * Starts the scrub if the flags ask for it. The member stops it.
      *
      * @param isReached whether another member is connected
@@ -52,35 +116,44 @@ final class ScrubSetup {
             Runnable startAgain)
             throws StartException {
         long intervalNanos = config.flags().nanos("scrub-interval");
-        if (!config.repairsItself() || intervalNanos <= 0) {
+        if (!config.repairsItself()) {
             return;
         }
         MarkFile mark = MarkFile.ofDamage(disk, dir);
+        FoundDamage found = new FoundDamage(local, isReached, mark, startAgain, log);
+        long firstNanos = Math.min(Scrub.FIRST_PASS_NANOS, intervalNanos);
+        if (isSet(mark)) {
+            // The other members have just rejected a repair: do not ask them again immediately.
+            long dueNanos =
+                    clock.monotonicNanos()
+                            + Math.min(
+                                    AFTER_REFUSAL_NANOS,
+                                    intervalNanos > 0 ? intervalNanos : NEVER_NANOS);
+            found.postponeUntil(() -> clock.monotonicNanos() - dueNanos >= 0);
+            firstNanos = intervalNanos;
+        }
+        // Without passes, it still acts on the damage that other readers find.
         Scrub scrub =
                 new Scrub(
                         new Scrub.Schedule(
                                 intervalNanos,
-                                firstNanos(mark, intervalNanos),
+                                intervalNanos > 0 ? firstNanos : NEVER_NANOS,
                                 config.flags().number("scrub-rate")),
                         engine.backend(),
                         wal(engine),
                         disk,
                         clock,
                         new ScrubMetrics(metrics),
-                        new FoundDamage(local, isReached, mark, startAgain, log),
+                        found,
                         log);
         scrub.follow(engine.opener().damage());
         parts.onClose("scrub's files", scrub);
         loops.startOne("scrub", scrub);
     }
 
-    /**
-     * Time until the first pass. If the files are still marked as damaged, the other members have
-     * just rejected a repair: do not ask them again immediately.
-     */
-    private static long firstNanos(MarkFile mark, long intervalNanos) throws StartException {
+    private static boolean isSet(MarkFile mark) throws StartException {
         try {
-            return mark.isSet() ? intervalNanos : Math.min(Scrub.FIRST_PASS_NANOS, intervalNanos);
+            return mark.isSet();
         } catch (IOException e) {
             throw new StartException("cannot access member directory: " + e.getMessage(), e);
         }

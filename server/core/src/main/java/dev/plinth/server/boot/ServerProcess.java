@@ -166,7 +166,10 @@ final class ServerProcess {
                 ServerConfig next = pod == null ? config : pod.nextStart();
                 var _ = lifecycle.serving().thenRun(WarmUp::describeMessages);
                 RunningParts parts =
-                        new Bootstrap(next, new SystemClock(), log, lifecycle, pod).start();
+                        new DamagedStart(next, log)
+                                .start(() ->
+                                        new Bootstrap(next, new SystemClock(), log, lifecycle, pod)
+                                                .start());
                 WarmUp.threads().newThread(() -> Scheduling.setSlices(log)).start();
                 int code = lifecycle.awaitEnd(parts);
                 if (!lifecycle.isToStartAgain()) {

@@ -1,6 +1,7 @@
 package dev.plinth.server.boot;
 
 import dev.plinth.mvcc.backend.Backend;
+import dev.plinth.pagestore.error.DatabaseException;
 import dev.plinth.server.observe.Log;
 
 /** Defragments the database at start if that frees enough space. */
@@ -36,8 +37,14 @@ final class StartDefragmentation {
             return;
         }
         log.info("defragmenting", "current-db-size-bytes", size);
-        if (!backend.defragment()) {
-            throw new IllegalStateException("the database was closed while it was defragmented");
+        try {
+            if (!backend.defragment()) {
+                throw new IllegalStateException(
+                        "the database was closed while it was defragmented");
+            }
+        } catch (DatabaseException.Corrupted e) {
+            log.warn("failed to defragment", "error", e.getMessage());
+            return;
         }
         log.info(
                 "finished defragmenting directory",

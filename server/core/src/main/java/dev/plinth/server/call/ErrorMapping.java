@@ -4,7 +4,6 @@ import dev.plinth.server.error.EtcdError;
 import dev.plinth.server.error.GoStatus;
 import dev.plinth.server.member.RefusedException;
 import io.grpc.Status;
-import io.grpc.Status.Code;
 
 /** Finds the gRPC status for a rejected request. */
 public final class ErrorMapping {
@@ -15,8 +14,9 @@ public final class ErrorMapping {
         return switch (refused.error()) {
             case UNMAPPED -> Status.UNKNOWN.withDescription(refused.getMessage());
             // etcd does not have these errors.
-            case NAMESPACE_QUOTA_EXCEEDED, MEMORY_BUDGET_EXCEEDED ->
-                    Code.RESOURCE_EXHAUSTED
+            case NAMESPACE_QUOTA_EXCEEDED, MEMORY_BUDGET_EXCEEDED, DAMAGED_PAGE, DAMAGED_MEMBER ->
+                    refused.error()
+                            .code()
                             .toStatus()
                             .withDescription("etcdserver: plinth: " + refused.getMessage());
             default -> refused.error().status();

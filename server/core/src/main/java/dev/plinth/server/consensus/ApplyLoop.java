@@ -1,6 +1,7 @@
 package dev.plinth.server.consensus;
 
 import dev.plinth.mvcc.backend.Backend;
+import dev.plinth.pagestore.error.DatabaseException;
 import dev.plinth.raft.ConfChange;
 import dev.plinth.raft.Entry;
 import dev.plinth.raft.Message;
@@ -30,6 +31,10 @@ import org.jspecify.annotations.Nullable;
  *
  * <p>raft starts after the consistent index, so entries that the database already contains never
  * get here. A gap between entries stops the member.
+ *
+ * <p>If an entry needs a damaged page, the loop <em>stalls</em>: it applies nothing more, because
+ * to skip or reject the entry would make this member differ from the others. The member keeps
+ * running, and its state remains that before the entry.
  */
 public final class ApplyLoop implements Agent {
     private static final int QUEUE_MAX = 1 << 14;
@@ -95,7 +100,7 @@ public final class ApplyLoop implements Agent {
      */
     private final ConcurrentSkipListMap<Long, Long> terms = new ConcurrentSkipListMap<>();
 
-    private Backend backend;
+    private volatile Backend backend;
     private @Nullable EntryApplier applier;
     private Runnable release = () -> {};
     private @Nullable RaftLoop raft;
@@ -106,6 +111,8 @@ public final class ApplyLoop implements Agent {
     private final IntSupplier turn = this::applyQueued;
     private ClusterView lastView;
     private volatile long appliedTerm;
+    private volatile boolean isStalled;
+    private volatile boolean isSnapshotWaiting;
 
     ApplyLoop(
             Backend backend,
@@ -178,6 +185,27 @@ public final class ApplyLoop implements Agent {
         return appliedTerm;
     }
 
+    /**
+     * The damaged page that keeps this member from writing its database; null if none does. Any
+     * thread.
+     */
+    DatabaseException.@Nullable Corrupted damage() {
+        return backend.damage();
+    }
+
+    /** Whether the loop applies nothing any more. Any thread. */
+    public boolean isStalled() {
+        return isStalled;
+    }
+
+    /**
+     * Whether a leader's snapshot has arrived after a stall. The next start installs it. Any
+     * thread.
+     */
+    public boolean isSnapshotWaiting() {
+        return isSnapshotWaiting;
+    }
+
     /** The cluster's state after the entry with this index. Any thread. */
     public ClusterView viewAt(long index) {
         var floor = views.floorEntry(index);
@@ -242,6 +270,12 @@ public final class ApplyLoop implements Agent {
             if (work == null) {
                 break;
             }
+            if (isStalled) {
+                if (work instanceof Work.Install) {
+                    isSnapshotWaiting = true;
+                }
+                continue;
+            }
             switch (work) {
                 case Work.Entries(Message message) -> done += applyAll(message);
                 case Work.Install(Snapshot snapshot, Runnable installed) -> {
@@ -251,22 +285,39 @@ public final class ApplyLoop implements Agent {
                 }
             }
         }
-        if (done > 0) {
-            events().batchApplied(applied.get());
+        if (done > 0 && !isStalled) {
+            try {
+                events().batchApplied(applied.get());
+            } catch (DatabaseException.Corrupted e) {
+                stall(e);
+            }
         }
         return done;
     }
 
     private int applyAll(Message message) {
         List<Entry> entries = message.entries();
-        for (int i = 0; i < entries.size(); i++) {
-            applyEntry(entries.get(i));
+        try {
+            for (int i = 0; i < entries.size(); i++) {
+                applyEntry(entries.get(i));
+            }
+        } catch (DatabaseException.Corrupted e) {
+            stall(e);
+            return entries.size();
         }
         release.run();
         advance(entries.getLast().index());
         raft().step(message.responses());
         changes.batchApplied();
         return entries.size();
+    }
+
+    private void stall(DatabaseException.Corrupted damage) {
+        backend.stopWriting(damage);
+        // The entries before the failed one are complete.
+        release.run();
+        advance(backend.consistentIndex());
+        isStalled = true;
     }
 
     private void advance(long index) {
@@ -363,6 +414,9 @@ public final class ApplyLoop implements Agent {
                 }
             }
             isApplied = true;
+        } catch (DatabaseException.Corrupted e) {
+            backend.stopWriting(e);
+            throw e;
         } finally {
             if (isApplied) {
                 backend.endEntry();

@@ -1,6 +1,7 @@
 package dev.plinth.server.consensus;
 
 import dev.plinth.mvcc.backend.StorageVersion;
+import dev.plinth.pagestore.error.DatabaseException;
 import dev.plinth.raft.ConfChange;
 import dev.plinth.raft.ProgressStatus;
 import dev.plinth.raft.Status;
@@ -88,6 +89,9 @@ public final class ConsensusMember implements LocalMember {
     private final LeaderWaits leaderWaits = new LeaderWaits();
     private volatile boolean isStopped;
 
+    /** See {@link #completeAt}. */
+    private volatile long completeIndex = -1;
+
     ConsensusMember(
             Identity identity,
             Timeouts timeouts,
@@ -130,13 +134,48 @@ public final class ConsensusMember implements LocalMember {
 
     @Override
     public boolean expectsLeader() {
-        return raft.status().expectsLeader(timeouts.clock());
+        // Watchers that require a leader must move to a member that still applies its entries.
+        return raft.status().expectsLeader(timeouts.clock()) && !(apply.isStalled() && hasOthers());
     }
 
     @Override
     public boolean isLearner() {
         ClusterMember self = membership.view().members().get(memberId());
         return self != null && self.isLearner();
+    }
+
+    private boolean hasOthers() {
+        return membership.view().members().size() > 1;
+    }
+
+    @Override
+    public @Nullable String damage() {
+        DatabaseException.Corrupted damage = apply.damage();
+        return damage == null ? null : damage.getMessage();
+    }
+
+    /**
+     * Tells a member without others that it has acknowledged no entry after this one. If it stalls
+     * there, its reads are linearizable.
+     */
+    public void completeAt(long index) {
+        completeIndex = index;
+    }
+
+    /**
+     * Whether this member has stalled, and still has every write that the cluster has acknowledged.
+     */
+    public boolean isStalledComplete() {
+        return apply.isStalled()
+                && (isSoleLeader() || (!hasOthers() && applied.get() == completeIndex));
+    }
+
+    private RefusedException damaged() {
+        return RefusedException.of(
+                EtcdError.DAMAGED_MEMBER,
+                "this member takes no writes, because they need a damaged page: "
+                        + damage()
+                        + "; serializable reads still work; see \"Damaged files\" in docs/operations.md");
     }
 
     @Override
@@ -209,6 +248,10 @@ public final class ConsensusMember implements LocalMember {
             proposal.failed(RefusedException.of(EtcdError.STOPPED));
             return;
         }
+        if (apply.damage() != null) {
+            proposal.failed(damaged());
+            return;
+        }
         int gapMax = proposal.isPriority() ? PRIORITY_GAP_MAX : APPLY_GAP_MAX;
         long indexMax = applied.get() + gapMax;
         if (raft.committedIndex() > indexMax && raft.appliableIndex() > indexMax) {
@@ -234,6 +277,10 @@ public final class ConsensusMember implements LocalMember {
     public void changeMembers(ConfChange change, MemberChanges.Waiter waiter) {
         if (refusesRequests()) {
             waiter.failed(RefusedException.of(EtcdError.STOPPED));
+            return;
+        }
+        if (apply.damage() != null) {
+            waiter.failed(damaged());
             return;
         }
         long id = ids.next();
@@ -276,8 +323,10 @@ public final class ConsensusMember implements LocalMember {
     public void readBarrier(Barrier barrier) {
         if (refusesRequests()) {
             barrier.failed(RefusedException.of(EtcdError.STOPPED));
-        } else if (isSoleLeader()) {
+        } else if (isSoleLeader() || isStalledComplete()) {
             barrier.passed();
+        } else if (apply.isStalled()) {
+            barrier.failed(damaged());
         } else {
             raft.read(barrier, timeouts.deadline());
         }
@@ -344,6 +393,12 @@ public final class ConsensusMember implements LocalMember {
 
     /** Fails requests that have waited too long. Any thread. */
     void expire(long nowNanos) {
+        if (apply.isStalled()) {
+            RefusedException reason = damaged();
+            waiters.failAll(reason);
+            applied.failAll(reason);
+            changes.failAll(reason);
+        }
         waiters.expire(nowNanos, startNanos -> timeoutReason(startNanos));
         applied.expire(nowNanos);
         changes.expire(nowNanos);

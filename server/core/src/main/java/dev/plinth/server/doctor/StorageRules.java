@@ -41,7 +41,16 @@ final class StorageRules {
     }
 
     private void files() {
-        if (metrics.value("plinth_scrub_damage_total") > 0) {
+        if (metrics.value("plinth_damaged_pages") > 0
+                || metrics.value("plinth_damage_stops_writes") > 0) {
+            exam.found(
+                    Severity.ERROR,
+                    "disk",
+                    metrics.value("plinth_damage_stops_writes") > 0
+                            ? "a damaged page of the database stops all writes"
+                            : "a page of the database is damaged",
+                    "Replace this member, or restore a snapshot if it is the only one. Its log names the page.");
+        } else if (metrics.value("plinth_scrub_damage_total") > 0) {
             exam.found(
                     Severity.ERROR,
                     "disk",

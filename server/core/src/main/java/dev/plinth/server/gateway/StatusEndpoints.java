@@ -19,20 +19,17 @@ import dev.plinth.server.member.LocalMember;
 import dev.plinth.server.member.RefusedException;
 import dev.plinth.server.observe.Metrics;
 import dev.plinth.server.observe.TextForm;
-
 import io.netty.handler.codec.http.HttpHeaders;
 import io.netty.handler.codec.http.HttpMethod;
 import io.netty.handler.codec.http.HttpResponseStatus;
 import io.netty.handler.codec.http.QueryStringDecoder;
-
-import org.jspecify.annotations.Nullable;
-
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.Consumer;
+import org.jspecify.annotations.Nullable;
 
 /** The fixed paths: health, liveness, readiness, version, metrics. Nothing here blocks. */
 public final class StatusEndpoints {
@@ -132,7 +129,7 @@ public final class StatusEndpoints {
                 return;
             }
         }
-        if (!serializable && !member.expectsLeader()) {
+        if (!serializable && !member.expectsLeader() && member.damage() == null) {
             unhealthy(response, "RAFT NO LEADER");
             return;
         }
@@ -171,6 +168,11 @@ public final class StatusEndpoints {
         }
         if (watchdog.complaint() != null) {
             result.accept(STALLED);
+            return;
+        }
+        if (member.damage() != null) {
+            // The log has the details. They may name keys, and no one is authenticated here.
+            result.accept("this member takes no writes, because a page of its database is damaged");
             return;
         }
         member.readBarrier(

@@ -57,7 +57,8 @@ public final class Announcer {
      * Returns true once clients can be served.
      */
     public boolean turn() {
-        if (isPublished) {
+        // A member that cannot write can still serve reads.
+        if (isPublished || member.damage() != null) {
             reportWhenServable();
         } else if (!isUnderWay && member.leaderId() != 0) {
             publish();

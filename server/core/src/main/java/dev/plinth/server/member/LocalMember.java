@@ -33,6 +33,11 @@ public interface LocalMember {
     /** Whether this member has no vote. */
     boolean isLearner();
 
+    /** Why this member takes no writes, if a damaged page is in their way; otherwise null. */
+    default @Nullable String damage() {
+        return null;
+    }
+
     /** Highest index known to be committed. */
     long committedIndex();
 

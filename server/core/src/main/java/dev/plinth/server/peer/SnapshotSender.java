@@ -3,8 +3,11 @@ package dev.plinth.server.peer;
 import dev.plinth.pagestore.error.DatabaseException;
 import dev.plinth.raft.Message;
 import dev.plinth.server.cluster.MemberIds;
+import dev.plinth.server.config.GoDuration;
 import dev.plinth.server.member.SnapshotSource.PinnedSnapshot;
 import java.io.IOException;
+import java.util.concurrent.RejectedExecutionException;
+import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicBoolean;
 import org.jspecify.annotations.Nullable;
 
@@ -18,6 +21,9 @@ import org.jspecify.annotations.Nullable;
  * connection.
  */
 final class SnapshotSender {
+    private static final long PAUSE_NANOS_MIN = TimeUnit.SECONDS.toNanos(2);
+    private static final long PAUSE_NANOS_MAX = TimeUnit.MINUTES.toNanos(1);
+
     private final long memberId;
     private final UrlPicker urls;
     private final PeerStatus status;
@@ -25,6 +31,9 @@ final class SnapshotSender {
     private final PeerMetrics metrics;
     private final AtomicBoolean isUnderWay = new AtomicBoolean();
     private volatile @Nullable SnapshotTransfer transfer;
+
+    /** How long to wait after the last transfer; 0 unless a damaged page has ended it. */
+    private volatile long pauseNanos;
 
     SnapshotSender(
             long memberId,
@@ -55,13 +64,37 @@ final class SnapshotSender {
                         isDelivered = send(message);
                     } finally {
                         transfer = null;
-                        isUnderWay.set(false);
                         metrics.snapshotEnded(
                                 isDelivered, surroundings.nanoClock().getAsLong() - start);
-                        surroundings.receiver().snapshotSent(memberId, isDelivered);
+                        endAfterPause(isDelivered);
                     }
                 });
         return true;
+    }
+
+    /**
+     * raft asks for the next transfer as soon as it hears of a failure, and a damaged page would
+     * end that too.
+     */
+    private void endAfterPause(boolean isDelivered) {
+        Runnable end =
+                () -> {
+                    isUnderWay.set(false);
+                    surroundings.receiver().snapshotSent(memberId, isDelivered);
+                };
+        if (pauseNanos == 0) {
+            end.run();
+            return;
+        }
+        try {
+            var _ =
+                    surroundings
+                            .dialer()
+                            .nextLoop()
+                            .schedule(end, pauseNanos, TimeUnit.NANOSECONDS);
+        } catch (RejectedExecutionException _) {
+            // This member is stopping.
+        }
     }
 
     /** Call this when the member has reopened its streams. Any thread. */
@@ -75,6 +108,8 @@ final class SnapshotSender {
     private boolean send(Message message) {
         var log = surroundings.log();
         long start = surroundings.nanoClock().getAsLong();
+        long lastPauseNanos = pauseNanos;
+        pauseNanos = 0;
         try (PinnedSnapshot pinned = surroundings.snapshots().source().pin(message)) {
             var snapshot = pinned.message().snapshot();
             long index = snapshot == null ? 0 : snapshot.index();
@@ -100,7 +135,20 @@ final class SnapshotSender {
                     "took-ms",
                     (surroundings.nanoClock().getAsLong() - start) / 1_000_000);
             return true;
-        } catch (IOException | DatabaseException.Corrupted e) {
+        } catch (DatabaseException.Corrupted e) {
+            // The receiver is not to blame, so its status stays.
+            pauseNanos = Math.clamp(2 * lastPauseNanos, PAUSE_NANOS_MIN, PAUSE_NANOS_MAX);
+            metrics.sendFailed();
+            log.warn(
+                    "failed to send database snapshot",
+                    "remote-peer-id",
+                    MemberIds.text(memberId),
+                    "error",
+                    String.valueOf(e.getMessage()),
+                    "retry-in",
+                    GoDuration.format(pauseNanos));
+            return false;
+        } catch (IOException e) {
             metrics.sendFailed();
             status.deactivate("post snapshot", String.valueOf(e.getMessage()));
             surroundings.receiver().unreachable(memberId);

@@ -5,6 +5,7 @@ import dev.plinth.server.observe.Log;
 import dev.plinth.server.peer.EnoughOthers;
 import dev.plinth.server.storage.MarkFile;
 import java.io.IOException;
+import java.util.function.BooleanSupplier;
 import java.util.function.LongPredicate;
 import org.jspecify.annotations.Nullable;
 
@@ -19,6 +20,7 @@ public final class FoundDamage {
     private final MarkFile mark;
     private final Runnable startAgain;
     private final Log log;
+    private BooleanSupplier isTime = () -> true;
     private @Nullable String damage;
 
     /** The last logged reason against a repair, so that it is not logged again every time. */
@@ -42,6 +44,11 @@ public final class FoundDamage {
         this.mark = mark;
         this.startAgain = startAgain;
         this.log = log;
+    }
+
+    /** Starts no repair until a condition holds. Call this before the first turn. */
+    public void postponeUntil(BooleanSupplier condition) {
+        isTime = condition;
     }
 
     /** Call this when damage was found. The text names the file and the location. */
@@ -70,7 +77,9 @@ public final class FoundDamage {
                         member.members(),
                         member.memberId(),
                         id -> id != member.memberId() && isReached.test(id));
-        if (reason == null) {
+        if (reason == null && !isTime.getAsBoolean()) {
+            refuse("damaged files are not repaired yet", "the other members have just refused");
+        } else if (reason == null) {
             repair(damage);
         } else {
             refuse(

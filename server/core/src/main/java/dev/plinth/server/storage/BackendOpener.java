@@ -56,6 +56,7 @@ public final class BackendOpener {
                                                 .withNotice(
                                                         LOCK_NOTICE_NANOS,
                                                         () -> tellLocked(file))));
+        damage.forget();
         database.onDamage(damage::found);
         // The other half is for the heap, the index and other programs.
         database.limitCache(() -> options.memoryBytes().getAsLong() / 2);

@@ -5,6 +5,9 @@ import dev.plinth.pagestore.error.DatabaseException;
 import dev.plinth.raft.RaftDecodeException;
 import dev.plinth.server.member.StartException;
 import dev.plinth.walio.WalException;
+import java.util.Objects;
+import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
 
 /** The member cannot start because its own files are damaged or incomplete. */
 public final class DamageException extends StartException {
@@ -25,6 +28,30 @@ public final class DamageException extends StartException {
         return isDamage(cause)
                 ? new DamageException(message, cause)
                 : new StartException(message, cause);
+    }
+
+    /**
+     * Creates the exception for a database that lacks entries, as when its newest meta page is
+     * damaged.
+     */
+    static DamageException ofOutdatedDatabase(String message) {
+        return new DamageException(message, new StoreCorruptedException(message));
+    }
+
+    /**
+     * What is wrong with the content of the database, if that has caused a failure; otherwise null.
+     */
+    public static @Nullable String inDatabase(Throwable failure) {
+        if (failure instanceof DatabaseException.Corrupted
+                || failure instanceof StoreCorruptedException) {
+            return failure.getMessage();
+        }
+        return Stream.concat(
+                        Stream.ofNullable(failure.getCause()), Stream.of(failure.getSuppressed()))
+                .map(DamageException::inDatabase)
+                .filter(Objects::nonNull)
+                .findFirst()
+                .orElse(null);
     }
 
     /** Whether the files are the problem, and not the machine, the flags or another process. */

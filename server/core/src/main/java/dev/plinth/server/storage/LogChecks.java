@@ -59,7 +59,7 @@ public final class LogChecks {
                     "database file (%s) of the backend is missing".formatted(database));
         }
         if (held < found.snapshotIndex()) {
-            throw new DamageException(
+            throw DamageException.ofOutdatedDatabase(
                     String.format(
                             Locale.ROOT,
                             "database file (%s index %d) does not match with snapshot (index %d)",

@@ -32,6 +32,16 @@ public final class MarkFile {
         return new MarkFile(disk, dir.member(), "damaged");
     }
 
+    /** The mark of a start that has failed because of a damaged database. */
+    public static MarkFile ofFailedStart(Disk disk, DataDir dir) {
+        return new MarkFile(disk, dir.member(), "failed-start");
+    }
+
+    /** The mark of a cluster's only member that has stalled. It contains the last applied index. */
+    public static MarkFile ofStall(Disk disk, DataDir dir) {
+        return new MarkFile(disk, dir.member(), "stalled");
+    }
+
     /** The mark of a pod that has begun to found the cluster of its StatefulSet. */
     public static MarkFile ofFounding(Disk disk, DataDir dir) {
         return new MarkFile(disk, dir.member(), "founding");

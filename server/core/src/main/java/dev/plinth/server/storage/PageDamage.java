@@ -54,6 +54,17 @@ public final class PageDamage {
         }
     }
 
+    /** Number of damaged pages that readers have met in the current file. */
+    public synchronized int pages() {
+        return logged.size();
+    }
+
+    /** Call this when another file takes the database's place. */
+    synchronized void forget() {
+        logged.clear();
+        news = null;
+    }
+
     /** Describes damage that was found since the last call; null if there is none. */
     public synchronized @Nullable String takeNews() {
         String taken = news;

@@ -3,6 +3,7 @@ package dev.plinth.server.storage;
 import dev.plinth.mvcc.backend.Backend;
 import dev.plinth.mvcc.backend.BackendSnapshot;
 import dev.plinth.pagestore.TransferCopy;
+import dev.plinth.pagestore.error.DatabaseException;
 import dev.plinth.raft.Bytes;
 import dev.plinth.raft.Message;
 import dev.plinth.raft.Snapshot;
@@ -12,6 +13,7 @@ import dev.plinth.server.cluster.V2Store;
 import dev.plinth.server.member.SnapshotSource;
 import java.io.IOException;
 import java.nio.channels.WritableByteChannel;
+import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.function.LongFunction;
 import java.util.function.Supplier;
 
@@ -22,6 +24,7 @@ import java.util.function.Supplier;
 public final class PinnedStates implements SnapshotSource {
     private final Supplier<Backend> backend;
     private final LongFunction<ClusterView> viewAt;
+    private final AtomicBoolean hasMetDamage = new AtomicBoolean();
 
     /**
      * @param backend the member's database
@@ -30,6 +33,11 @@ public final class PinnedStates implements SnapshotSource {
     public PinnedStates(Supplier<Backend> backend, LongFunction<ClusterView> viewAt) {
         this.backend = backend;
         this.viewAt = viewAt;
+    }
+
+    /** Whether a damaged page has ended a transfer since the last call. Any thread. */
+    public boolean takeDamagedTransfer() {
+        return hasMetDamage.getAndSet(false);
     }
 
     @Override
@@ -42,14 +50,18 @@ public final class PinnedStates implements SnapshotSource {
             SnapshotMetadata metadata =
                     new SnapshotMetadata(view.confState(), index, content.consistentTerm());
             Snapshot snapshot = new Snapshot(Bytes.utf8(V2Store.write(view)), metadata);
-            return new Pinned(pinned, message.toBuilder().snapshot(snapshot).build());
+            return new Pinned(pinned, message.toBuilder().snapshot(snapshot).build(), hasMetDamage);
         } catch (RuntimeException e) {
+            if (e instanceof DatabaseException.Corrupted) {
+                hasMetDamage.set(true);
+            }
             pinned.close();
             throw e;
         }
     }
 
-    private record Pinned(TransferCopy pinned, Message message) implements PinnedSnapshot {
+    private record Pinned(TransferCopy pinned, Message message, AtomicBoolean hasMetDamage)
+            implements PinnedSnapshot {
         @Override
         public long databaseBytes() {
             return pinned.sizeBytes();
@@ -57,7 +69,12 @@ public final class PinnedStates implements SnapshotSource {
 
         @Override
         public void writeTo(WritableByteChannel channel, long offset) throws IOException {
-            pinned.writeTo(channel, offset);
+            try {
+                pinned.writeTo(channel, offset);
+            } catch (DatabaseException.Corrupted e) {
+                hasMetDamage.set(true);
+                throw e;
+            }
         }
 
         @Override

@@ -2,6 +2,7 @@ package dev.plinth.server.threads;
 
 import dev.plinth.mvcc.backend.Backend;
 import dev.plinth.mvcc.backend.Committer;
+import dev.plinth.pagestore.error.DatabaseException;
 import dev.plinth.server.agent.Agent;
 import dev.plinth.server.observe.Buckets;
 import dev.plinth.server.observe.Histogram;
@@ -77,7 +78,7 @@ public final class CommitTurn implements Agent {
         Committer committer = backend.committer();
         // Each time, because a leader's snapshot may have replaced the backend.
         committer.onWork(wakeUp);
-        int flushed = committer.doFlushes(now);
+        int flushed = flush(committer, now);
         long flushedNanos = clock.monotonicNanos();
         if (flushed > 0) {
             long rebalancing = rebalancing(backend);
@@ -92,6 +93,15 @@ public final class CommitTurn implements Agent {
             writeSeconds.observeNanos(tookNanos);
         }
         return flushed + checkpoints + committer.doWriteBehind();
+    }
+
+    private static int flush(Committer committer, long now) {
+        try {
+            return committer.doFlushes(now);
+        } catch (DatabaseException.Corrupted _) {
+            // The changes stay in memory and in the log, and the backend now has its damage.
+            return 0;
+        }
     }
 
     /** The time spent on rebalancing since the last call. */

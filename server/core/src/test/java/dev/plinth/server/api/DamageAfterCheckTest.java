@@ -115,18 +115,60 @@ final class DamageAfterCheckTest extends OpenClientPort {
                         .setTarget(Compare.CompareTarget.VALUE)
                         .setValue(VALUE)
                         .build();
-        return Stream.concat(
-                Stream.of(TxnRequest.newBuilder().addCompare(compare).build()),
-                Stream.of(
-                                RequestOp.newBuilder().setRequestRange(GET),
-                                RequestOp.newBuilder().setRequestPut(put.clone().setPrevKv(true)),
-                                RequestOp.newBuilder().setRequestPut(put.setIgnoreValue(true)),
-                                RequestOp.newBuilder()
-                                        .setRequestDeleteRange(
-                                                DeleteRangeRequest.newBuilder()
-                                                        .setKey(KEY)
-                                                        .setPrevKv(true)))
-                        .map(operation -> TxnRequest.newBuilder().addSuccess(operation).build()));
+        return Stream.of(
+                TxnRequest.newBuilder().addCompare(compare).build(),
+                TxnRequest.newBuilder()
+                        .addSuccess(RequestOp.newBuilder().setRequestPut(put.setIgnoreValue(true)))
+                        .build());
+    }
+
+    /** Only the member that responds reads such pairs, so the others would write in any case. */
+    @ParameterizedTest
+    @MethodSource("responses")
+    void writeIsAppliedIfOnlyItsResponseNeedsThePage(TxnRequest request) throws Exception {
+        store(20, 100);
+        damage();
+        try (WriteView view = around.store.write()) {
+            executor().write(request, view, true);
+            assertThat(view.changed()).isTrue();
+            view.end();
+        }
+        // In a database this small, the new revisions go to the same page.
+        assertNamesThePage(around.backend::flush);
+    }
+
+    static Stream<TxnRequest> responses() {
+        PutRequest.Builder put = PutRequest.newBuilder().setKey(KEY);
+        Compare versions =
+                Compare.newBuilder()
+                        .setKey(KEY)
+                        .setRangeEnd(LIST.getRangeEnd())
+                        .setVersion(1)
+                        .build();
+        return Stream.of(
+                        RequestOp.newBuilder().setRequestRange(GET),
+                        RequestOp.newBuilder().setRequestPut(put.clone().setPrevKv(true)),
+                        RequestOp.newBuilder()
+                                .setRequestDeleteRange(
+                                        DeleteRangeRequest.newBuilder()
+                                                .setKey(KEY)
+                                                .setPrevKv(true)))
+                .map(operation ->
+                        TxnRequest.newBuilder()
+                                .addCompare(versions)
+                                .addSuccess(operation)
+                                .addSuccess(
+                                        RequestOp.newBuilder()
+                                                .setRequestPut(
+                                                        PutRequest.newBuilder().setKey(VALUE)))
+                                .build());
+    }
+
+    private TxnExecutor executor() {
+        return new TxnExecutor(
+                around.context.state().lessor(),
+                new NamespaceCheck(around.store.quotas()),
+                around.context.measurements().recorder().operations());
     }
 
     @ParameterizedTest
@@ -134,11 +176,7 @@ final class DamageAfterCheckTest extends OpenClientPort {
     void transactionChangesNothing(TxnRequest request) throws IOException {
         store(20, 100);
         damage();
-        TxnExecutor executor =
-                new TxnExecutor(
-                        around.context.state().lessor(),
-                        new NamespaceCheck(around.store.quotas()),
-                        around.context.measurements().recorder().operations());
+        TxnExecutor executor = executor();
 
         try (WriteView view = around.store.write()) {
             assertNamesThePage(() -> executor.write(request, view, true));
