@@ -74,12 +74,12 @@ public final class SingleCalls {
 
     /** Puts in a quiet cluster. */
     public List<Double> puts(PlinthClient client) throws InterruptedException {
-        return time(count, 1, () -> put(client));
+        return time(count, 1, 0.5, () -> put(client));
     }
 
     /** Linearizable gets in a quiet cluster. */
     public List<Double> gets(PlinthClient client) throws InterruptedException {
-        return time(count, 0, () -> get(client));
+        return time(count, 0, 0.5, () -> get(client));
     }
 
     /** Gets while four more clients read at the same member, and one writes at the leader. */
@@ -100,8 +100,8 @@ public final class SingleCalls {
                         }));
             }
             try {
-                // These times vary most.
-                times = time(2 * count, 0, () -> get(client));
+                // A read may wait for a round of two trips, so it must begin anywhere in one.
+                times = time(2 * count, 0, 2, () -> get(client));
             } finally {
                 isDone.set(true);
             }
@@ -117,7 +117,7 @@ public final class SingleCalls {
                 ExecutorService thread = Executors.newVirtualThreadPerTaskExecutor()) {
             awaitEvent(watch);
             for (int i = 0; i < count; i++) {
-                pause(1, 1);
+                pause(1, 0.5);
                 long start = System.nanoTime();
                 Future<?> put = thread.submit(() -> put(leader));
                 awaitEvent(watch);
@@ -140,11 +140,11 @@ public final class SingleCalls {
     /**
      * @param quietTrips how long the cluster needs to finish with the previous call
      */
-    private List<Double> time(int calls, double quietTrips, Runnable call)
+    private List<Double> time(int calls, double quietTrips, double randomTrips, Runnable call)
             throws InterruptedException {
         List<Double> times = new ArrayList<>();
         for (int i = 0; i < calls; i++) {
-            pause(quietTrips, 1);
+            pause(quietTrips, randomTrips);
             long start = System.nanoTime();
             call.run();
             times.add(tripsSince(start));
