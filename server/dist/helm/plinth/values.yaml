@@ -3,6 +3,9 @@
 # Number of members. 3 survive the loss of one, 5 of two. 0 pauses the cluster.
 replicaCount: 3
 
+# Further members without a vote, behind the Service NAME-replica. See docs/replicas.md.
+readReplicaCount: 0
+
 image:
   # Where you have pushed the image.
   repository: plinth

@@ -17,7 +17,7 @@ metadata:
 rules:
   - apiGroups: [apps]
     resources: [statefulsets/scale]
-    resourceNames: [{{ $name }}]
+    resourceNames: [{{ $name }}, {{ $name }}-replica]
     verbs: [get]
   - apiGroups: [""]
     resources: [configmaps]

@@ -8,4 +8,6 @@ spec:
   selector:
     matchLabels:
       {{- include "plinth.selector" . | nindent 6 }}
+    matchExpressions:
+      - {key: plinth/role, operator: NotIn, values: [replica]}
 {{- end }}

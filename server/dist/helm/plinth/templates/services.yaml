@@ -13,12 +13,15 @@ spec:
     - {name: client, port: 2379, targetPort: client}
     - {name: peer, port: 2380, targetPort: peer}
     - {name: metrics, port: 2381, targetPort: metrics}
+{{- $hasReplicas := gt (int .Values.readReplicaCount) 0 }}
+{{- range $role := ternary (list "voter" "replica") (list "voter") $hasReplicas }}
+{{- with $ }}
 ---
-# Leads clients to the members that are ready.
+# Leads clients to the {{ $role }}s that are ready.
 apiVersion: v1
 kind: Service
 metadata:
-  {{- include "plinth.metadata" (list . "") | nindent 2 }}
+  {{- include "plinth.metadata" (list . (ternary "-replica" "" (eq $role "replica"))) | nindent 2 }}
   {{- with .Values.service.annotations }}
   annotations:
     {{- toYaml . | nindent 4 }}
@@ -27,5 +30,11 @@ spec:
   type: {{ .Values.service.type }}
   selector:
     {{- include "plinth.selector" . | nindent 4 }}
+    {{- /* Pods of release 0.3.0 have no role. */}}
+    {{- if $hasReplicas }}
+    plinth/role: {{ $role }}
+    {{- end }}
   ports:
     - {name: client, port: 2379, targetPort: client}
+{{- end }}
+{{- end }}

@@ -3,12 +3,16 @@
 {{- $tls := .Values.tls -}}
 {{- $backup := .Values.backup -}}
 {{- $passwordSecret := include "plinth.passwordSecret" . -}}
+{{- range $role := ternary (list "voter" "replica") (list "voter") (gt (int .Values.readReplicaCount) 0) }}
+{{- $isReplica := eq $role "replica" }}
+{{- with $ }}
+---
 apiVersion: apps/v1
 kind: StatefulSet
 metadata:
-  {{- include "plinth.metadata" (list . "") | nindent 2 }}
+  {{- include "plinth.metadata" (list . (ternary "-replica" "" $isReplica)) | nindent 2 }}
 spec:
-  replicas: {{ .Values.replicaCount }}
+  replicas: {{ ternary .Values.readReplicaCount .Values.replicaCount $isReplica }}
   serviceName: {{ $name }}-headless
   # No member is ready without a quorum, so the pods must not wait for each other. Updates still go one by one.
   podManagementPolicy: Parallel
@@ -21,11 +25,15 @@ spec:
   selector:
     matchLabels:
       {{- include "plinth.selector" . | nindent 6 }}
+      {{- /* The voters' selector cannot change. A StatefulSet takes only pods that have its name, so the overlap is harmless. */}}
+      {{- if $isReplica }}
+      plinth/role: replica
+      {{- end }}
   template:
-    # Nothing here depends on replicaCount, so scaling restarts no pod.
+    # Nothing here depends on the number of pods, so scaling restarts no pod.
     metadata:
       labels:
-        {{- merge (include "plinth.selector" . | fromYaml) .Values.podLabels | toYaml | nindent 8 }}
+        {{- merge (dict "plinth/role" $role) (include "plinth.selector" . | fromYaml) .Values.podLabels | toYaml | nindent 8 }}
       {{- with .Values.podAnnotations }}
       annotations:
         {{- toYaml . | nindent 8 }}
@@ -64,6 +72,11 @@ spec:
           command: [/usr/local/bin/etcd]
           args:
             - --stateful-set
+            {{- if $isReplica }}
+            - --replica
+            {{- end }}
+            # The most replicas, and one new voter.
+            - --max-learners=10
             - --name=$(POD_NAME)
             - --data-dir=/var/lib/etcd/data
             - --listen-peer-urls={{ include "plinth.scheme" $tls.peer }}://0.0.0.0:2380
@@ -194,3 +207,5 @@ spec:
         resources:
           requests:
             storage: {{ .Values.persistence.size }}
+{{- end }}
+{{- end }}

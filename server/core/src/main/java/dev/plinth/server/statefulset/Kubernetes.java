@@ -11,18 +11,25 @@ import org.jspecify.annotations.Nullable;
 final class Kubernetes {
     private final KubernetesApi api;
     private final Notice sizeFailure;
+    private final Notice replicasFailure;
     private final Notice readFailure;
     private final Notice writeFailure;
 
     Kubernetes(KubernetesApi api, Log log) {
         this.api = api;
         this.sizeFailure = new Notice("cannot read the size of the StatefulSet", log::warn);
+        this.replicasFailure =
+                new Notice("cannot read the size of the replicas' StatefulSet", log::info);
         this.readFailure = new Notice("cannot read the cluster's ConfigMap", log::warn);
         this.writeFailure = new Notice("cannot change the cluster's ConfigMap", log::warn);
     }
 
     @Nullable SetSize size() {
         return attempt(api::size, sizeFailure);
+    }
+
+    @Nullable Integer replicaCount() {
+        return attempt(api::replicaCount, replicasFailure);
     }
 
     @Nullable ClusterRecord record() {

@@ -27,7 +27,7 @@ import javax.net.ssl.TrustManagerFactory;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The three requests that a pod sends to the API server, with the token of its service account. The
+ * The requests that a pod sends to the API server, with the token of its service account. The
  * kubelet replaces token and CA from time to time, so each request reads them. Any thread; blocks.
  */
 final class KubernetesApi {
@@ -51,8 +51,32 @@ final class KubernetesApi {
     }
 
     SetSize size() throws IOException {
+        return size(names.set());
+    }
+
+    /** The size of the replicas' set, which need not exist. */
+    int replicaCount() throws IOException {
+        try {
+            return size(names.replicaSet()).wanted();
+        } catch (IOException e) {
+            if (e.getCause() instanceof NotFound) {
+                return 0;
+            }
+            throw e;
+        }
+    }
+
+    private static final class NotFound extends IOException {
+        private static final long serialVersionUID = 1;
+
+        NotFound(String message) {
+            super(message);
+        }
+    }
+
+    private SetSize size(String set) throws IOException {
         return send(
-                path("/apis/apps/v1", "statefulsets/" + names.set() + "/scale"),
+                path("/apis/apps/v1", "statefulsets/" + set + "/scale"),
                 null,
                 scale -> new SetSize(replicas(scale, "spec"), replicas(scale, "status")));
     }
@@ -135,7 +159,8 @@ final class KubernetesApi {
                 response = in == null ? "" : new String(in.readNBytes(RESPONSE_BYTES_MAX), UTF_8);
             }
             if (status != 200) {
-                throw new IOException("status " + status + ": " + complaint(response));
+                String problem = "status " + status + ": " + complaint(response);
+                throw status == 404 ? new NotFound(problem) : new IOException(problem);
             }
             return reader.apply(JsonParser.parseString(response).getAsJsonObject());
         } catch (IOException

@@ -7,7 +7,8 @@ import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 
 /**
- * The names and peer URLs of a set's pods. They differ only in the ordinal.
+ * The names and peer URLs of a set's pods. They differ only in the ordinal. The pods of a second
+ * set, which run replicas, have numbers below {@link #NO_POD} here.
  *
  * @param set the name of the StatefulSet
  * @param own this pod's ordinal
@@ -17,6 +18,8 @@ import java.util.regex.Pattern;
 record PodNames(String set, int own, String scheme, String domain) {
     /** Stands for a member that is not a pod of the set. */
     static final int NO_POD = -1;
+
+    private static final String REPLICAS = "-replica";
 
     private static final Pattern NAME = Pattern.compile("([a-z0-9][-a-z0-9]*)-(0|[1-9][0-9]{0,3})");
 
@@ -41,8 +44,35 @@ record PodNames(String set, int own, String scheme, String domain) {
                 parts.group(1), Integer.parseInt(parts.group(2)), url.group(1), url.group(2));
     }
 
+    /** The number that stands for the replica with this ordinal in its own set, and the reverse. */
+    static int replica(int ordinal) {
+        return NO_POD - 1 - ordinal;
+    }
+
+    /** The names of the voters' set, as seen from this pod of the replicas' set. */
+    PodNames asReplica() throws ConfigException {
+        if (!set.endsWith(REPLICAS)) {
+            throw new ConfigException(
+                    "--stateful-set with --replica needs a --name such as db-replica-0, where db is the voters' StatefulSet, but it is \"%s\""
+                            .formatted(name(own)));
+        }
+        return new PodNames(
+                set.substring(0, set.length() - REPLICAS.length()), replica(own), scheme, domain);
+    }
+
+    /** The name of the replicas' StatefulSet. */
+    String replicaSet() {
+        return set + REPLICAS;
+    }
+
+    /** The number of the replicas' pod that a member belongs to, or {@link #NO_POD}. */
+    int replicaOf(ClusterMember member) {
+        int ordinal = new PodNames(replicaSet(), own, scheme, domain).ordinalOf(member);
+        return ordinal == NO_POD ? NO_POD : replica(ordinal);
+    }
+
     String name(int ordinal) {
-        return set + "-" + ordinal;
+        return ordinal < NO_POD ? replicaSet() + "-" + replica(ordinal) : set + "-" + ordinal;
     }
 
     String url(int ordinal) {

@@ -100,6 +100,7 @@ final class PodReports {
                 running.removed().forEach(id -> removed.add(MemberIds.text(id)));
                 json.add("removed", removed);
                 json.addProperty("isStopping", running.isStopping());
+                json.addProperty("learnersMax", running.learnersMax());
             }
         }
         return json.toString();
@@ -127,8 +128,9 @@ final class PodReports {
                     field(json, "index").getAsLong(),
                     MemberJson.readList(field(json, "members").toString()),
                     removed,
-                    // Earlier releases do not report this.
-                    json.has("isStopping") && field(json, "isStopping").getAsBoolean());
+                    // Earlier releases do not report these.
+                    json.has("isStopping") && field(json, "isStopping").getAsBoolean(),
+                    json.has("learnersMax") ? field(json, "learnersMax").getAsLong() : 0);
         } catch (JsonParseException
                 | IllegalArgumentException
                 | IllegalStateException

@@ -24,6 +24,7 @@ sealed interface PodState {
      * @param members the members, as far as it has applied the log
      * @param removed the ids whose removal is durable in its log
      * @param isStopping whether it may stop at any moment
+     * @param learnersMax its limit of learners; 0 if unknown
      */
     record Running(
             long clusterId,
@@ -32,6 +33,7 @@ sealed interface PodState {
             long index,
             List<ClusterMember> members,
             Set<Long> removed,
-            boolean isStopping)
+            boolean isStopping,
+            long learnersMax)
             implements PodState {}
 }

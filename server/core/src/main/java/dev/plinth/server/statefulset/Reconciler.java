@@ -24,8 +24,8 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * Gathers the facts for the rules of a running member, and takes the steps that they decide on. A
- * follower does nothing. While nothing changes, the leader only reads the set's size every two
- * seconds and the ConfigMap every minute.
+ * follower does nothing. While nothing changes, the leader only reads the sizes of the sets, and
+ * asks the pods if there are replicas, every two seconds and the ConfigMap every minute.
  *
  * <p>One thread calls {@link #run}, and any thread the other methods.
  */
@@ -87,14 +87,18 @@ final class Reconciler implements Runnable {
                 member.committedIndex(),
                 member.members(),
                 peers.removedIds(),
-                isStopping);
+                isStopping,
+                pod.config().cluster().learnersMax());
     }
 
     void reportStopping(boolean mayStopNow) {
         isStopping = mayStopNow;
     }
 
-    /** A learner never forgets its last leader, so the connection counts. */
+    /**
+     * Until a new member knows that it is a learner, it forgets no leader. So the connection
+     * counts.
+     */
     boolean hasLeader() {
         long leader = member.leaderId();
         return leader == member.memberId() || isConnected(leader);
@@ -171,16 +175,36 @@ final class Reconciler implements Runnable {
         recentIndex = own.index();
         PodSurvey nobody = new PodSurvey(pod.names(), new TreeMap<>());
         if (new LeaderRules(own, connected, caughtUp, size, nobody).isSettled()) {
-            waiting.because("");
-            return false;
+            return size.wanted() > 0 && keepReplicas(own, size);
         }
         PodSurvey survey = survey(own, size);
         LeaderRules.Step step = new LeaderRules(own, connected, caughtUp, size, survey).decide();
         take(step);
         return !(step instanceof LeaderRules.Wait)
                 || own.members().stream()
+                        .filter(each -> pod.names().ordinalOf(each) != PodNames.NO_POD)
                         .anyMatch(each -> each.isLearner() && connected.contains(each.id()))
                 || survey.states().values().stream().anyMatch(PodState.Waiting.class::isInstance);
+    }
+
+    /**
+     * Replicas join and leave only while all voters are up. Returns whether a change is under way.
+     */
+    private boolean keepReplicas(PodState.Running own, SetSize size) throws InterruptedException {
+        Integer wanted = pod.kubernetes().replicaCount();
+        if (wanted == null) {
+            waiting.because("");
+            return false;
+        }
+        IntStream pods =
+                wanted == 0
+                        ? IntStream.empty()
+                        : IntStream.concat(
+                                IntStream.range(0, size.wanted()), ReplicaRules.pods(wanted));
+        LeaderRules.Step step =
+                new ReplicaRules(own, wanted, reports.ask(pods.boxed().toList())).decide();
+        take(step);
+        return !(step instanceof LeaderRules.Wait);
     }
 
     private void take(LeaderRules.Step step) throws InterruptedException {
@@ -269,6 +293,8 @@ final class Reconciler implements Runnable {
     }
 
     private String name(ClusterMember other) {
-        return pod.names().name(pod.names().ordinalOf(other));
+        int replica = pod.names().replicaOf(other);
+        return pod.names()
+                .name(replica == PodNames.NO_POD ? pod.names().ordinalOf(other) : replica);
     }
 }

@@ -83,6 +83,9 @@ public final class StatefulPod {
                 PodNames.of(
                         config.identity().name(),
                         ListenUrl.texts(config.cluster().advertisePeer()));
+        if (config.isReplica()) {
+            names = names.asReplica();
+        }
         KubernetesApi api = new KubernetesApi(apiServer(environment), SERVICE_ACCOUNT, names);
         if (!Files.isReadable(SERVICE_ACCOUNT.resolve("token"))) {
             throw new ConfigException(

@@ -4,7 +4,8 @@
  * URL. No request changes the membership: the leader asks the pods and the API server, and decides.
  *
  * <p>All decisions are pure functions: {@code StartRules} for a pod without a member, {@code
- * LeaderRules} for the leader, and {@code LeaderlessRules} for a member that has no leader.
+ * LeaderRules} and {@code ReplicaRules} for the leader, and {@code LeaderlessRules} for a member
+ * that has no leader.
  */
 @NullMarked
 package dev.plinth.server.statefulset;

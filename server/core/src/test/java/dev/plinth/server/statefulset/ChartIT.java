@@ -2,29 +2,27 @@ package dev.plinth.server.statefulset;
 
 import static dev.plinth.server.statefulset.Release.list;
 import static dev.plinth.server.statefulset.Release.text;
-
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import com.google.gson.JsonElement;
 import com.google.gson.JsonObject;
-
+import com.google.gson.JsonParser;
 import dev.plinth.server.harness.CommandRun;
+import dev.plinth.server.harness.Http;
 import dev.plinth.server.harness.Namespaces;
 import dev.plinth.server.harness.ServerProcess;
 import dev.plinth.server.kubernetes.ApiServer;
 import dev.plinth.server.kubernetes.ControlPlaneMembers;
 import dev.plinth.server.testing.TestAuthority;
 import dev.plinth.walio.peers.Peers;
-
-import org.junit.jupiter.api.Test;
-import org.junit.jupiter.api.io.TempDir;
-
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.SortedMap;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
 
 /**
  * Installs the chart on a real API server with the commands of docs/helm.md, and runs its {@link
@@ -163,6 +161,60 @@ class ChartIT {
                 pods.awaitEnd(2);
             }
         });
+    }
+
+    @Test
+    void replicasJoinServeLoseAVolumeAndLeave() throws Exception {
+        inKubernetes((release, pods) -> {
+            int first = PodNames.replica(0);
+            int second = PodNames.replica(1);
+            release.run(INSTALL + " --set replicaCount=1,readReplicaCount=2").succeeded();
+            pods.start(first);
+            pods.start(second);
+            pods.follow();
+            pods.awaitReady();
+            assertThat(Http.post(pods.address(first) + ":2379", "/v3/kv/put", "{\"key\":\"aw==\"}"))
+                    .contains("revision");
+
+            pods.loseVolume(second);
+            release.run(UPGRADE + "--set replicaCount=2").succeeded();
+            pods.start(second);
+            pods.follow();
+            pods.awaitReady();
+            assertThat(
+                            Http.post(
+                                    pods.address(second) + ":2379",
+                                    "/v3/kv/range",
+                                    "{\"key\":\"aw==\"}"))
+                    .contains("kvs");
+            assertThat(members(pods))
+                    .containsExactlyInAnyOrder(
+                            "db-plinth-0",
+                            "db-plinth-1",
+                            "db-plinth-replica-0 learns",
+                            "db-plinth-replica-1 learns");
+
+            release.run(UPGRADE + "--set readReplicaCount=0").succeeded();
+            for (int replica : List.of(first, second)) {
+                pods.process(replica).awaitStartLine("the cluster has removed this pod's member");
+                pods.signal(replica);
+                pods.awaitEnd(replica);
+            }
+            assertThat(members(pods)).containsExactlyInAnyOrder("db-plinth-0", "db-plinth-1");
+        });
+    }
+
+    private static List<String> members(Pods pods) {
+        String json =
+                Http.post(
+                        pods.address(0) + ":2379",
+                        "/v3/cluster/member/list",
+                        "{\"linearizable\":true}");
+        return list(JsonParser.parseString(json), "members").stream()
+                .map(each ->
+                        text(each, "name")
+                                + (each.getAsJsonObject().has("isLearner") ? " learns" : ""))
+                .toList();
     }
 
     @Test

@@ -4,23 +4,20 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import com.google.gson.Gson;
 import com.google.gson.JsonElement;
-
 import dev.plinth.server.config.ConfigRules;
 import dev.plinth.server.config.FlagParser;
 import dev.plinth.server.config.FlagTable;
 import dev.plinth.server.harness.CommandRun;
 import dev.plinth.walio.peers.Peers;
-
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 import org.snakeyaml.engine.v2.api.Load;
 import org.snakeyaml.engine.v2.api.LoadSettings;
-
-import java.util.ArrayList;
-import java.util.HashMap;
-import java.util.List;
-import java.util.Map;
 
 /** Runs the real helm on the chart, without a cluster. */
 class ChartValuesIT {
@@ -28,7 +25,7 @@ class ChartValuesIT {
             "tls.client.enabled=true,tls.client.requireCertificate=true,tls.peer.enabled=true,"
                     + "tls.certManager.enabled=true,auth.rootPassword=x,serviceMonitor.enabled=true,"
                     + "backup.url=s3://a/b,backup.credentialsSecret=c,backup.encryptionSecret=d,"
-                    + "autoCompaction.mode=revision,autoCompaction.retention=1000000";
+                    + "readReplicaCount=2,autoCompaction.mode=revision,autoCompaction.retention=1000000";
 
     private static CommandRun helm(String command, String values, String... more) {
         String chart = Release.TOP.resolve("server/dist/helm/plinth").toString();

@@ -66,7 +66,7 @@ class PodTest {
         for (PodState state :
                 List.of(
                         new PodState.Waiting(7, true),
-                        new PodState.Running(-1, -5, true, 9, members, Set.of(-3L), true))) {
+                        new PodState.Running(-1, -5, true, 9, members, Set.of(-3L), true, 10))) {
             String report = PodReports.write(NAMES.url(1), state);
             assertThat(PodReports.read(NAMES.url(1), report)).isEqualTo(state);
             assertThat(PodReports.read(NAMES.url(2), report)).isNull();

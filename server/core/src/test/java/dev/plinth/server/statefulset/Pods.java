@@ -3,19 +3,16 @@ package dev.plinth.server.statefulset;
 import static dev.plinth.server.statefulset.Release.at;
 import static dev.plinth.server.statefulset.Release.list;
 import static dev.plinth.server.statefulset.Release.text;
-
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.google.gson.JsonElement;
 import com.google.gson.JsonObject;
-
 import dev.plinth.server.harness.CommandRun;
 import dev.plinth.server.harness.Http;
 import dev.plinth.server.harness.NameServer;
 import dev.plinth.server.harness.Namespaces;
 import dev.plinth.server.harness.ServerProcess;
 import dev.plinth.walio.peers.Launcher;
-
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.net.URI;
@@ -130,8 +127,9 @@ final class Pods implements AutoCloseable {
         return pod(ordinal).address();
     }
 
+    /** Without the replicas. */
     int count() {
-        return pods.size();
+        return (int) pods.keySet().stream().filter(ordinal -> ordinal >= 0).count();
     }
 
     /** Where the Service sends clients. Any thread. */
@@ -194,11 +192,12 @@ final class Pods implements AutoCloseable {
         pods.remove(ordinal);
     }
 
+    /** Starts a pod. A replica has the number from {@link PodNames#replica}. */
     void start(int ordinal) throws IOException {
-        JsonObject set = release.statefulSet();
+        JsonObject set = ordinal < 0 ? release.statefulSet("-replica") : release.statefulSet();
         JsonElement spec = at(set, "spec.template.spec");
         JsonElement container = at(spec, "containers.0");
-        String name = Release.NAME + "-" + ordinal;
+        String name = new PodNames(Release.NAME, 0, "", "").name(ordinal);
         String service = text(set, "spec.serviceName");
         assertThat(
                         text(

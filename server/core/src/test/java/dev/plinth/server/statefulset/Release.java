@@ -55,7 +55,11 @@ record Release(ApiServer api, Path home) {
     }
 
     JsonObject statefulSet() {
-        return get("/apis/apps/v1/namespaces/default/statefulsets/" + NAME);
+        return statefulSet("");
+    }
+
+    JsonObject statefulSet(String suffix) {
+        return get("/apis/apps/v1/namespaces/default/statefulsets/" + NAME + suffix);
     }
 
     JsonObject get(String path) {

@@ -324,7 +324,7 @@ final class SimulatedSet {
     private PodState.Running running(Data data) {
         boolean leads = hasLeader() && leaderId == data.id;
         return new PodState.Running(
-                clusterId, data.id, leads, 1, data.view.members(), data.view.removed(), false);
+                clusterId, data.id, leads, 1, data.view.members(), data.view.removed(), false, 1);
     }
 
     private @Nullable SetSize size() {

@@ -32,7 +32,7 @@ class StopRulesTest {
                 states.put(
                         i,
                         new PodState.Running(
-                                7, i + 1, false, index, members, Set.of(), state == 'S'));
+                                7, i + 1, false, index, members, Set.of(), state == 'S', 1));
             }
         }
         var own = (PodState.Running) Objects.requireNonNull(states.remove(asking));
