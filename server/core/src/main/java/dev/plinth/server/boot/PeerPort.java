@@ -260,7 +260,7 @@ final class PeerPort {
     /** The same at other URLs. */
     RejoinListener announce(List<ListenUrl> urls, PeerRequests requests) throws StartException {
         List<PeerListener> listeners = new ArrayList<>();
-        RejoinListener rejoin = () -> listeners.forEach(PeerListener::close);
+        RejoinListener rejoin = () -> listeners.forEach(PeerListener::closeWithConnections);
         for (ListenUrl url : urls) {
             try {
                 listeners.add(listen(url, requests));

@@ -8,6 +8,8 @@ import io.netty.channel.ChannelInitializer;
 import io.netty.channel.ChannelOption;
 import io.netty.channel.EventLoopGroup;
 import io.netty.channel.ServerChannel;
+import io.netty.channel.group.ChannelGroup;
+import io.netty.channel.group.DefaultChannelGroup;
 import io.netty.handler.codec.http.HttpServerCodec;
 import io.netty.handler.timeout.IdleStateHandler;
 import java.io.IOException;
@@ -31,8 +33,11 @@ public final class PeerListener implements AutoCloseable {
 
     private final Channel channel;
 
-    private PeerListener(Channel channel) {
+    private final ChannelGroup connections;
+
+    private PeerListener(Channel channel, ChannelGroup connections) {
         this.channel = channel;
+        this.connections = connections;
     }
 
     /**
@@ -53,6 +58,7 @@ public final class PeerListener implements AutoCloseable {
             @Nullable ServerTls tls,
             PeerRequests requests)
             throws IOException {
+        ChannelGroup connections = new DefaultChannelGroup(group.next(), /* stayClosed= */ true);
         ServerBootstrap bootstrap =
                 new ServerBootstrap()
                         .group(group)
@@ -83,6 +89,7 @@ public final class PeerListener implements AutoCloseable {
                                         new HttpServerCodec(
                                                 LINE_BYTES_MAX, HEADER_BYTES_MAX, CHUNK_BYTES_MAX))
                                 .addLast(new PeerConnection(requests));
+                        connections.add(connection);
                     }
                 });
         options.forEach(bootstrap::option);
@@ -90,11 +97,20 @@ public final class PeerListener implements AutoCloseable {
         if (!bound.isSuccess()) {
             throw new IOException(String.valueOf(bound.cause().getMessage()), bound.cause());
         }
-        return new PeerListener(bound.channel());
+        return new PeerListener(bound.channel(), connections);
     }
 
     @Override
     public void close() {
         channel.close().awaitUninterruptibly();
+    }
+
+    /**
+     * Also ends the open connections, so that their clients reach the next listener at this
+     * address.
+     */
+    public void closeWithConnections() {
+        close();
+        connections.close().awaitUninterruptibly();
     }
 }
