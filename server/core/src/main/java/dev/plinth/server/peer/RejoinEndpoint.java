@@ -4,7 +4,6 @@ import com.google.gson.JsonElement;
 import com.google.gson.JsonObject;
 import com.google.gson.JsonParseException;
 import com.google.gson.JsonParser;
-
 import dev.plinth.server.cluster.MemberIds;
 import dev.plinth.server.cluster.MemberJson;
 import dev.plinth.server.member.ClusterCalls;
@@ -16,9 +15,6 @@ import dev.plinth.server.peer.http.PeerHeaders;
 import dev.plinth.server.peer.http.PeerHttp;
 import dev.plinth.server.peer.http.RequestBody;
 import dev.plinth.server.peer.http.WholeBody;
-
-import org.jspecify.annotations.Nullable;
-
 import java.nio.charset.StandardCharsets;
 import java.util.ArrayList;
 import java.util.Collection;
@@ -28,6 +24,7 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.function.LongPredicate;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Lets a member with damaged files rejoin with a new id and become a voter again. This is not part
@@ -224,13 +221,17 @@ public final class RejoinEndpoint implements PeerRouter.Endpoint {
         if (former.id() == member.memberId() || isReached.test(former.id())) {
             return "member %s is running".formatted(MemberIds.text(former.id()));
         }
-        // The member would be removed, and could then not be added again.
-        if (members.stream().filter(each -> each.isLearner() && each.id() != former.id()).count()
-                >= learnersMax) {
+        if (!hasRoom(members, former.id(), learnersMax)) {
             return "there is no room for another learner; raise --max-learners on all members";
         }
         return EnoughOthers.refusal(
                 members, former.id(), id -> id == member.memberId() || isReached.test(id));
+    }
+
+    /** Whether a member can come back as a learner once it is removed. Replicas take places too. */
+    static boolean hasRoom(List<ClusterMember> members, long formerId, long learnersMax) {
+        return members.stream().filter(each -> each.isLearner() && each.id() != formerId).count()
+                < learnersMax;
     }
 
     private static List<String> peerUrls(byte[] body) {

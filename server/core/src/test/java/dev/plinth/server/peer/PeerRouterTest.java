@@ -15,7 +15,6 @@ import dev.plinth.server.peer.http.PeerHttp;
 import dev.plinth.server.peer.http.PeerIdentity;
 import dev.plinth.server.testing.FakeMember;
 import dev.plinth.server.testing.QuietLog;
-
 import io.netty.buffer.Unpooled;
 import io.netty.channel.EventLoopGroup;
 import io.netty.channel.MultiThreadIoEventLoopGroup;
@@ -27,15 +26,13 @@ import io.netty.handler.codec.http.DefaultLastHttpContent;
 import io.netty.handler.codec.http.FullHttpResponse;
 import io.netty.handler.codec.http.HttpMethod;
 import io.netty.handler.codec.http.HttpVersion;
-
-import org.junit.jupiter.api.AfterEach;
-import org.junit.jupiter.api.Test;
-
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.TimeUnit;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.Test;
 
 /** Checks how each path of the peer port answers a request without headers or body. */
 @SuppressWarnings("NullAway") // no request here gets as far as a membership change
@@ -187,5 +184,13 @@ class PeerRouterTest {
                         }),
                 new HashEndpoint(member, _ -> new HashResult(1, 0, 1, 1), Runnable::run),
                 new RejoinEndpoint(member, null, _ -> false, new PeerHttp(dialer), 1, 1, false));
+    }
+
+    @Test
+    void aRepairNeedsAFreePlaceForALearner() {
+        var members = List.of(FakeMember.member(1, false), FakeMember.member(2, true));
+        assertThat(RejoinEndpoint.hasRoom(members, 1, 1)).isFalse();
+        assertThat(RejoinEndpoint.hasRoom(members, 1, 2)).isTrue();
+        assertThat(RejoinEndpoint.hasRoom(members, 2, 1)).isTrue();
     }
 }
