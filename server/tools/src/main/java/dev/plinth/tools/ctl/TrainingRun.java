@@ -1,5 +1,6 @@
 package dev.plinth.tools.ctl;
 
+import dev.plinth.server.handshake.JdkSettings;
 import dev.plinth.server.ports.FreePorts;
 import dev.plinth.tools.text.Console;
 import dev.plinth.tools.text.ProcessWords;
@@ -48,6 +49,8 @@ public final class TrainingRun {
      * server's data, and the others are the files of a self-signed certificate and its key.
      */
     public static void main(String[] arguments) throws IOException {
+        // As in a real run, or the training would load Bouncy Castle.
+        JdkSettings.apply();
         FreePorts ports = FreePorts.reserve(3);
         String endpoint = "127.0.0.1:" + ports.get(0);
         String secure = "https://127.0.0.1:" + ports.get(2);
