@@ -110,6 +110,10 @@ priorityClassName: ""
 podLabels: {}
 podAnnotations: {}
 
+serviceAccount:
+  # For example eks.amazonaws.com/role-arn, for a backup.url with credentials=web-identity.
+  annotations: {}
+
 # OpenShift chooses the user and the groups, so the ids 65532 are left out there. auto asks the cluster.
 openShift: auto
 podSecurityContext:

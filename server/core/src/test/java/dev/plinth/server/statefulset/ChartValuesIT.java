@@ -104,6 +104,14 @@ class ChartValuesIT {
     }
 
     @Test
+    void serviceAccountTakesAnnotations() {
+        String values = "serviceAccount.annotations.role-arn=backup";
+        assertThat(helm("template", values, "-s", "templates/membership.yaml").succeeded().stdout())
+                .containsPattern(
+                        "kind: ServiceAccount\nmetadata:\n(  .*\n)+  annotations:\n    role-arn: backup\n");
+    }
+
+    @Test
     void namesTheImageOfThisRelease() {
         String tag =
                 CommandRun.of(Release.TOP.resolve("server/dist/tag").toString())

@@ -113,6 +113,8 @@ final class MockBucket implements AutoCloseable {
                 exchange.sendResponseHeaders(200, -1);
             } else if (path.equals(AGENT)) {
                 respond(exchange, 200, KEY);
+            } else if (exchange.getRequestURI().getQuery() == null) {
+                fail(exchange, 404, "NoSuchKey", "no such key");
             } else if (home.isEmpty() || place.equals(home)) {
                 respond(exchange, 200, LISTING);
             } else if (home.startsWith(place)) {
