@@ -2,127 +2,148 @@ package dev.plinth.server.backup;
 
 import dev.plinth.mvcc.backend.Backend;
 import dev.plinth.server.backup.archive.Archive;
+import dev.plinth.server.backup.archive.Copy;
 import dev.plinth.server.backup.archive.Failures;
-import dev.plinth.server.member.LocalMember;
+import dev.plinth.server.backup.archive.Moment;
 import dev.plinth.server.observe.Log;
 import dev.plinth.server.observe.Metrics;
 import dev.plinth.walio.io.Clock;
 import java.io.IOException;
-import java.time.Duration;
-import java.util.concurrent.TimeUnit;
-import java.util.concurrent.locks.LockSupport;
+import java.util.concurrent.CompletableFuture;
 import java.util.function.Supplier;
 import java.util.random.RandomGenerator;
 
 /**
- * The two threads of a backup. One uploads changes, and the other makes full copies, so that a long
- * copy delays no change. Nothing else in the member ever waits for them, except its shutdown.
+ * A member's backup, in steps. One thread uploads changes, and another does the upkeep, so that a
+ * long copy delays no change. {@link BackupThreads} or the simulator runs them.
  */
-public final class Backup implements AutoCloseable {
-    private static final long POLL_NANOS = TimeUnit.MILLISECONDS.toNanos(50);
-
-    /** How long a shutdown waits for the last upload. */
-    private static final Duration STOP_WAIT = Duration.ofSeconds(3);
-
-    private final Supplier<Archive> archives;
-    private final Uploader uploader;
-    private final Copier copier;
-
-    private final Log log;
-    private final Thread changes = thread("backup-changes", this::uploadChanges);
-    private final Thread copies = thread("backup-copies", this::makeCopies);
-    private volatile boolean isStopping;
-
+public final class Backup {
     /**
      * What a backup takes from its member.
      *
      * @param random must be safe for several threads
      */
     public record Member(
-            LocalMember local,
+            Leadership leadership,
             Supplier<Backend> backend,
             Clock clock,
             RandomGenerator random,
             Metrics metrics,
             Log log) {}
 
+    private final BackupContext context;
+    private final Progress progress;
+    private final Archive archive;
+    private final Takeover takeover;
+    private final Uploader uploader;
+    private final Upkeep upkeep;
+
     /**
      * @param archives makes an archive for one thread
      */
     public Backup(Journal journal, Supplier<Archive> archives, Schedule schedule, Member of) {
-        Leadership leadership = new MemberLeadership(of.local());
-        BackupContext context =
+        progress = new Progress(of.leadership(), of.clock(), schedule.pace());
+        context =
                 new BackupContext(
-                        leadership,
+                        of.leadership(),
+                        journal,
                         schedule,
                         of.clock(),
                         of.random(),
-                        new BackupMetrics(of.metrics(), leadership, of.clock()),
+                        progress,
+                        new BackupMetrics(of.metrics(), of.leadership(), progress),
                         of.log());
-        this.archives = archives;
-        this.uploader = new Uploader(journal, archives.get(), context);
-        this.copier = new Copier(of.backend(), journal, archives.get(), context);
-
-        this.log = of.log();
+        archive = archives.get();
+        takeover = new Takeover(archive, context);
+        uploader = new Uploader(archive, takeover, context);
+        upkeep = new Upkeep(of.backend(), archives.get(), context);
     }
 
-    private static Thread thread(String name, Runnable work) {
-        return Thread.ofPlatform().name(name).daemon().unstarted(work);
-    }
-
-    /** Starts the threads. They wait for {@link #announced}. */
-    public void start() {
-        changes.start();
-        copies.start();
-    }
-
-    /** Call this once the member has applied its own announcement. */
+    /** Call this once the member has applied its own announcement. Any thread. */
     public void announced() {
         uploader.announced();
-        LockSupport.unpark(changes);
-    }
-
-    private void uploadChanges() {
-        while (!isStopping) {
-            if (!uploader.doWork()) {
-                LockSupport.parkNanos(POLL_NANOS);
-            }
-        }
-        uploader.finish();
-    }
-
-    private void makeCopies() {
-        probe();
-        while (!isStopping) {
-            if (!copier.doWork(uploader.shift())) {
-                LockSupport.parkNanos(POLL_NANOS);
-            }
-        }
     }
 
     /** Shows a mistake on a follower before it leads, and loads the classes that it needs then. */
-    private void probe() {
+    public void probe() {
         try {
-            archives.get().histories();
+            takeover.requireKey(archive.segments());
         } catch (IOException | RuntimeException | LinkageError e) {
-            log.warn("cannot read the target of the backup", "error", Failures.text(e));
+            context.log().warn("cannot use the target of the backup", "error", Failures.text(e));
         }
     }
 
+    /** Does a step of the uploads, if one is due. Returns whether it did. */
+    public boolean upload() {
+        return uploader.doWork();
+    }
+
+    /** Does a step of the upkeep, if one is due. Returns whether it did. */
+    public boolean keepUp() {
+        return upkeep.doWork();
+    }
+
     /**
-     * A thread that hangs in a call to the target is left behind. It holds nothing of the member.
+     * Uploads all changes so far, and begins a last heartbeat, which says until when the cluster
+     * had that state. Only for the thread of the uploads.
      */
-    @Override
-    public void close() {
-        isStopping = true;
-        LockSupport.unpark(changes);
-        LockSupport.unpark(copies);
-        try {
-            if (!(changes.join(STOP_WAIT) && copies.join(STOP_WAIT))) {
-                log.warn("the target of the backup does not respond; stopping without it");
-            }
-        } catch (InterruptedException _) {
-            Thread.currentThread().interrupt();
+    public CompletableFuture<Void> beginStop() {
+        uploader.flush();
+        return progress.shift != null && context.member().leads()
+                ? context.member().catchUp()
+                : CompletableFuture.completedFuture(null);
+    }
+
+    /** Uploads what is left. Only for the thread of the uploads. */
+    public void stop() {
+        uploader.finish();
+    }
+
+    /**
+     * Asks to upload and check, without waiting for the intervals, everything that clients have
+     * been told so far. Any thread; it waits for the log, but not for the target.
+     *
+     * @param withCopy whether to make a full copy too
+     * @return the index that the {@link #status} will reach
+     * @throws IOException if the cluster commits nothing
+     */
+    public long hurry(boolean withCopy) throws IOException {
+        // A follower may have acknowledged a write that this member has not applied yet.
+        Futures.require(context.member().catchUp());
+        Journal.Place end = context.journal().awaitEnd();
+        if (end == null) {
+            throw new IOException("this member has just received a snapshot; try again");
         }
+        long index = end.moment().index();
+        if (withCopy) {
+            progress.wantedCopy.accumulateAndGet(index, Math::max);
+        }
+        progress.wantedCheck.accumulateAndGet(index, Math::max);
+        progress.wantedUpload.accumulateAndGet(index, Math::max);
+        return index;
+    }
+
+    /** Any thread. */
+    public BackupStatus status() {
+        Shift shift = progress.shift;
+        Shift.Proof proof = progress.proof();
+        Moment restorable = progress.restorable();
+        Copy copy = proof == null ? null : proof.copy();
+        Moment checked = proof == null ? null : proof.reached();
+        return new BackupStatus(
+                context.member().leads(),
+                shift == null ? "" : shift.label.history(),
+                archive.keyId(),
+                restorable == null ? 0 : restorable.revision(),
+                restorable == null ? "" : restorable.time(),
+                progress.lagSeconds(),
+                proof == null ? -1 : progress.secondsSince(proof.nanos()),
+                checked == null ? 0 : checked.index(),
+                copy == null ? "" : copy.ready().time(),
+                copy == null ? 0 : copy.start().index(),
+                progress.copiedParts,
+                progress.problems.entrySet().stream()
+                        .map(problem -> "cannot " + problem.getKey() + ": " + problem.getValue())
+                        .toList());
     }
 }

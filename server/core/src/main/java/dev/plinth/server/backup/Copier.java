@@ -2,147 +2,241 @@ package dev.plinth.server.backup;
 
 import dev.plinth.mvcc.backend.Backend;
 import dev.plinth.server.backup.archive.Archive;
+import dev.plinth.server.backup.archive.BadObjectException;
+import dev.plinth.server.backup.archive.Catalog;
 import dev.plinth.server.backup.archive.Chunk;
 import dev.plinth.server.backup.archive.Copy;
+import dev.plinth.server.backup.archive.Draft;
+import dev.plinth.server.backup.archive.History;
 import dev.plinth.server.backup.archive.Ids;
 import dev.plinth.server.backup.archive.Moment;
-import dev.plinth.walio.io.Clock;
 import java.io.IOException;
+import java.util.ArrayList;
 import java.util.List;
-import java.util.Objects;
-import java.util.concurrent.TimeUnit;
+import java.util.concurrent.CompletableFuture;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Makes the full copies of the history that this member writes, one part in each step, and deletes
- * what has expired. After a failure it repeats only that part. One thread.
+ * Makes the full copies of a shift, one part in each step. After a failure it repeats only that
+ * part, and it resumes the copy that an earlier leader has left. One thread, and one shift.
  */
 final class Copier {
-    /** How often to check that the copies are still there, and whether the next one is due. */
-    private static final long CHECK_MILLIS = TimeUnit.MINUTES.toMillis(1);
-
-    private static final long RETENTION_NANOS = TimeUnit.MINUTES.toNanos(10);
-
     /** A copy in progress. */
     private static final class Job {
-        private final String id;
-        private final Moment start;
+        private final Draft draft;
         private final DatabaseScan scan;
+
+        /** The scan must wait for this. */
+        private final CompletableFuture<Void> prepared;
+
         private int parts;
+        private boolean isDraftStored;
 
         /** A part that is read but not stored. */
         private @Nullable Chunk part;
 
         private @Nullable Moment ready;
 
-        Job(String id, Moment start, DatabaseScan scan) {
-            this.id = id;
-            this.start = start;
+        Job(Draft draft, DatabaseScan scan, CompletableFuture<Void> prepared) {
+            this.draft = draft;
             this.scan = scan;
+            this.prepared = prepared;
+        }
+
+        Copy.Run run() {
+            return new Copy.Run(draft.segment(), draft.id(), parts);
         }
     }
 
+    private final Shift shift;
     private final Supplier<Backend> backend;
-    private final Journal journal;
     private final Archive archive;
     private final BackupContext context;
-    private final Clock clock;
-    private final Retries copying;
-    private final Retries deleting;
-    private final Retention retention;
+    private final Runnable onCopy;
 
-    private @Nullable Shift shift;
     private @Nullable Job job;
-    private long checkAtNanos;
-    private long retainAtNanos;
+    private boolean mayResume = true;
 
-    Copier(Supplier<Backend> backend, Journal journal, Archive archive, BackupContext context) {
-        this.backend = backend;
-        this.journal = journal;
-        this.archive = archive;
-        this.context = context;
-        this.clock = context.clock();
-        this.copying = context.retries("make a full copy");
-        this.deleting = context.retries("delete expired objects");
-        this.retention = new Retention(archive, context.schedule(), context.log());
-    }
+    /** The proof from before the last copy, which says nothing about the next one. */
+    private Shift.@Nullable Proof outdated;
 
     /**
-     * Does one step, if one is due. Returns whether it did.
-     *
-     * @param current null unless this member writes a history
+     * @param onCopy runs after each complete copy
      */
-    boolean doWork(@Nullable Shift current) {
-        if (!Objects.equals(current, shift)) {
-            shift = current;
-            job = null;
-            checkAtNanos = clock.monotonicNanos();
-            retainAtNanos = checkAtNanos;
-        }
-        if (current == null) {
-            return false;
-        }
-        // Deleting also goes on while a copy fails, because that may be what makes room for it.
-        return copying.attempt(() -> copy(current)) || deleting.attempt(() -> retain(current));
+    Copier(
+            Shift shift,
+            Supplier<Backend> backend,
+            Archive archive,
+            BackupContext context,
+            Runnable onCopy) {
+        this.shift = shift;
+        this.backend = backend;
+        this.archive = archive;
+        this.context = context;
+        this.onCopy = onCopy;
     }
 
-    private boolean copy(Shift current) throws IOException {
+    /** The copy in progress; null if there is none. */
+    @Nullable Draft running() {
+        return job == null ? null : job.draft;
+    }
+
+    /** How many parts that has; -1 if there is none. */
+    int parts() {
+        return job == null
+                ? -1
+                : job.parts + job.draft.earlier().stream().mapToInt(Copy.Run::parts).sum();
+    }
+
+    /** Does one step, if one is due. Returns whether it did. */
+    boolean doWork() throws IOException {
         Job running = job;
         if (running == null) {
-            return clock.monotonicNanos() - checkAtNanos >= 0 && check(current);
+            return isDue() && start();
         }
         Moment ready = running.ready;
-        return ready == null ? writePart(current, running) : complete(current, running, ready);
+        return ready == null
+                ? running.prepared.isDone() && writePart(running)
+                : complete(running, ready);
     }
 
-    /** Starts a copy if one is due. */
-    private boolean check(Shift current) throws IOException {
-        List<Copy> copies = archive.copies(current.history);
-        current.hasCopy = !copies.isEmpty();
+    private boolean isDue() {
+        Shift.Proof proof = shift.proof;
+        if (proof == null || proof.equals(outdated)) {
+            return false;
+        }
+        Copy newest = proof.copy();
+        if (newest == null || proof.wantsCopy()) {
+            return true;
+        }
+        // A copy from the future has a wrong time, or else this member has.
+        long ageMillis = Math.abs(context.clock().wallMillis() - newest.ready().millis());
+        return newest.start().index() < context.progress().wantedCopy.get()
+                || (ageMillis >= context.schedule().copyIntervalMillis()
+                        && newest.ready().index() < shift.uploaded.moment().index());
+    }
+
+    private boolean start() throws IOException {
         Backend database = backend.get();
-        Journal.Place now = journal.end();
+        Journal.Place now = context.journal().end();
         if (now == null) {
             return false;
         }
-        long waitMillis = 0;
-        if (!copies.isEmpty()) {
-            Moment newest = copies.getLast().ready();
-            context.metrics().lastCopy.set(TimeUnit.MILLISECONDS.toSeconds(newest.millis()));
-            long interval = context.schedule().copyIntervalMillis();
-            boolean isChanged = newest.index() < now.moment().index();
-            waitMillis = isChanged ? newest.millis() + interval - clock.wallMillis() : interval;
-        }
-        if (waitMillis > 0) {
-            checkAtNanos =
-                    clock.monotonicNanos()
-                            + TimeUnit.MILLISECONDS.toNanos(Math.min(waitMillis, CHECK_MILLIS));
-        } else {
+        job = mayResume ? resume(database) : null;
+        mayResume = false;
+        if (job == null) {
             Moment start = now.moment();
             job =
                     new Job(
-                            Ids.make(clock.wallMillis(), context.random()),
-                            start,
-                            new DatabaseScan(
-                                    database, start.revision(), context.schedule().objectBytes()));
+                            draft(start, List.of()),
+                            scan(database, start),
+                            CompletableFuture.completedFuture(null));
         }
         return true;
     }
 
-    private boolean writePart(Shift current, Job running) throws IOException {
+    private Draft draft(Moment start, List<Copy.Run> earlier) {
+        return new Draft(
+                shift.segment,
+                Ids.make(context.clock().wallMillis(), context.random()),
+                start,
+                earlier);
+    }
+
+    private DatabaseScan scan(Backend database, Moment start) {
+        return new DatabaseScan(database, start.revision(), context.schedule().objectBytes());
+    }
+
+    /** Null if there is nothing to resume. */
+    private @Nullable Job resume(Backend database) throws IOException {
+        Catalog catalog = new Catalog(archive);
+        History history = catalog.history(catalog.segment(shift.segment));
+        Draft left = newestDraft(history);
+        if (left == null
+                || !shift.hasOwnKeySince(history, left.start())
+                || history.follow(left.start(), _ -> true).index() < shift.first.moment().index()) {
+            return null;
+        }
+        List<Copy.Run> runs = new ArrayList<>(left.earlier());
+        runs.add(archive.stored(left.segment(), left.id()));
+        runs.removeIf(run -> run.parts() == 0);
+        DatabaseScan scan = scan(database, left.start());
+        if (runs.isEmpty() || !resumeAfter(scan, runs.getLast())) {
+            return null;
+        }
+        context.log()
+                .info(
+                        "resuming a full copy for the backup",
+                        "history",
+                        shift.label.history(),
+                        "parts",
+                        runs.stream().mapToInt(Copy.Run::parts).sum());
+        // The stored parts may lack a deletion that their writer had compacted away. The key would
+        // come back unless the older values are gone here too.
+        Leadership member = context.member();
+        return new Job(
+                draft(left.start(), runs),
+                scan,
+                member.catchUp().thenCompose(_ -> member.finishCompactions()));
+    }
+
+    private boolean resumeAfter(DatabaseScan scan, Copy.Run run) throws IOException {
+        String name = run.partName(run.parts() - 1);
+        try {
+            return scan.resumeAfter(name, archive.read(name));
+        } catch (BadObjectException _) {
+            return false;
+        }
+    }
+
+    /** The draft that has come furthest among those that began after the newest copy. */
+    private @Nullable Draft newestDraft(History history) throws IOException {
+        List<Copy> copies = history.latestCopies();
+        long afterIndex = copies.isEmpty() ? 0 : copies.getLast().start().index();
+        Draft newest = null;
+        for (History.Stretch stretch : history.since(afterIndex)) {
+            String segment = stretch.segment().name();
+            // One that goes on without us may have parts from another cluster.
+            boolean isOwn =
+                    stretch.limit() == null || stretch.reaches(stretch.segment().endIndex());
+            for (String id : isOwn ? archive.drafts(segment) : List.<String>of()) {
+                Draft draft = archive.draft(segment, id);
+                if (draft != null
+                        && draft.start().index() > afterIndex
+                        && (newest == null || isFurther(draft, newest))) {
+                    newest = draft;
+                }
+            }
+        }
+        return newest;
+    }
+
+    private static boolean isFurther(Draft one, Draft other) {
+        return one.start().index() == other.start().index()
+                ? one.earlier().size() > other.earlier().size()
+                : one.start().index() > other.start().index();
+    }
+
+    private boolean writePart(Job running) throws IOException {
         Chunk part = running.part;
         if (part == null) {
             // A scan that has failed halfway cannot go on.
             job = null;
+            Futures.require(running.prepared);
             part = running.scan.nextPart();
             running.part = part;
             job = running;
         }
-        write(Copy.partName(current.history, running.id, running.parts), part);
+        if (!running.isDraftStored && !running.scan.isDone()) {
+            count(archive.write(running.draft));
+            running.isDraftStored = true;
+        }
+        count(archive.write(running.run().partName(running.parts), part));
         running.part = null;
         running.parts++;
         if (running.scan.isDone()) {
-            Journal.Place now = journal.end();
+            Journal.Place now = context.journal().end();
             if (now == null) {
                 job = null;
             } else {
@@ -152,45 +246,33 @@ final class Copier {
         return true;
     }
 
-    private boolean complete(Shift current, Job running, Moment ready) throws IOException {
-        if (current.uploaded.moment().index() < ready.index()) {
-            current.isAwaited = true;
+    private boolean complete(Job running, Moment ready) throws IOException {
+        if (shift.uploaded.moment().index() < ready.index()) {
+            context.progress().wantedUpload.accumulateAndGet(ready.index(), Math::max);
             return false;
         }
-        List<Archive.Part> stored = archive.parts(current.history);
-        if (stored.stream().filter(part -> part.copy().equals(running.id)).count()
-                < running.parts) {
+        Copy copy = new Copy(running.draft.start(), ready, running.run(), running.draft.earlier());
+        if (!archive.hasAllParts(copy)) {
             job = null;
-            throw new IOException("parts of the copy " + running.id + " have disappeared");
+            throw new IOException("parts of the copy " + running.draft.id() + " have disappeared");
         }
-        Copy copy = new Copy(current.history, running.start, ready, running.id, running.parts);
-        write(copy.name(), new Chunk(new byte[0], 0));
-        current.hasCopy = true;
-        job = null;
-        retainAtNanos = clock.monotonicNanos();
+        count(archive.write(copy));
         context.log()
                 .info(
                         "finished a full copy for the backup",
                         "history",
-                        current.history,
+                        shift.label.history(),
                         "revision",
                         ready.revision(),
                         "parts",
-                        running.parts);
+                        parts());
+        job = null;
+        outdated = shift.proof;
+        onCopy.run();
         return true;
     }
 
-    private void write(String name, Chunk content) throws IOException {
-        int stored = archive.write(name, content);
-        context.metrics().writtenBytes.add(stored);
-    }
-
-    private boolean retain(Shift current) throws IOException {
-        if (clock.monotonicNanos() - retainAtNanos < 0) {
-            return false;
-        }
-        retention.run(current.history, job == null ? "" : job.id, clock.wallMillis());
-        retainAtNanos = clock.monotonicNanos() + RETENTION_NANOS;
-        return true;
+    private void count(int storedBytes) {
+        context.metrics().writtenBytes.add(storedBytes);
     }
 }

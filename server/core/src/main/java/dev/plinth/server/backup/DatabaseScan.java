@@ -10,8 +10,12 @@ import dev.plinth.pagestore.Scan;
 import dev.plinth.pagestore.UsedPages;
 import dev.plinth.server.backup.archive.Chunk;
 import dev.plinth.server.backup.archive.Records;
+import java.io.IOException;
+import java.lang.foreign.MemorySegment;
+import java.lang.foreign.ValueLayout;
 import java.nio.ByteBuffer;
 import java.util.ArrayDeque;
+import java.util.ArrayList;
 import java.util.Deque;
 import java.util.List;
 import java.util.Objects;
@@ -51,6 +55,29 @@ final class DatabaseScan {
         this.revisionsBelow = RevisionKey.encode(revision + 1, 0, false);
         buckets.addAll(List.of(SchemaBucket.values()));
         buckets.remove(SchemaBucket.KEY);
+    }
+
+    /**
+     * Goes on after a part of an earlier scan. The database must have finished all compactions that
+     * the earlier one had begun.
+     *
+     * @return false if that scan had not reached the revisions, so that there is little to gain
+     */
+    boolean resumeAfter(String name, byte[] content) throws IOException {
+        List<MemorySegment> revisions = new ArrayList<>();
+        Records.rows(
+                name,
+                ByteBuffer.wrap(content),
+                (bucket, rowKey, _) -> {
+                    if (bucket == SchemaBucket.KEY && revisions.isEmpty()) {
+                        revisions.add(rowKey);
+                    }
+                });
+        if (!revisions.isEmpty()) {
+            buckets.clear();
+            revisionsBelow = revisions.getFirst().toArray(ValueLayout.JAVA_BYTE);
+        }
+        return !revisions.isEmpty();
     }
 
     boolean isDone() {

@@ -33,7 +33,7 @@ public final class Journal implements ChangeListener {
     private static final int ENTRY_SHARE = 4;
 
     /** In place of an entry's size: changes are missing up to this moment. */
-    private static final int HOLE = -1;
+    static final int HOLE = -1;
 
     /** The place after an entry. */
     record Place(Moment moment, long position) {}
@@ -67,6 +67,14 @@ public final class Journal implements ChangeListener {
     private Backend followed;
     private long oldest;
     private long newest = -1;
+    private long lastHole = -1;
+
+    /** The starts of two entries: one within the last quarter of the ring, and one before it. */
+    private long newerMark;
+
+    private long olderMark;
+
+    private volatile Runnable beforeCheckpoint = () -> {};
 
     /**
      * Creates a journal before the first entry is applied.
@@ -117,6 +125,16 @@ public final class Journal implements ChangeListener {
     @Override
     public void changed(SchemaBucket bucket, byte[] key, byte @Nullable [] value) {
         rows.add(new Row(bucket, key, value));
+    }
+
+    @Override
+    public void beforeCheckpoint() {
+        beforeCheckpoint.run();
+    }
+
+    /** Sets what runs before each checkpoint of the database. */
+    void onCheckpoint(Runnable action) {
+        beforeCheckpoint = action;
     }
 
     private synchronized void record(Backend from, long before, int checksum, long millis) {
@@ -176,8 +194,63 @@ public final class Journal implements ChangeListener {
             oldest = loadHeader(oldest);
         }
         newest = ring.end();
+        lastHole = size == HOLE ? newest : lastHole;
+        if (newest - newerMark >= ring.capacity() / ENTRY_SHARE) {
+            olderMark = newerMark;
+            newerMark = newest;
+        }
         Records.putEntry(header.clear(), size, index, checksum, revision, millis);
         ring.append(headerMemory, 0, Records.ENTRY_BYTES);
+    }
+
+    /**
+     * Adds an entry of an earlier process. Only before the first entry is applied.
+     *
+     * @param content all its rows; null if they are lost
+     */
+    synchronized void restore(Moment moment, @Nullable Chunk content) {
+        int size = content == null ? HOLE : Records.ENTRY_BYTES + content.length();
+        boolean fits = size <= ring.capacity() / ENTRY_SHARE;
+        begin(
+                fits ? size : HOLE,
+                moment.index(),
+                moment.checksum(),
+                moment.revision(),
+                moment.millis());
+        if (fits && content != null) {
+            ring.append(MemorySegment.ofArray(content.bytes()), 0, content.length());
+        }
+    }
+
+    /** Forgets all entries. */
+    synchronized void clear() {
+        oldest = ring.end();
+        olderMark = oldest;
+        newerMark = oldest;
+        newest = -1;
+    }
+
+    /**
+     * The positions of the latest entries: at least a quarter of the ring, once it has that many.
+     *
+     * @param index the journal has all entries up to this one
+     */
+    record Tail(long from, long to, long index) {}
+
+    synchronized Tail tail() {
+        return new Tail(Math.max(olderMark, oldest), ring.end(), followed.consistentIndex());
+    }
+
+    /** Copies bytes that the journal has had. Returns false if they are overwritten. */
+    boolean copy(long position, byte[] target, int length) {
+        ring.read(position, MemorySegment.ofArray(target), length);
+        synchronized (this) {
+            return position >= oldest;
+        }
+    }
+
+    long capacity() {
+        return ring.capacity();
     }
 
     /** Reads the start of an entry into {@link #header}. Returns the position of the next one. */
@@ -216,19 +289,11 @@ public final class Journal implements ChangeListener {
         return backend.get().consistentIndex();
     }
 
-    /** The lowest index that {@link #find} may find. */
-    synchronized long firstIndex() {
-        long index = 0;
-        for (long at = oldest; index == 0 && at < ring.end(); ) {
-            Place place = placeAfter(at);
-            index = place.moment().index();
-            at = place.position();
-        }
-        return index;
-    }
-
     /** The place after an entry, if this member has applied the same one and still has it. */
     synchronized @Nullable Place find(Moment wanted) {
+        if (newest < 0 || placeAfter(newest).moment().index() < wanted.index()) {
+            return null;
+        }
         for (long at = oldest; at < ring.end(); ) {
             at = loadHeader(at);
             Moment moment = Records.moment(header, 0);
@@ -239,13 +304,9 @@ public final class Journal implements ChangeListener {
         return null;
     }
 
-    /** Whether changes are missing right after a place that {@link #find} has just returned. */
-    synchronized boolean isHoleAfter(Place place) {
-        if (place.position() == ring.end()) {
-            return false;
-        }
-        loadHeader(place.position());
-        return place.position() < oldest || header.getInt(0) == HOLE;
+    /** Whether the journal has all changes since a place. */
+    synchronized boolean hasAllAfter(Place place) {
+        return place.position() >= oldest && place.position() > lastHole;
     }
 
     /** How many bytes follow a place. */
@@ -258,41 +319,31 @@ public final class Journal implements ChangeListener {
         return bytesAfter(place) >= Math.min(batchBytes, ring.capacity() / ENTRY_SHARE);
     }
 
-    /** When the entry after a place was applied; if it is overwritten, the time of the place. */
-    synchronized long millisAfter(Place place) {
-        boolean isKept = place.position() >= oldest && place.position() < ring.end();
-        return (isKept ? placeAfter(place.position()) : place).moment().millis();
-    }
-
     /**
      * Reads the entries after a place. There must be some.
      *
+     * @param bytes how many bytes of them to read at most. They must end with an entry
      * @param buffer receives as many as fit. If the first one does not, it gets its own buffer
      * @return null if the next change is not in the journal
      */
-    @Nullable Batch read(Place from, byte[] buffer) {
+    @Nullable Batch read(Place from, long bytes, byte[] buffer) {
         int firstBytes;
-        long available;
         synchronized (this) {
             if (from.position() < oldest) {
                 return null;
             }
             loadHeader(from.position());
             firstBytes = header.getInt(0);
-            available = bytesAfter(from);
         }
         if (firstBytes == HOLE) {
             return null;
         }
-        byte[] bytes = firstBytes > buffer.length ? new byte[firstBytes] : buffer;
-        int length = (int) Math.min(available, bytes.length);
-        ring.read(from.position(), MemorySegment.ofArray(bytes), length);
-        synchronized (this) {
-            if (from.position() < oldest) {
-                return null;
-            }
+        byte[] target = firstBytes > buffer.length ? new byte[firstBytes] : buffer;
+        int length = (int) Math.min(bytes, target.length);
+        if (!copy(from.position(), target, length)) {
+            return null;
         }
-        ByteBuffer content = ByteBuffer.wrap(bytes);
+        ByteBuffer content = ByteBuffer.wrap(target);
         int last = 0;
         int end = firstBytes;
         while (length - end >= Records.ENTRY_BYTES
@@ -302,7 +353,7 @@ public final class Journal implements ChangeListener {
             end += content.getInt(end);
         }
         return new Batch(
-                new Chunk(bytes, end),
+                new Chunk(target, end),
                 new Place(Records.moment(content, last), from.position() + end));
     }
 }

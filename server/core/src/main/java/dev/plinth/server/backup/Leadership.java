@@ -1,15 +1,25 @@
 package dev.plinth.server.backup;
 
-import java.io.IOException;
+import java.util.concurrent.CompletableFuture;
 
 /** What a backup needs to know about its member. Any thread. */
-interface Leadership {
+public interface Leadership {
     /** Whether this member believes that it leads. */
     boolean leads();
 
+    /** Its raft term. If that has changed, another member may have led meanwhile. */
+    long term();
+
+    /** The cluster's ID, in hexadecimal. */
+    String cluster();
+
     /**
-     * Sends an entry that changes nothing through the log, and waits until this member has applied
-     * it. The journal then has everything that was committed before.
+     * Sends an entry that changes nothing through the log. The result completes when this member
+     * has applied it, and so every write that any member had acknowledged before. It fails, at the
+     * latest after the request timeout, if the cluster commits nothing.
      */
-    void catchUp() throws IOException;
+    CompletableFuture<Void> catchUp();
+
+    /** Completes when this member has deleted the data of all compactions so far. */
+    CompletableFuture<Void> finishCompactions();
 }

@@ -1,5 +1,7 @@
 package dev.plinth.server.backup;
 
+import java.util.concurrent.TimeUnit;
+
 /**
  * The settings of a backup.
  *
@@ -14,7 +16,32 @@ public record Schedule(
         long copyIntervalMillis,
         long retentionMillis,
         long retainedCopies,
-        int objectBytes) {
+        int objectBytes,
+        Pace pace) {
     /** Large enough that the delay of a request hardly counts, and small enough for the heap. */
     public static final int OBJECT_BYTES = 4 << 20;
+
+    /**
+     * How often a leader does what no flag sets.
+     *
+     * @param heartbeatNanos the longest time without an upload. Other waits are multiples of it
+     * @param checkNanos the time between two checks of the target
+     * @param checksEachUpload whether an upload counts only if the segment's label is still there
+     * @param mergedPieces how many small pieces become one
+     */
+    public record Pace(
+            long heartbeatNanos, long checkNanos, boolean checksEachUpload, int mergedPieces) {
+        private static final long MINUTE = TimeUnit.MINUTES.toNanos(1);
+
+        /** Requests are free, and an unmounted volume takes uploads without an error. */
+        public static final Pace DIRECTORY = new Pace(MINUTE, MINUTE / 6, true, 300);
+
+        /** Each request costs money. */
+        public static final Pace BUCKET = new Pace(MINUTE, MINUTE, false, 300);
+
+        /** So many heartbeats, in milliseconds. */
+        long beatsMillis(int count) {
+            return TimeUnit.NANOSECONDS.toMillis(count * heartbeatNanos);
+        }
+    }
 }

@@ -1,24 +1,108 @@
 package dev.plinth.server.backup;
 
+import dev.plinth.server.backup.archive.Archive;
+import dev.plinth.server.backup.archive.BadObjectException;
+import dev.plinth.server.backup.archive.Copy;
+import dev.plinth.server.backup.archive.History;
+import dev.plinth.server.backup.archive.Label;
+import dev.plinth.server.backup.archive.Moment;
+import java.io.IOException;
+import java.util.List;
+import java.util.concurrent.atomic.AtomicLong;
+import org.jspecify.annotations.Nullable;
+
 /**
- * The time during which this member writes to one history. {@link Uploader} begins and ends it, and
- * {@link Copier} works for it on another thread.
+ * The time during which this member writes to one segment. {@link Uploader} begins and ends it, and
+ * the upkeep works for it on another thread.
  */
 final class Shift {
-    final String history;
+    /**
+     * What a check of the target has found.
+     *
+     * @param copy the newest one that can be restored with this member's key; null for none
+     * @param reached where the changes after that copy lead without a gap; null without a copy
+     * @param isWhole whether that is all that was uploaded, so that later uploads extend it
+     * @param wantsCopy whether a new copy is needed before the schedule says so
+     * @param nanos when the check began
+     */
+    record Proof(
+            @Nullable Copy copy,
+            @Nullable Moment reached,
+            boolean isWhole,
+            boolean wantsCopy,
+            long nanos) {}
 
-    /** The target has all changes up to here. */
+    final String segment;
+    final Label label;
+    private final long term;
+
+    /** Where the earlier leaders have stopped. */
+    final Journal.Place first;
+
+    /** All changes up to here were uploaded. */
     volatile Journal.Place uploaded;
 
-    /** Whether the history has a full copy, without which nothing can be restored. */
-    volatile boolean hasCopy;
+    /** How many pieces this shift has uploaded. */
+    final AtomicLong pieces = new AtomicLong();
 
-    /** Whether a copy waits for the next upload. */
-    volatile boolean isAwaited;
+    /** Null before the first check. */
+    volatile @Nullable Proof proof;
 
-    Shift(String history, Journal.Place uploaded, boolean hasCopy) {
-        this.history = history;
-        this.uploaded = uploaded;
-        this.hasCopy = hasCopy;
+    /** Whether the target no longer has the segment. The shift ends then. */
+    volatile boolean isLost;
+
+    Shift(String segment, Label label, Journal.Place first, long term) {
+        this.term = term;
+        this.segment = segment;
+        this.label = label;
+        this.first = first;
+        this.uploaded = first;
+    }
+
+    /** Whether the member has led all the time since it looked at the target. */
+    boolean isLedBy(Leadership member) {
+        return member.leads() && member.term() == term;
+    }
+
+    /** Fails, and ends the shift, unless the target still is the one with this segment. */
+    void requireLabel(Archive archive) throws IOException {
+        try {
+            requireLabel(archive.label(segment));
+        } catch (BadObjectException e) {
+            isLost = true;
+            throw e;
+        }
+    }
+
+    /** The same, for a label that was just read. */
+    void requireLabel(@Nullable Label found) throws IOException {
+        if (!label.equals(found)) {
+            isLost = true;
+            throw new IOException(absence());
+        }
+    }
+
+    String absence() {
+        return "the target no longer has " + Label.name(segment) + "; is its volume mounted?";
+    }
+
+    /**
+     * Whether a copy that starts at a moment, and all changes since, were written with this
+     * member's key.
+     */
+    boolean hasOwnKeySince(History history, Moment start) throws IOException {
+        if (label.key().isEmpty()) {
+            return true;
+        }
+        List<History.Stretch> stretches = history.since(start.index() - 1);
+        for (History.Stretch stretch : stretches) {
+            Label other = stretch.segment().label();
+            if (other == null || !other.key().equals(label.key())) {
+                return false;
+            }
+        }
+        // A label may have been added to a segment of release 0.3, whose keys nobody knows.
+        Label oldest = stretches.getFirst().segment().label();
+        return oldest != null && oldest.own().index() <= start.index();
     }
 }

@@ -1,62 +1,47 @@
 package dev.plinth.server.backup;
 
 import dev.plinth.server.backup.archive.Archive;
-import dev.plinth.server.backup.archive.Copy;
-import dev.plinth.server.backup.archive.Moment;
-import dev.plinth.server.backup.archive.Piece;
-import dev.plinth.server.observe.Log;
-import dev.plinth.walio.io.Clock;
 import java.io.IOException;
-import java.util.HashSet;
-import java.util.LinkedHashMap;
-import java.util.List;
-import java.util.Map;
-import java.util.Set;
-import java.util.random.RandomGenerator;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
 
 /**
  * Moves changes from the journal to the target while this member leads. One thread.
  *
- * <p>A new leader continues a history only if it has itself applied the history's last entry, after
- * it announced itself to the cluster. A restored, forced or copied cluster never has: from its
- * first announcement on, its entries are in no other cluster's history. It begins a new history,
- * and so does a leader whose journal lacks changes.
- *
  * <p>Only committed entries are uploaded. So a deposed leader does no harm: its pieces overlap with
  * those of its successor, and say the same.
  */
 final class Uploader {
-    /** How many of the newest histories a new leader looks at. */
-    private static final int CANDIDATES = 8;
+    private static final long PAUSE_NANOS_MAX = TimeUnit.SECONDS.toNanos(2);
 
-    private final Journal journal;
     private final Archive archive;
-    private final Leadership member;
-    private final Schedule schedule;
-    private final Clock clock;
-    private final RandomGenerator random;
-    private final BackupMetrics metrics;
-    private final Log log;
+    private final Takeover takeover;
+    private final BackupContext context;
+    private final Journal journal;
+    private final Progress progress;
+    private final PieceWriter writer;
     private final Retries retries;
 
     /** The first index that is certainly not before this process's announcement. */
     private volatile long ownFromIndex = Long.MAX_VALUE;
 
-    private volatile @Nullable Shift shift;
-    private byte[] buffer = {};
     private long uploadedNanos;
+    private long heartbeatNanos;
+    private CompletableFuture<Void> heartbeat = CompletableFuture.completedFuture(null);
 
-    Uploader(Journal journal, Archive archive, BackupContext context) {
-        this.journal = journal;
+    Uploader(Archive archive, Takeover takeover, BackupContext context) {
         this.archive = archive;
-        this.member = context.member();
-        this.schedule = context.schedule();
-        this.clock = context.clock();
-        this.random = context.random();
-        this.metrics = context.metrics();
-        this.log = context.log();
-        this.retries = context.retries("upload changes");
+        this.takeover = takeover;
+        this.context = context;
+        this.journal = context.journal();
+        this.progress = context.progress();
+        this.writer = new PieceWriter(archive, context);
+        this.retries =
+                new Retries(
+                        "upload changes",
+                        Math.min(PAUSE_NANOS_MAX, context.pace().checkNanos()),
+                        context);
     }
 
     /** The member has applied its own announcement. Any thread. */
@@ -66,137 +51,124 @@ final class Uploader {
         ownFromIndex = end == null ? journal.appliedIndex() : end.moment().index();
     }
 
-    /** Null unless this member writes a history. Any thread. */
-    @Nullable Shift shift() {
-        return shift;
-    }
-
     /** Does one step, if one is due. Returns whether it did. */
     boolean doWork() {
-        if (!member.leads() || ownFromIndex == Long.MAX_VALUE) {
+        Shift last = progress.shift;
+        boolean leads = last == null ? context.member().leads() : last.isLedBy(context.member());
+        if (!leads || ownFromIndex == Long.MAX_VALUE) {
             finish();
             return false;
         }
-        Shift current = shift;
+        Shift current = currentShift();
         measure(current);
         return retries.attempt(() -> current == null ? takeOver() : uploadIfDue(current));
     }
 
-    /** Uploads what is left, because there may be no successor, and ends the shift. */
-    void finish() {
-        Shift ended = shift;
-        shift = null;
-        Journal.Place end = ended == null ? null : journal.end();
-        if (ended != null && end != null) {
+    private @Nullable Shift currentShift() {
+        Shift current = progress.shift;
+        if (current == null || !current.isLost) {
+            return current;
+        }
+        context.metrics().losses.increment();
+        takeover.lost(current);
+        progress.shift = null;
+        return null;
+    }
+
+    /** Uploads all changes so far, unless the target fails. */
+    void flush() {
+        Shift current = progress.shift;
+        Journal.Place end = current == null || current.isLost ? null : journal.awaitEnd();
+        if (current != null && end != null) {
             boolean isMoving = true;
-            while (isMoving && ended.uploaded.position() < end.position()) {
-                isMoving = retries.attempt(() -> upload(ended));
+            while (isMoving && current.uploaded.position() < end.position()) {
+                isMoving = retries.attempt(() -> upload(current));
             }
         }
-        metrics.waitingSinceMillis = BackupMetrics.NEVER;
-        metrics.withoutCopySinceMillis = BackupMetrics.NEVER;
+    }
+
+    /** Uploads what is left, because there may be no successor, and ends the shift. */
+    void finish() {
+        flush();
+        takeover.cancel();
+        retries.forget();
+        progress.shift = null;
+        progress.waitingSinceNanos = Progress.NEVER;
+        progress.brokenSinceNanos = Progress.NEVER;
     }
 
     private void measure(@Nullable Shift current) {
+        long now = context.clock().monotonicNanos();
         if (current != null) {
-            Journal.Place uploaded = current.uploaded;
-            metrics.waitingSinceMillis =
-                    journal.bytesAfter(uploaded) == 0
-                            ? BackupMetrics.NEVER
-                            : journal.millisAfter(uploaded);
+            progress.waitingSinceNanos =
+                    journal.bytesAfter(current.uploaded) == 0
+                            ? Progress.NEVER
+                            : Math.min(progress.waitingSinceNanos, now);
         }
-        if (current != null && current.hasCopy) {
-            metrics.withoutCopySinceMillis = BackupMetrics.NEVER;
-            metrics.revision.set(current.uploaded.moment().revision());
-        } else if (metrics.withoutCopySinceMillis == BackupMetrics.NEVER) {
-            metrics.withoutCopySinceMillis =
-                    Math.min(metrics.waitingSinceMillis, clock.wallMillis());
+        if (progress.isWhole()) {
+            progress.brokenSinceNanos = Progress.NEVER;
+        } else if (progress.brokenSinceNanos == Progress.NEVER) {
+            progress.brokenSinceNanos = Math.min(progress.waitingSinceNanos, now);
         }
     }
 
     private boolean takeOver() throws IOException {
-        List<String> histories = archive.histories();
-        Map<String, Moment> ends = new LinkedHashMap<>();
-        Set<String> copied = new HashSet<>();
-        long fromIndex = Math.max(ownFromIndex, journal.firstIndex());
-        for (String history : histories.reversed().stream().limit(CANDIDATES).toList()) {
-            if (archive.canContinue(history)) {
-                List<Copy> copies = archive.copies(history);
-                List<Piece> pieces = archive.pieces(history, fromIndex);
-                if (!copies.isEmpty()) {
-                    copied.add(history);
-                    ends.put(history, copies.getLast().ready());
-                }
-                if (!pieces.isEmpty()) {
-                    ends.put(history, pieces.getLast().last());
-                }
-            }
-        }
-        // Otherwise, a leader that was paused would take its successor's history for a foreign one.
-        member.catchUp();
-        Journal.Place now = journal.awaitEnd();
-        if (now == null || !member.leads()) {
-            return false;
-        }
-        uploadedNanos = clock.monotonicNanos() - schedule.intervalNanos();
-        for (Map.Entry<String, Moment> end : ends.entrySet()) {
-            Moment last = end.getValue();
-            Journal.Place place = last.index() < fromIndex ? null : journal.find(last);
-            if (place != null && !journal.isHoleAfter(place)) {
-                log.info(
-                        "continuing the backup",
-                        "history",
-                        end.getKey(),
-                        "revision",
-                        last.revision());
-                shift = new Shift(end.getKey(), place, copied.contains(end.getKey()));
-                return true;
-            }
-        }
-        String history = archive.newHistory(clock.wallMillis(), random);
-        log.info(
-                "beginning a new history of the backup",
-                "history",
-                history,
-                "revision",
-                now.moment().revision());
-        metrics.histories.increment();
-        shift = new Shift(history, now, false);
-        return true;
+        Shift begun = takeover.step(ownFromIndex);
+        heartbeatNanos = context.clock().monotonicNanos();
+        uploadedNanos = heartbeatNanos - context.schedule().intervalNanos();
+        progress.shift = begun;
+        return begun != null;
     }
 
     private boolean uploadIfDue(Shift current) throws IOException {
+        Schedule schedule = context.schedule();
+        if (journal.bytesAfter(current.uploaded) == 0) {
+            beatIfDue();
+            return false;
+        }
         boolean isDue =
-                clock.monotonicNanos() - uploadedNanos >= schedule.intervalNanos()
+                context.hasPassed(schedule.intervalNanos(), uploadedNanos)
                         || journal.isFilling(current.uploaded, schedule.objectBytes())
-                        || current.isAwaited;
-        return isDue && journal.bytesAfter(current.uploaded) > 0 && upload(current);
+                        || progress.wantedUpload.get() > current.uploaded.moment().index();
+        return isDue && upload(current);
+    }
+
+    /** Without an entry now and then, an idle cluster's backup would look like one that stopped. */
+    private void beatIfDue() {
+        long pause = Math.max(context.pace().heartbeatNanos(), context.schedule().intervalNanos());
+        if (heartbeat.isDone() && context.hasPassed(pause, heartbeatNanos)) {
+            heartbeatNanos = context.clock().monotonicNanos();
+            heartbeat = context.member().catchUp();
+        }
     }
 
     private boolean upload(Shift current) throws IOException {
-        long startNanos = clock.monotonicNanos();
+        long startNanos = context.clock().monotonicNanos();
         Journal.Place from = current.uploaded;
-        long wanted = Math.min(journal.bytesAfter(from), schedule.objectBytes());
-        if (buffer.length < wanted) {
-            buffer = new byte[(int) Math.min(2 * wanted, schedule.objectBytes())];
-        }
-        Journal.Batch batch = journal.read(from, buffer);
-        if (batch == null) {
-            log.warn(
-                    "the backup has a gap, because changes did not fit into --backup-buffer-bytes",
-                    "history",
-                    current.history,
-                    "last-revision",
-                    from.moment().revision());
-            shift = null;
+        long bytes = journal.bytesAfter(from);
+        PieceWriter.Written written = writer.write(current.segment, from, bytes);
+        if (written == null) {
+            context.log()
+                    .warn(
+                            "the backup has a gap, because changes did not fit into --backup-buffer-bytes",
+                            "history",
+                            current.label.history(),
+                            "last-revision",
+                            from.moment().revision());
+            progress.shift = null;
             return false;
         }
-        Piece piece = new Piece(current.history, from.moment(), batch.end().moment(), 0);
-
-        metrics.writtenBytes.add(archive.write(piece.name(), batch.content()));
-        current.uploaded = batch.end();
-        current.isAwaited = false;
-        uploadedNanos = startNanos;
+        if (context.pace().checksEachUpload()) {
+            current.requireLabel(archive);
+        }
+        current.uploaded = written.end();
+        current.pieces.incrementAndGet();
+        heartbeatNanos = startNanos;
+        if (written.end().position() == from.position() + bytes) {
+            uploadedNanos = startNanos;
+            // What waits now has come during this upload.
+            progress.waitingSinceNanos = startNanos;
+        }
         measure(current);
         return true;
     }

@@ -1,7 +1,10 @@
 package dev.plinth.server.boot;
 
 import dev.plinth.server.backup.Backup;
+import dev.plinth.server.backup.BackupThreads;
 import dev.plinth.server.backup.Journal;
+import dev.plinth.server.backup.JournalFile;
+import dev.plinth.server.backup.MemberLeadership;
 import dev.plinth.server.backup.Schedule;
 import dev.plinth.server.backup.archive.Archive;
 import dev.plinth.server.backup.archive.BackupUrl;
@@ -31,6 +34,8 @@ final class BackupSetup {
     /** Beyond the quota: for the log, and for the time until an alarm stops writes. */
     private static final long RESERVE_BYTES = 512L << 20;
 
+    private record Opened(Supplier<Archive> archives, Schedule.Pace pace) {}
+
     private final Surroundings around;
     private final FlagValues flags;
     private @Nullable Backup backup;
@@ -48,8 +53,8 @@ final class BackupSetup {
             }
             return;
         }
-        Schedule schedule = schedule();
-        Supplier<Archive> archives = open(parts);
+        checkFlags();
+        Opened opened = open(parts);
         Arena arena = Arena.ofShared();
         parts.onClose("backup's journal", arena);
         Journal journal =
@@ -58,15 +63,24 @@ final class BackupSetup {
                         engine.store(),
                         around.clock(),
                         arena.allocate(flags.number("backup-buffer-bytes")));
+        parts.onClose(
+                "backup's journal file",
+                new JournalFile(
+                        journal,
+                        engine.backend().get(),
+                        engine.store().currentRevision(),
+                        around.disk(),
+                        around.dir().member(),
+                        around.log()));
         Consensus consensus = core.consensus();
         consensus.applyWith(journal.around(core.applier()::apply));
         backup =
                 new Backup(
                         journal,
-                        archives,
-                        schedule,
+                        opened.archives(),
+                        schedule(opened.pace()),
                         new Backup.Member(
-                                consensus.member(),
+                                new MemberLeadership(consensus.member(), engine.store()),
                                 engine.backend(),
                                 around.clock(),
                                 new SecureRandom(),
@@ -77,8 +91,9 @@ final class BackupSetup {
     /** Starts the uploads. They stop after the parts that start later, and upload their changes. */
     void start(RunningParts parts) {
         if (backup != null) {
-            backup.start();
-            parts.onClose("backup", backup);
+            BackupThreads threads = new BackupThreads(backup, around.log());
+            threads.start();
+            parts.onClose("backup", threads);
         }
     }
 
@@ -89,7 +104,7 @@ final class BackupSetup {
         }
     }
 
-    private Schedule schedule() throws StartException {
+    private void checkFlags() throws StartException {
         long bufferBytes = flags.number("backup-buffer-bytes");
         if (bufferBytes < BUFFER_BYTES_MIN || bufferBytes > BUFFER_BYTES_MAX) {
             throw new StartException(
@@ -109,15 +124,19 @@ final class BackupSetup {
         if (flags.number("backup-retention-count") < 1) {
             throw new StartException("--backup-retention-count must be at least 1");
         }
+    }
+
+    private Schedule schedule(Schedule.Pace pace) {
         return new Schedule(
                 flags.nanos("backup-interval"),
                 TimeUnit.NANOSECONDS.toMillis(flags.nanos("backup-copy-interval")),
                 TimeUnit.NANOSECONDS.toMillis(flags.nanos("backup-retention")),
                 flags.number("backup-retention-count"),
-                Schedule.OBJECT_BYTES);
+                Schedule.OBJECT_BYTES,
+                pace);
     }
 
-    private Supplier<Archive> open(RunningParts parts) throws StartException {
+    private Opened open(RunningParts parts) throws StartException {
         String flag = "--backup-url";
         try {
             Libraries libraries = Libraries.load();
@@ -132,7 +151,9 @@ final class BackupSetup {
             flag = "--backup-key-file";
             String keyFile = flags.text("backup-key-file");
             KeyFile keys = keyFile.isEmpty() ? null : KeyFile.read(Path.of(keyFile), libraries);
-            return () -> new Archive(target, libraries, keys);
+            return new Opened(
+                    () -> new Archive(target, libraries, keys),
+                    target instanceof FileTarget ? Schedule.Pace.DIRECTORY : Schedule.Pace.BUCKET);
         } catch (IOException e) {
             throw new StartException(flag + ": " + Failures.text(e), e);
         }

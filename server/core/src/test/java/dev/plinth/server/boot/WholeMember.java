@@ -19,6 +19,7 @@ import dev.plinth.server.config.FlagException;
 import dev.plinth.server.config.FlagParser;
 import dev.plinth.server.config.FlagTable;
 import dev.plinth.server.config.ServerConfig;
+import dev.plinth.server.consensus.ApplyLoop;
 import dev.plinth.server.consensus.Consensus;
 import dev.plinth.server.consensus.ConsensusMember;
 import dev.plinth.server.consensus.EntryLog;
@@ -159,6 +160,7 @@ public final class WholeMember {
     private final LeaseCalls leases;
     private final ClusterCalls cluster;
     private final Map<Loop, Agent> agents = new EnumMap<>(Loop.class);
+    private ApplyLoop.@Nullable EntryApplier applier;
     private Runnable afterBatch = () -> {};
 
     private WholeMember(
@@ -297,11 +299,12 @@ public final class WholeMember {
                         around.background(),
                         around.removal());
         rules.aloneIf(() -> core.consensus().raftLoop().status().soleLeaderTerm() != 0);
-        core.consensus()
-                .applyWith((data, offset, length, isNewer) -> {
+        ApplyLoop.EntryApplier applier =
+                (data, offset, length, isNewer) -> {
                     rules.requireWorker(Loop.APPLY);
                     core.applier().apply(data, offset, length, isNewer);
-                });
+                };
+        core.consensus().applyWith(applier);
         PeerTransport transport =
                 around.network()
                         .connect(core.consensus().receiver(), core.states(), core.received());
@@ -340,6 +343,7 @@ public final class WholeMember {
         WholeMember made =
                 new WholeMember(
                         rules, parts, engine, core.consensus(), transport, leases, cluster, timers);
+        made.applier = applier;
         made.addAgents(Loops.Agents.of(engine, core.consensus(), clock, metrics));
         return made;
     }
@@ -385,6 +389,11 @@ public final class WholeMember {
                 () -> waker.accept(Loop.WAL),
                 () -> waker.accept(Loop.APPLY));
         consensus.begin();
+    }
+
+    /** Puts something around the execution of each entry. Call this before {@link #begin}. */
+    public void wrapApplier(UnaryOperator<ApplyLoop.EntryApplier> wrapper) {
+        consensus.applyWith(wrapper.apply(Objects.requireNonNull(applier)));
     }
 
     /** Sets what runs on the apply loop after each batch of a cluster, while it holds no lock. */

@@ -189,6 +189,16 @@ enum PlantedBug {
     SAVED_INDEX_KEEPS_OLD_PIECES(
             in("dev.plinth.mvcc.index.PieceWriter", "isUnchanged", returningTrue())),
 
+    /** A leader checks that the backup has a copy, and takes the changes since for granted. */
+    BACKUP_TRUSTS_ITS_UPLOADS(
+            in("dev.plinth.server.backup.Auditor", "prove", withSecondArgumentFor("follow")),
+            in("dev.plinth.server.backup.Shift", "requireLabel", atStart(CodeBuilder::return_))),
+
+    /** A leader builds on a copy that was made with another key. */
+    BACKUP_TRUSTS_OTHER_KEYS(
+            in("dev.plinth.server.backup.Shift", "hasOwnKeySince", returningTrue()),
+            in("dev.plinth.server.backup.Auditor", "isReadable", returningTrue())),
+
     /** A removed leader disconnects and exits before the others know of the removal. */
     REMOVED_LEADER_LEAVES_AT_ONCE(
             in(
@@ -270,6 +280,18 @@ enum PlantedBug {
                         other,
                         call.typeSymbol(),
                         call.isInterface());
+            } else {
+                code.with(element);
+            }
+        };
+    }
+
+    /** Replaces the result of calls by the second argument of the calling method. */
+    private static CodeTransform withSecondArgumentFor(String name) {
+        return (code, element) -> {
+            if (element instanceof InvokeInstruction call && call.name().equalsString(name)) {
+                drop(code, call);
+                code.aload(2);
             } else {
                 code.with(element);
             }

@@ -42,6 +42,7 @@ final class ServerSimulation {
             int snapshots,
             int expiredLeases,
             long watchedEvents,
+            int restores,
             long revision,
             long simulatedNanos) {}
 
@@ -56,6 +57,8 @@ final class ServerSimulation {
     private final SimulatedClient holder;
     private final Nemesis nemesis;
     private final Operator operator;
+    private final SimulatedBackups backups;
+    private int restores;
     private int expiredLeases;
     private long watchedEvents;
 
@@ -94,6 +97,7 @@ final class ServerSimulation {
             watchers.add(new SimulatedWatcher(i, time, options, members, history));
         }
         this.nemesis = new Nemesis(time, options, members, network, clients.getFirst()::flood);
+        this.backups = new SimulatedBackups(time, options, members, committed);
         this.operator = new Operator(time, options, members, committed.quorums());
     }
 
@@ -143,6 +147,7 @@ final class ServerSimulation {
             time.passUntil(options.faultNanos());
             time.tell(() -> "no more faults");
             nemesis.stop();
+            backups.calm();
             operator.stop();
             holder.stop();
             int calm = history.answered() + CALM_RESPONSES;
@@ -152,6 +157,8 @@ final class ServerSimulation {
             clients.forEach(SimulatedClient::stop);
             await("clients have their answers", this::isQuiet);
             await("leases have ended", this::isWithoutLeases);
+            await("the backup has the newest revision", backups::isUpToDate);
+            backups.stop();
             await("members have applied the same entries", this::isInStep);
             watchers.forEach(SimulatedWatcher::steady);
             // A slow request may have added another member in the meantime.
@@ -182,6 +189,7 @@ final class ServerSimulation {
                 network.snapshots(),
                 expiredLeases,
                 watchedEvents,
+                restores,
                 present().getFirst().up().store().currentRevision(),
                 time.now());
     }
@@ -265,6 +273,7 @@ final class ServerSimulation {
             new MemberCheck(member, model).check();
         }
         checkHashes(model);
+        restores = backups.check(new StoreModel(minTtlSeconds()));
     }
 
     private void checkHashes(StoreModel model) {

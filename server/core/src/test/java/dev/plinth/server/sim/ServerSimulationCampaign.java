@@ -36,8 +36,9 @@ public final class ServerSimulationCampaign {
             long snapshots,
             long expiredLeases,
             long watchedEvents,
+            long restores,
             long simulatedSeconds) {
-        private static final Totals NONE = new Totals(0, 0, 0, 0, 0, 0, 0, 0, 0, 0);
+        private static final Totals NONE = new Totals(0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0);
 
         Totals plus(ServerSimulation.Totals run) {
             return new Totals(
@@ -50,6 +51,7 @@ public final class ServerSimulationCampaign {
                     snapshots + run.snapshots(),
                     expiredLeases + run.expiredLeases(),
                     watchedEvents + run.watchedEvents(),
+                    restores + run.restores(),
                     simulatedSeconds + run.simulatedNanos() / SimulationOptions.SECOND);
         }
     }

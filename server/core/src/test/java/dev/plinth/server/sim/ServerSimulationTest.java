@@ -33,6 +33,7 @@ class ServerSimulationTest {
         assertThat(totals.runs()).isEqualTo(SEEDS);
         assertThat(totals.answered()).as("%s", totals).isGreaterThan(100L * SEEDS);
         assertThat(totals.faults()).as("%s", totals).isGreaterThan(SEEDS);
+        assertThat(totals.restores()).as("%s", totals).isGreaterThanOrEqualTo(SEEDS / 3);
     }
 
     @Test

@@ -73,6 +73,7 @@ final class SimulatedMember implements SimulatedNetwork.Slot, LoopSchedule.Host 
     private final List<Runnable> onEnd = new ArrayList<>();
     private final List<Runnable> afterTurn = new ArrayList<>();
 
+    private Runnable onStart = () -> {};
     private SimulatedDisk disk = new SimulatedDisk();
     private ServerConfig config;
     private LogRecord record;
@@ -244,6 +245,19 @@ final class SimulatedMember implements SimulatedNetwork.Slot, LoopSchedule.Host 
         return life;
     }
 
+    SimulatedClock clock() {
+        return clock;
+    }
+
+    SimulatedDisk disk() {
+        return disk;
+    }
+
+    /** Sets what runs at each start, before the first entry is applied. */
+    void onStart(Runnable action) {
+        onStart = action;
+    }
+
     /** Runs an action once, when the current process ends. */
     void onEnd(Runnable action) {
         onEnd.add(action);
@@ -368,6 +382,7 @@ final class SimulatedMember implements SimulatedNetwork.Slot, LoopSchedule.Host 
                 new LoopSchedule(
                         this, time, random, options.syncNanos() * options.slowness(random));
         schedule = loops;
+        run(ownLife, onStart::run);
         run(ownLife, () -> started.begin(loops::wake));
         loops.wakeAll();
     }

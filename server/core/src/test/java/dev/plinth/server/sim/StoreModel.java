@@ -2,6 +2,8 @@ package dev.plinth.server.sim;
 
 import com.google.protobuf.ByteString;
 import com.google.protobuf.Message;
+import dev.plinth.api.etcdserverpb.AlarmRequest;
+import dev.plinth.api.etcdserverpb.AlarmResponse;
 import dev.plinth.api.etcdserverpb.CompactionRequest;
 import dev.plinth.api.etcdserverpb.Compare;
 import dev.plinth.api.etcdserverpb.DeleteRangeRequest;
@@ -121,6 +123,10 @@ final class StoreModel {
         }
         if (request.hasLeaseRevoke()) {
             return revoke(request.getLeaseRevoke().getID());
+        }
+        if (request.hasAlarm() && request.getAlarm().getAction() == AlarmRequest.AlarmAction.GET) {
+            // The backup's heartbeat.
+            return AlarmResponse.getDefaultInstance();
         }
         throw new Violation("log", "unexpected request " + Operation.oneLine(request));
     }

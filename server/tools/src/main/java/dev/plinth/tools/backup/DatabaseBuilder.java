@@ -15,6 +15,7 @@ import dev.plinth.pagestore.ReadTransaction;
 import dev.plinth.pagestore.WriteTransaction;
 import dev.plinth.pagestore.options.Options;
 import dev.plinth.server.backup.archive.Moment;
+import dev.plinth.server.backup.restore.Replay;
 import dev.plinth.walio.io.Disk;
 import java.io.IOException;
 import java.lang.foreign.MemorySegment;

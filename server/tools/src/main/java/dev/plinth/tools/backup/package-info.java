@@ -1,4 +1,4 @@
-/** Reads a backup: which moments it can restore, and the database or the keys at one of them. */
+/** Makes a database file from what a backup has. */
 @NullMarked
 package dev.plinth.tools.backup;
 

@@ -1,13 +1,10 @@
 package dev.plinth.tools.util;
 
-import com.google.gson.JsonArray;
-import com.google.gson.JsonObject;
 import dev.plinth.api.etcdserverpb.RangeResponse;
 import dev.plinth.api.etcdserverpb.ResponseHeader;
 import dev.plinth.api.mvccpb.KeyValue;
 import dev.plinth.server.backup.archive.Moment;
-import dev.plinth.tools.backup.HistorySurvey;
-import dev.plinth.tools.backup.KeyCollector;
+import dev.plinth.server.backup.restore.KeyCollector;
 import dev.plinth.tools.cli.ArgumentCount;
 import dev.plinth.tools.cli.Command;
 import dev.plinth.tools.cli.Flag;
@@ -15,26 +12,13 @@ import dev.plinth.tools.cli.ParsedFlags;
 import dev.plinth.tools.cli.ToolFailure;
 import dev.plinth.tools.print.OutputFormat;
 import dev.plinth.tools.print.Printer;
-import dev.plinth.tools.print.Rows;
-import dev.plinth.tools.print.Table;
 import dev.plinth.tools.text.RawText;
 import java.io.IOException;
-import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 
 /** {@code backup}: reads what {@code plinth server --backup-url} has written. */
 final class BackupCommands {
-    private static final List<String> HEADERS =
-            List.of(
-                    "history",
-                    "from revision",
-                    "from time",
-                    "to revision",
-                    "to time",
-                    "copies",
-                    "size");
-
     private final UtilContext context;
     private final Map<String, String> environment;
 
@@ -53,7 +37,7 @@ final class BackupCommands {
                                 new Command("list", "Lists the periods that can be restored")
                                         .arguments(ArgumentCount.exactly(0)),
                                 List.of(),
-                                (source, flags) -> survey(source, flags, false)),
+                                new BackupSurvey(context.console())::list),
                         reading(
                                 BackupRestore.command(),
                                 BackupSource.GOAL_FLAGS,
@@ -62,7 +46,7 @@ final class BackupCommands {
                                 new Command("verify", "Reads every object and reports damage")
                                         .arguments(ArgumentCount.exactly(0)),
                                 List.of(),
-                                (source, flags) -> survey(source, flags, true)));
+                                new BackupSurvey(context.console())::verify));
     }
 
     private interface Action {
@@ -105,70 +89,5 @@ final class BackupCommands {
             response.addKvs(flags.isOn("keys-only") ? pair.toBuilder().clearValue().build() : pair);
         }
         printer.range(response.setCount(response.getKvsCount()).build());
-    }
-
-    private void survey(BackupSource source, ParsedFlags flags, boolean verifies)
-            throws IOException, ToolFailure {
-        String format = flags.text("write-out");
-        if (!List.of("simple", "table", "json").contains(format)) {
-            throw new ToolFailure(ToolFailure.BAD_FEATURE, "unsupported output format");
-        }
-        List<HistorySurvey> surveys = new ArrayList<>();
-        for (String history : source.histories()) {
-            surveys.add(
-                    verifies
-                            ? HistorySurvey.ofContent(source.archive(), history, source)
-                            : HistorySurvey.ofNames(source.archive(), history));
-        }
-        source.endProgress();
-        context.console().print(format.equals("json") ? json(surveys) : table(surveys));
-        context.console().flush();
-        List<String> problems = surveys.stream().flatMap(each -> each.problems().stream()).toList();
-        problems.forEach(source::warn);
-        if (verifies && !problems.isEmpty()) {
-            throw ToolFailure.error("the backup is damaged; the list shows what can be restored");
-        }
-        if (verifies && surveys.stream().allMatch(each -> each.spans().isEmpty())) {
-            throw ToolFailure.error("the backup has no complete copy yet");
-        }
-    }
-
-    private static String table(List<HistorySurvey> surveys) {
-        List<List<String>> rows = new ArrayList<>();
-        for (HistorySurvey survey : surveys) {
-            String size = Rows.size(survey.bytes());
-            for (HistorySurvey.Span span : survey.spans()) {
-                rows.add(
-                        List.of(
-                                survey.history(),
-                                Long.toString(span.first().revision()),
-                                span.first().time(),
-                                Long.toString(span.last().revision()),
-                                span.last().time(),
-                                Integer.toString(span.copies()),
-                                size));
-                // The size is that of the whole history.
-                size = "";
-            }
-        }
-        return Table.draw(HEADERS, rows);
-    }
-
-    private static String json(List<HistorySurvey> surveys) {
-        JsonArray all = new JsonArray();
-        for (HistorySurvey survey : surveys) {
-            for (HistorySurvey.Span span : survey.spans()) {
-                JsonObject one = new JsonObject();
-                one.addProperty("history", survey.history());
-                one.addProperty("firstRevision", span.first().revision());
-                one.addProperty("firstTime", span.first().time());
-                one.addProperty("lastRevision", span.last().revision());
-                one.addProperty("lastTime", span.last().time());
-                one.addProperty("copies", span.copies());
-                one.addProperty("historyBytes", survey.bytes());
-                all.add(one);
-            }
-        }
-        return all + "\n";
     }
 }

@@ -3,6 +3,7 @@ package dev.plinth.tools.util;
 import dev.plinth.pagestore.Database;
 import dev.plinth.pagestore.ReadTransaction;
 import dev.plinth.pagestore.options.Options;
+import dev.plinth.server.backup.archive.Moment;
 import dev.plinth.tools.backup.DatabaseBuilder;
 import dev.plinth.tools.cli.ArgumentCount;
 import dev.plinth.tools.cli.Command;
@@ -36,8 +37,13 @@ final class BackupRestore {
 
     void run(BackupSource source, ParsedFlags flags) throws IOException, ToolFailure {
         if (flags.text("output").isEmpty()) {
+            long[] revision = new long[1];
             new SnapshotRestore(context)
-                    .restore(flags, flags.text("from"), database -> build(source, database));
+                    .restore(
+                            flags,
+                            flags.text("from"),
+                            database -> revision[0] = build(source, database));
+            warnOfSmallBump(source, revision[0], flags.number("bump-revision"));
             return;
         }
         for (Flag flag : SnapshotRestore.FLAGS) {
@@ -51,9 +57,31 @@ final class BackupRestore {
         writeSnapshot(source, context.path(flags.text("output")).toAbsolutePath());
     }
 
-    private void build(BackupSource source, Path database) throws IOException, ToolFailure {
+    /**
+     * An earlier restore may have bumped the revision too. The bump is not raised here, because all
+     * members must get the same one, also if the others already run and add to the backup.
+     */
+    private static void warnOfSmallBump(BackupSource source, long revision, long bump)
+            throws IOException {
+        long highest = source.choice().highestRevision();
+        if (bump > 0 && highest - revision >= bump) {
+            source.warn(
+                    ("the cluster would start at revision %d, but clients have already seen %d, and would"
+                                    + " miss changes. Delete the data directory, and restore all members"
+                                    + " with --bump-revision %d")
+                            .formatted(
+                                    revision + bump,
+                                    highest,
+                                    Math.ceilDiv(highest - revision, bump) * bump + bump));
+        }
+    }
+
+    /** Returns the revision. */
+    private long build(BackupSource source, Path database) throws IOException, ToolFailure {
         try (DatabaseBuilder builder = new DatabaseBuilder(context.disk(), database)) {
-            builder.finish(source.replay(builder));
+            Moment reached = source.replay(builder);
+            builder.finish(reached);
+            return reached.revision();
         }
     }
 

@@ -10,9 +10,9 @@ import dev.plinth.server.backup.archive.KeyFile;
 import dev.plinth.server.backup.archive.Libraries;
 import dev.plinth.server.backup.archive.Moment;
 import dev.plinth.server.backup.archive.Target;
-import dev.plinth.tools.backup.Goal;
-import dev.plinth.tools.backup.HistoryChoice;
-import dev.plinth.tools.backup.Replay;
+import dev.plinth.server.backup.restore.Goal;
+import dev.plinth.server.backup.restore.HistoryChoice;
+import dev.plinth.server.backup.restore.Replay;
 import dev.plinth.tools.cli.Flag;
 import dev.plinth.tools.cli.ParsedFlags;
 import dev.plinth.tools.cli.ToolFailure;
@@ -20,12 +20,12 @@ import dev.plinth.tools.text.Console;
 import dev.plinth.tools.text.TimeText;
 import dev.plinth.tools.text.WorkProgress;
 import dev.plinth.walio.io.Clock;
-
 import java.io.IOException;
 import java.time.Instant;
 import java.time.ZoneId;
 import java.util.List;
 import java.util.Map;
+import org.jspecify.annotations.Nullable;
 
 /** The backup that a command's flags name, opened for reading. It also shows the progress. */
 final class BackupSource implements Replay.Observer {
@@ -56,6 +56,7 @@ final class BackupSource implements Replay.Observer {
     private final ParsedFlags flags;
     private final Archive archive;
     private final WorkProgress progress;
+    private @Nullable HistoryChoice choice;
 
     private BackupSource(
             UtilContext context, ParsedFlags flags, Archive archive, WorkProgress progress) {
@@ -103,18 +104,21 @@ final class BackupSource implements Replay.Observer {
         return archive;
     }
 
-    /** The histories that the command is about. */
-    List<String> histories() throws IOException {
-        return HistoryChoice.histories(archive, flags.text("history"));
+    /** What the target has. */
+    HistoryChoice choice() throws IOException {
+        if (choice == null) {
+            choice = new HistoryChoice(archive);
+        }
+        return choice;
     }
 
     /** Replays the backup up to the moment that the flags choose, and says which one that is. */
     Moment replay(Replay.Receiver receiver) throws IOException, ToolFailure {
         Goal goal = goal();
-        String history = HistoryChoice.choose(archive, flags.text("history"), goal);
-        Moment reached = new Replay(archive, goal, receiver, this).run(history);
+        HistoryChoice.Extent chosen = choice().choose(flags.text("history"), goal, this::warn);
+        Moment reached = new Replay(archive, chosen.history(), goal, receiver, this).run();
         endProgress();
-        console.error("using " + reached + " of history " + history);
+        console.error("using " + reached + " of history " + chosen.name());
         return reached;
     }
 

@@ -1,6 +1,7 @@
 package dev.plinth.server.backup;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
+import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.plinth.mvcc.KeyValueStore;
 import dev.plinth.mvcc.StoreOptions;
@@ -13,56 +14,64 @@ import dev.plinth.mvcc.lease.LessorOptions;
 import dev.plinth.pagestore.Database;
 import dev.plinth.pagestore.options.Options;
 import dev.plinth.server.backup.archive.Archive;
+import dev.plinth.server.backup.archive.History;
 import dev.plinth.server.backup.archive.KeyFile;
 import dev.plinth.server.backup.archive.Libraries;
 import dev.plinth.server.backup.archive.Moment;
+import dev.plinth.server.backup.restore.ContentCheck;
+import dev.plinth.server.backup.restore.Goal;
+import dev.plinth.server.backup.restore.HistoryChoice;
+import dev.plinth.server.backup.restore.HistoryChoice.Extent;
+import dev.plinth.server.backup.restore.HistorySurvey;
+import dev.plinth.server.backup.restore.KeyCollector;
+import dev.plinth.server.backup.restore.Replay;
 import dev.plinth.server.consensus.ApplyLoop;
 import dev.plinth.server.observe.Metrics;
+import dev.plinth.server.observe.TextForm;
 import dev.plinth.server.testing.CapturedLog;
+import dev.plinth.server.testing.MemoryTarget;
 import dev.plinth.tools.backup.DatabaseBuilder;
-import dev.plinth.tools.backup.Goal;
-import dev.plinth.tools.backup.HistoryChoice;
-import dev.plinth.tools.backup.KeyCollector;
-import dev.plinth.tools.backup.Replay;
 import dev.plinth.walio.io.Clock;
 import dev.plinth.walio.io.Disk;
 import dev.plinth.walio.io.LinuxDisk;
 import dev.plinth.walio.io.MemoryDisk;
 import java.io.IOException;
+import java.io.UncheckedIOException;
 import java.lang.foreign.MemorySegment;
 import java.nio.ByteBuffer;
+import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Instant;
 import java.util.ArrayList;
 import java.util.HexFormat;
 import java.util.List;
 import java.util.Random;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
 /** A target, a clock, and members with real stores whose backups the test drives step by step. */
-final class BackupSite implements Clock, AutoCloseable {
+final class BackupSite implements Clock, Replay.Observer, AutoCloseable {
     static final long HOUR = TimeUnit.HOURS.toMillis(1);
-    static final Replay.Observer SILENT =
-            new Replay.Observer() {
-                @Override
-                public void progress(long done, long total) {}
-
-                @Override
-                public void warn(String problem) {}
-            };
+    static final long MINUTE = TimeUnit.MINUTES.toMillis(1);
 
     final MemoryTarget target = new MemoryTarget();
     final CapturedLog log = new CapturedLog();
     final Libraries libraries = Libraries.load();
     final Random random = new Random(1);
     long millis = Instant.parse("2026-12-24T18:00:00Z").toEpochMilli();
-    Schedule schedule = new Schedule(1_000_000_000, 6 * HOUR, 72 * HOUR, 3, 1024);
+
+    /** How far the members' wall clocks are ahead of {@link #millis}. */
+    long jumpMillis;
+
+    Schedule schedule = schedule(1000, 6 * HOUR, 72 * HOUR, 3, 1024);
+    int bufferBytes = 16 << 10;
+    final List<String> warnings = new ArrayList<>();
     @Nullable KeyFile keys;
 
     private final Path folder;
-    private final MemoryDisk disk = new MemoryDisk();
+    final MemoryDisk disk = new MemoryDisk();
     private final List<Member> all = new ArrayList<>();
     private int files;
 
@@ -77,7 +86,46 @@ final class BackupSite implements Clock, AutoCloseable {
 
     @Override
     public long wallMillis() {
-        return millis;
+        return millis + jumpMillis;
+    }
+
+    @Override
+    public void progress(long done, long total) {}
+
+    @Override
+    public void warn(String problem) {
+        warnings.add(problem);
+    }
+
+    static Schedule schedule(
+            long intervalMillis,
+            long copyMillis,
+            long retentionMillis,
+            int copies,
+            int objectBytes) {
+        return new Schedule(
+                intervalMillis * 1_000_000,
+                copyMillis,
+                retentionMillis,
+                copies,
+                objectBytes,
+                Schedule.Pace.DIRECTORY);
+    }
+
+    /** Members that start from now on, and restores, use these keys. */
+    void useKeys(String text) throws IOException {
+        keys = KeyFile.read(Files.writeString(folder.resolve("keys"), text), libraries);
+    }
+
+    List<String> histories() throws IOException {
+        return new HistoryChoice(archive()).named("").stream().map(Extent::name).toList();
+    }
+
+    /** Reads all objects of a history, like {@code backup verify}. */
+    HistorySurvey verify(String name) throws IOException {
+        Archive archive = archive();
+        History history = new HistoryChoice(archive).named(name).getFirst().history();
+        return HistorySurvey.of(archive, history, ContentCheck.of(archive, history, this));
     }
 
     Archive archive() {
@@ -92,14 +140,31 @@ final class BackupSite implements Clock, AutoCloseable {
         final List<Member> members = new ArrayList<>();
         final List<Entry> entries = new ArrayList<>();
 
+        String id = "c1";
+
         /** Starts a member, which applies the log so far and announces itself. */
         Member start() {
-            Member member = new Member(this);
-            entries.forEach(member::apply);
+            return start(Path.of("/member" + files++));
+        }
+
+        private Member start(Path directory) {
+            Member member = new Member(this, directory);
+            entries.stream().skip(member.backend.consistentIndex()).forEach(member::apply);
             members.add(member);
             commit(_ -> {});
-            member.uploader.announced();
+            member.backup.announced();
             return member;
+        }
+
+        /** Ends a member after a checkpoint, without a last upload, and starts it as the leader. */
+        Member restart(Member member) {
+            member.backend.forceCommit();
+            members.remove(member);
+            all.remove(member);
+            member.close();
+            Member next = start(member.directory);
+            next.leads = true;
+            return next;
         }
 
         Member startLeader() {
@@ -133,30 +198,55 @@ final class BackupSite implements Clock, AutoCloseable {
         final Metrics registry = new Metrics();
         final Backend backend;
         final KeyValueStore store;
-        final BackupMetrics metrics;
-        final Uploader uploader;
-        final Copier copier;
+        final Backup backup;
+        final Path directory;
         boolean leads;
+        long term;
 
         private final Cluster cluster;
         private final Journal journal;
+        private final JournalFile file;
 
-        Member(Cluster cluster) {
+        Member(Cluster cluster, Path directory) {
             this.cluster = cluster;
-            backend = open(disk, Path.of("/db" + files++));
+            this.directory = directory;
+            try {
+                if (!disk.exists(directory)) {
+                    disk.createDirectory(directory, Disk.OWNER_DIRECTORY);
+                }
+            } catch (IOException e) {
+                throw new UncheckedIOException(e);
+            }
+            backend = open(disk, directory.resolve("db"));
             store = store(backend);
             journal =
                     new Journal(
                             () -> backend,
                             store,
                             BackupSite.this,
-                            MemorySegment.ofArray(new byte[16 << 10]));
-            metrics = new BackupMetrics(registry, this, BackupSite.this);
-            BackupContext context =
-                    new BackupContext(this, schedule, BackupSite.this, random, metrics, log.log());
-            uploader = new Uploader(journal, archive(), context);
-            copier = new Copier(() -> backend, journal, archive(), context);
+                            MemorySegment.ofArray(new byte[bufferBytes]));
+            file =
+                    new JournalFile(
+                            journal, backend, store.currentRevision(), disk, directory, log.log());
+            backup =
+                    new Backup(
+                            journal,
+                            BackupSite.this::archive,
+                            schedule,
+                            new Backup.Member(
+                                    this,
+                                    () -> backend,
+                                    BackupSite.this,
+                                    random,
+                                    registry,
+                                    log.log()));
             all.add(this);
+        }
+
+        private void close() {
+            file.close();
+            store.close();
+            backend.close();
         }
 
         void apply(Entry entry) {
@@ -174,21 +264,45 @@ final class BackupSite implements Clock, AutoCloseable {
             }
         }
 
-        void finishCompactions() {
+        void compactAll() {
             while (store.compactor().doWork(0) > 0) {}
         }
 
         /** Lets the interval and any pause pass, and does all work that is due. */
         void work() {
             millis += 2000;
-            for (int idle = 0; idle < 2; ) {
-                boolean uploaded = uploader.doWork();
-                idle = copier.doWork(uploader.shift()) || uploaded ? 0 : idle + 1;
+            for (int idle = 0, steps = 0; idle < 3; steps++) {
+                assertThat(steps).as("steps without an end").isLessThan(10_000);
+                idle = step() ? 0 : idle + 1;
             }
         }
 
+        boolean step() {
+            boolean hasUploaded = backup.upload();
+            return backup.keepUp() || hasUploaded;
+        }
+
+        /** Works once a minute for a while. */
+        void workFor(long duration) {
+            for (long end = millis + duration; millis < end; ) {
+                millis += MINUTE;
+                work();
+            }
+        }
+
+        double metric(String name) {
+            String start = "plinth_backup_" + name + " ";
+            return TextForm.PROMETHEUS
+                    .write(registry)
+                    .lines()
+                    .filter(line -> line.startsWith(start))
+                    .mapToDouble(line -> Double.parseDouble(line.substring(start.length())))
+                    .findFirst()
+                    .orElseThrow();
+        }
+
         double lagSeconds() {
-            return metrics.lagSeconds(millis);
+            return metric("lag_seconds");
         }
 
         String state() {
@@ -201,8 +315,24 @@ final class BackupSite implements Clock, AutoCloseable {
         }
 
         @Override
-        public void catchUp() {
+        public long term() {
+            return term;
+        }
+
+        @Override
+        public String cluster() {
+            return cluster.id;
+        }
+
+        @Override
+        public CompletableFuture<Void> catchUp() {
             cluster.commit(_ -> {});
+            return CompletableFuture.completedFuture(null);
+        }
+
+        @Override
+        public CompletableFuture<Void> finishCompactions() {
+            return store.compactionBarrier().toCompletableFuture();
         }
     }
 
@@ -250,10 +380,10 @@ final class BackupSite implements Clock, AutoCloseable {
         return found.pairs().isEmpty() ? "" : found.pairs().getFirst().getValue().toStringUtf8();
     }
 
-    private Moment replay(String history, Goal goal, Replay.Receiver receiver) throws IOException {
+    Moment replay(String history, Goal goal, Replay.Receiver receiver) throws IOException {
         Archive archive = archive();
-        return new Replay(archive, goal, receiver, SILENT)
-                .run(HistoryChoice.choose(archive, history, goal));
+        Extent chosen = new HistoryChoice(archive).choose(history, goal, this::warn);
+        return new Replay(archive, chosen.history(), goal, receiver, this).run();
     }
 
     static Goal revision(long revision) {
@@ -270,10 +400,7 @@ final class BackupSite implements Clock, AutoCloseable {
 
     @Override
     public void close() throws IOException {
-        for (Member member : all) {
-            member.store.close();
-            member.backend.close();
-        }
+        all.forEach(Member::close);
         disk.close();
     }
 }

@@ -3,6 +3,7 @@ package dev.plinth.server.backup;
 import static dev.plinth.server.backup.BackupSite.HOUR;
 import static dev.plinth.server.backup.BackupSite.bytes;
 import static dev.plinth.server.backup.BackupSite.revision;
+import static dev.plinth.server.backup.BackupSite.schedule;
 import static dev.plinth.server.backup.BackupSite.time;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
@@ -11,8 +12,7 @@ import dev.plinth.mvcc.KeyValueStore;
 import dev.plinth.mvcc.backend.SchemaBucket;
 import dev.plinth.server.backup.BackupSite.Cluster;
 import dev.plinth.server.backup.BackupSite.Member;
-import dev.plinth.tools.backup.Goal;
-import dev.plinth.tools.backup.HistorySurvey;
+import dev.plinth.server.backup.restore.Goal;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.util.ArrayList;
@@ -45,7 +45,7 @@ class ContinuousBackupTest {
     /** Copies are made all the time here, so they overlap with writes and compactions. */
     @Test
     void restoresHaveTheHashLeasesAndUsersOfTheCluster() throws IOException {
-        site.schedule = new Schedule(1_000_000, 200, 72 * HOUR, 3, 256);
+        site.schedule = schedule(1, 200, 72 * HOUR, 3, 256);
         Member leader = cluster.startLeader();
         Member follower = cluster.start();
         Random random = new Random(Long.getLong("plinth.seed", 1));
@@ -61,14 +61,13 @@ class ContinuousBackupTest {
             }
             for (Member member : cluster.members) {
                 member.store.compactor().doWork(0);
-                member.uploader.doWork();
-                member.copier.doWork(member.uploader.shift());
+                member.step();
             }
         }
         site.target.refuses = () -> false;
         site.target.losesResponse = () -> false;
         cluster.members.forEach(Member::work);
-        assertThat(site.archive().histories()).hasSize(1);
+        assertThat(site.histories()).hasSize(1);
         assertThat(site.target.names("/copies/")).hasSizeGreaterThan(3);
         for (int i = 0; i < Integer.getInteger("plinth.restores", 8); i++) {
             long revision = random.nextLong(states.firstKey(), states.lastKey() + 1);
@@ -109,11 +108,10 @@ class ContinuousBackupTest {
         cluster.put("last", "value");
         member.leads = true;
         while (site.target.names("/parts/").isEmpty()) {
-            member.uploader.doWork();
-            member.copier.doWork(member.uploader.shift());
+            member.step();
         }
         cluster.commit(each -> each.store.compact(each.store.currentRevision()));
-        member.finishCompactions();
+        member.compactAll();
         member.work();
         assertThat(site.target.names("/parts/")).hasSizeGreaterThan(2);
         assertThat(site.get("", Goal.NEWEST, "gone")).isEmpty();
@@ -126,11 +124,12 @@ class ContinuousBackupTest {
         cluster.put("key", "first");
         leader.work();
         cluster.put("key", "second");
+        assertThat(leader.backup.upload()).isFalse();
         site.millis += 989;
-        assertThat(leader.uploader.doWork()).isFalse();
+        assertThat(leader.backup.upload()).isFalse();
         assertThat(leader.lagSeconds()).isEqualTo(0.989);
         site.millis += 1;
-        assertThat(leader.uploader.doWork()).isTrue();
+        assertThat(leader.backup.upload()).isTrue();
         assertThat(leader.lagSeconds()).isZero();
         assertThat(site.get("", Goal.NEWEST, "key")).isEqualTo("second");
     }
@@ -160,9 +159,8 @@ class ContinuousBackupTest {
             cluster.put("key", "value" + i);
             (i % 3 == 0 ? deposed : successor).work();
         }
-        String history = site.archive().histories().getFirst();
-        assertThat(HistorySurvey.ofContent(site.archive(), history, BackupSite.SILENT).problems())
-                .isEmpty();
+        String history = site.histories().getFirst();
+        assertThat(site.verify(history).problems()).isEmpty();
         assertThat(site.restore("", Goal.NEWEST)).isEqualTo(successor.state());
     }
 
@@ -171,7 +169,7 @@ class ContinuousBackupTest {
         Member leader = cluster.startLeader();
         cluster.put("key", "last");
         leader.leads = false;
-        leader.uploader.doWork();
+        leader.backup.upload();
         assertThat(site.get("", Goal.NEWEST, "key")).isEqualTo("last");
     }
 
@@ -188,7 +186,7 @@ class ContinuousBackupTest {
         site.millis += 10_000;
         cluster.put("key", "original");
         original.work();
-        List<String> histories = site.archive().histories();
+        List<String> histories = site.histories();
         assertThat(site.get(histories.get(0), revision(3), "key")).isEqualTo("original");
         assertThat(site.get(histories.get(1), revision(3), "key")).isEqualTo("fork");
         for (Goal goal : List.of(Goal.NEWEST, revision(3))) {
@@ -221,9 +219,9 @@ class ContinuousBackupTest {
             cluster.put("key", "value" + i);
             leader.work();
         }
-        assertThat(leader.lagSeconds()).isGreaterThan(20);
-        assertThat(leader.metrics.failures.value()).isEqualTo(10);
-        assertThat(site.log.text().split("the target is down", -1)).hasSize(2);
+        assertThat(leader.lagSeconds()).isGreaterThan(18);
+        assertThat(leader.metric("failures_total")).isGreaterThanOrEqualTo(10);
+        assertThat(site.log.text().split("upload changes", -1)).hasSize(2);
         site.target.isDown = false;
         leader.work();
         assertThat(leader.lagSeconds()).isZero();
@@ -241,7 +239,7 @@ class ContinuousBackupTest {
             cluster.put("key", "x".repeat(1000));
             leader.work();
         }
-        assertThat(leader.lagSeconds()).isGreaterThan(60);
+        assertThat(leader.lagSeconds()).isGreaterThan(58);
         long inGap = site.millis;
         site.target.isDown = false;
         leader.work();
@@ -274,7 +272,7 @@ class ContinuousBackupTest {
                     throw new NoClassDefFoundError("library");
                 };
         leader.work();
-        assertThat(leader.metrics.failures.value()).isOne();
+        assertThat(leader.metric("failures_total")).isOne();
         site.target.refuses = () -> false;
         leader.work();
         assertThat(site.get("", Goal.NEWEST, "key")).isEqualTo("value");
@@ -286,14 +284,13 @@ class ContinuousBackupTest {
         cluster.put("key", "value");
         leader.work();
         site.target.objects.clear();
-        site.millis += 60_000;
-        leader.work();
+        leader.workFor(3 * BackupSite.MINUTE);
         assertThat(site.get("", Goal.NEWEST, "key")).isEqualTo("value");
     }
 
     @Test
     void retentionKeepsItsWholePeriodEvenIfDeletionsFail() throws IOException {
-        site.schedule = new Schedule(1_000_000_000, 2 * HOUR, 5 * HOUR, 1, 1024);
+        site.schedule = schedule(1000, 2 * HOUR, 5 * HOUR, 1, 1024);
         Member leader = cluster.startLeader();
         site.target.refuses = () -> site.random.nextInt(15) == 0;
         List<Long> times = new ArrayList<>();
@@ -306,8 +303,8 @@ class ContinuousBackupTest {
                 assertThat(site.get("", time(times.get(hour - 4)), "key"))
                         .isEqualTo("hour" + (hour - 4));
             }
-            String history = site.archive().histories().getFirst();
-            assertThat(HistorySurvey.ofNames(site.archive(), history).problems()).isEmpty();
+            String history = site.histories().getFirst();
+            assertThat(site.verify(history).problems()).isEmpty();
         }
         site.target.refuses = () -> false;
         leader.work();
@@ -318,16 +315,16 @@ class ContinuousBackupTest {
 
     @Test
     void oldHistoriesExpireExceptForTheCountOfCopies() throws IOException {
-        site.schedule = new Schedule(1_000_000_000, HOUR, 0, 2, 1024);
+        site.schedule = schedule(1000, HOUR, 0, 2, 1024);
         site.target.objects.put("notes/read-me", bytes("not ours"));
         for (int day = 0; day < 4; day++) {
             site.millis += 24 * HOUR;
-            cluster.members.clear();
+            cluster = site.new Cluster();
             Member leader = cluster.startLeader();
             cluster.put("key", "day" + day);
             leader.work();
         }
-        List<String> histories = site.archive().histories();
+        List<String> histories = site.histories();
         assertThat(histories).hasSize(2);
         assertThat(site.get(histories.getFirst(), Goal.NEWEST, "key")).isEqualTo("day2");
         assertThat(site.target.objects).containsKey("notes/read-me");

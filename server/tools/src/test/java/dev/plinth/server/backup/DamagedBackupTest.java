@@ -8,12 +8,10 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import dev.plinth.server.backup.BackupSite.Cluster;
 import dev.plinth.server.backup.BackupSite.Member;
-import dev.plinth.server.backup.archive.Archive;
 import dev.plinth.server.backup.archive.KeyFile;
-import dev.plinth.tools.backup.Goal;
-import dev.plinth.tools.backup.HistorySurvey;
+import dev.plinth.server.backup.restore.Goal;
+import dev.plinth.server.backup.restore.HistorySurvey;
 import java.io.IOException;
-import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.Base64;
 import java.util.Locale;
@@ -62,12 +60,7 @@ class DamagedBackupTest {
     }
 
     private HistorySurvey verify() throws IOException {
-        Archive archive = site.archive();
-        return HistorySurvey.ofContent(archive, archive.histories().getFirst(), BackupSite.SILENT);
-    }
-
-    private void useKeys(String text) throws IOException {
-        site.keys = KeyFile.read(Files.writeString(folder.resolve("keys"), text), site.libraries);
+        return site.verify("");
     }
 
     @Test
@@ -122,13 +115,14 @@ class DamagedBackupTest {
 
     @Test
     void encryptedBackupNeedsItsKey() throws IOException {
-        useKeys(KEY);
+        site.useKeys(KEY);
         write();
         assertThat(site.target.objects.values())
                 .noneMatch(object -> new String(object, UTF_8).contains("secret"));
-        useKeys("\uFEFF# the new one\r\n" + OTHER_KEY + "\r\n\r\n " + KEY.toUpperCase(Locale.ROOT));
+        site.useKeys(
+                "\uFEFF# the new one\r\n" + OTHER_KEY + "\r\n\r\n " + KEY.toUpperCase(Locale.ROOT));
         assertThat(site.get("", Goal.NEWEST, "key")).isEqualTo("secret7");
-        useKeys(OTHER_KEY);
+        site.useKeys(OTHER_KEY);
         assertThatThrownBy(() -> site.get("", Goal.NEWEST, "key"))
                 .hasMessageMatching(
                         ".* is encrypted with the key \\w{8}, but .*keys only has 66687aad");
@@ -142,17 +136,17 @@ class DamagedBackupTest {
         write();
         assertThat(site.target.objects.values())
                 .anyMatch(object -> new String(object, UTF_8).contains("secret"));
-        useKeys(KEY);
+        site.useKeys(KEY);
         assertThatThrownBy(() -> site.get("", Goal.NEWEST, "key"))
                 .hasMessageContaining("is not encrypted");
     }
 
     @Test
     void wrongKeyFileIsNamedWithoutItsContent() {
-        assertThatThrownBy(() -> useKeys(KEY + "\nmy password"))
+        assertThatThrownBy(() -> site.useKeys(KEY + "\nmy password"))
                 .hasMessageContaining("keys, line 2: expected a key of 32 bytes")
                 .hasMessageNotContaining("password");
-        assertThatThrownBy(() -> useKeys("")).hasMessageContaining("keys: expected a key");
+        assertThatThrownBy(() -> site.useKeys("")).hasMessageContaining("keys: expected a key");
         assertThatThrownBy(() -> KeyFile.read(folder.resolve("absent"), site.libraries))
                 .hasMessageEndingWith("absent: no such file or directory");
     }

@@ -12,10 +12,12 @@ import dev.plinth.server.harness.ClusterNode;
 import dev.plinth.server.harness.CommandRun;
 import dev.plinth.server.harness.ServerProcess;
 import dev.plinth.walio.peers.Peers;
+import java.io.File;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
+import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
@@ -89,6 +91,14 @@ class BackupIT {
         }
     }
 
+    /** The names of all full copies, with blanks between them. */
+    private String copies() {
+        return Stream.of(dir.resolve("backups").toFile().listFiles())
+                .flatMap(segment -> Stream.ofNullable(new File(segment, "copies").list()))
+                .flatMap(Stream::of)
+                .collect(Collectors.joining(" "));
+    }
+
     private static void put(ClusterNode node, int count) {
         for (int i = 0; i < count; i++) {
             node.putPatiently(
@@ -156,7 +166,7 @@ class BackupIT {
             member.awaitLine("the backup has a gap");
             member.awaitLine("a full copy has expired");
             assertThat(ctl(member.endpoint(), "put key last")).isEqualTo("OK\n");
-            member.awaitLine("a full copy has expired", 1);
+            await("one copy of revision 4", () -> copies().matches("\\d+-\\w+-4-\\S+"));
         }
         assertThat(backup("verify", "--from", url(), "-w", "json").succeeded().stdout())
                 .containsOnlyOnce("\"history\"")

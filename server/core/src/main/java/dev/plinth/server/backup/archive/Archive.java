@@ -1,24 +1,25 @@
 package dev.plinth.server.backup.archive;
 
+import static java.nio.charset.StandardCharsets.UTF_8;
+
+import com.google.gson.Gson;
 import java.io.IOException;
 import java.nio.file.NoSuchFileException;
 import java.util.ArrayList;
+import java.util.HexFormat;
 import java.util.List;
+import java.util.Objects;
 import java.util.random.RandomGenerator;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
-import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The histories in a target. A history is a folder with the copies and changes of one cluster. Any
- * thread may read, but each writing thread needs its own instance.
+ * The objects in a target. A segment is a folder with copies and changes of one cluster; {@link
+ * Catalog} joins segments to histories. Any thread may read, but each writing thread needs its own
+ * instance.
  */
 public final class Archive {
-    /** Ends the name of an encrypted history, so that no history has objects of both kinds. */
-    private static final String ENCRYPTED = "-encrypted";
-
-    private static final Pattern HISTORY = Pattern.compile(Ids.ID + "(" + ENCRYPTED + ")?");
     private static final Pattern PART = Pattern.compile("(" + Ids.ID + ")_\\d{6}");
     private static final int ALL = Integer.MAX_VALUE;
 
@@ -26,48 +27,117 @@ public final class Archive {
      * A stored part, whether or not its copy is complete.
      *
      * @param name the name of the object
-     * @param copy the ID of its copy
+     * @param run the ID of its run
      */
-    public record Part(String name, String copy, long bytes) {}
+    public record Part(String name, String run, long bytes) {}
+
+    /** Pieces in the order of their ends. They are listed page by page. */
+    public interface Pieces {
+        /** Null after the last one. */
+        @Nullable Piece next() throws IOException;
+    }
 
     private final Target target;
+    private final Libraries libraries;
     private final Envelope envelope;
-    private final boolean isEncrypted;
+    private final Envelope clear;
+    private final List<String> keyIds;
+    private final Gson json = new Gson();
 
     /**
      * @param keys null if the backup is not encrypted
      */
     public Archive(Target target, Libraries libraries, @Nullable KeyFile keys) {
         this.target = target;
+        this.libraries = libraries;
         this.envelope = new Envelope(libraries, keys);
-        this.isEncrypted = keys != null;
+        this.clear = new Envelope(libraries, null);
+        this.keyIds =
+                keys == null
+                        ? List.of("")
+                        : keys.keys().stream()
+                                .map(key -> HexFormat.of().toHexDigits(key.id()))
+                                .toList();
     }
 
-    /** Makes the name for a new history. */
-    public String newHistory(long millis, RandomGenerator random) {
-        return Ids.make(millis, random) + (isEncrypted ? ENCRYPTED : "");
+    /** The same target, for reading what is not encrypted. */
+    public Archive withoutKeys() {
+        return new Archive(target, libraries, null);
     }
 
-    /** Whether a history is encrypted if and only if we have a key. */
-    public boolean canContinue(String history) {
-        return history.endsWith(ENCRYPTED) == isEncrypted;
+    /** The ID of the key that encrypts; empty if there is none. */
+    public String keyId() {
+        return keyIds.getFirst();
     }
 
-    /** The names of all histories, oldest first. */
-    public List<String> histories() throws IOException {
-        return target.folders().stream().filter(HISTORY.asMatchPredicate()).toList();
+    /** Whether objects with this key can be read. */
+    public boolean hasKey(String id) {
+        return keyIds.contains(id);
     }
 
-    /** The complete copies of a history, oldest first. */
-    public List<Copy> copies(String history) throws IOException {
-        return target.list(history + Copy.FOLDER, "", ALL).stream()
-                .flatMap(item -> Stream.ofNullable(Copy.of(history, item)))
+    /** Makes the name for a new segment. */
+    public String newSegment(long millis, RandomGenerator random) {
+        return Ids.make(millis, random) + (keyId().isEmpty() ? "" : Ids.ENCRYPTED);
+    }
+
+    /** The names of all segments, in order. */
+    public List<String> segments() throws IOException {
+        return target.folders().stream().filter(Ids.SEGMENT.asMatchPredicate()).toList();
+    }
+
+    /**
+     * The label of a segment. Null if it has none, as in release 0.3.
+     *
+     * @throws BadObjectException if it is damaged
+     */
+    public @Nullable Label label(String segment) throws IOException {
+        return note(Label.name(segment), Label.class);
+    }
+
+    /** The complete copies of a segment, oldest first. */
+    public List<Copy> copies(String segment) throws IOException {
+        List<Copy> copies = new ArrayList<>();
+        for (Target.Item item : target.list(segment + Copy.FOLDER, "", ALL)) {
+            Copy copy = Copy.of(segment, item);
+            if (copy != null && item.name().endsWith(Copy.RESUMED)) {
+                Draft draft = intactDraft(copy.name() + Copy.RESUMED);
+                copy =
+                        draft == null
+                                ? null
+                                : new Copy(
+                                        copy.start(), copy.ready(), copy.last(), draft.earlier());
+            }
+            if (copy != null) {
+                copies.add(copy);
+            }
+        }
+        return copies;
+    }
+
+    /** The IDs of the copies in a segment that have a draft, whether they were finished or not. */
+    public List<String> drafts(String segment) throws IOException {
+        return target.list(segment + Draft.FOLDER, "", ALL).stream()
+                .map(Target.Item::name)
+                .filter(Ids.COPY.asMatchPredicate())
                 .toList();
     }
 
-    /** All parts in a history. */
-    public List<Part> parts(String history) throws IOException {
-        String folder = history + Copy.PARTS_FOLDER;
+    /** Null if the draft is missing or damaged. */
+    public @Nullable Draft draft(String segment, String id) throws IOException {
+        return intactDraft(Draft.name(segment, id));
+    }
+
+    private @Nullable Draft intactDraft(String name) throws IOException {
+        try {
+            return note(name, Draft.class);
+        } catch (BadObjectException _) {
+            return null;
+        }
+    }
+
+    /** All parts in a segment. */
+    public List<Part> parts(String segment) throws IOException {
+        String folder = segment + Copy.PARTS_FOLDER;
         List<Part> parts = new ArrayList<>();
         for (Target.Item item : target.list(folder, "", ALL)) {
             Matcher name = PART.matcher(item.name());
@@ -78,41 +148,112 @@ public final class Archive {
         return parts;
     }
 
-    /** The pieces that end at or after an index, in the order of their ends. */
-    public List<Piece> pieces(String history, long fromIndex) throws IOException {
-        return pieces(history, fromIndex, ALL);
+    /** The parts with an ID, from the first one up to the first that is missing. */
+    public Copy.Run stored(String segment, String id) throws IOException {
+        String folder = segment + Copy.PARTS_FOLDER;
+        Copy.Run none = new Copy.Run(segment, id, 0);
+        Listing items = new Listing(target, folder, id);
+        int count = 0;
+        for (Target.Item item = items.next();
+                item != null && item.name().startsWith(id);
+                item = items.next()) {
+            count += none.partName(count).equals(folder + "/" + item.name()) ? 1 : 0;
+        }
+        return new Copy.Run(segment, id, count);
     }
 
-    /** Like {@link #pieces(String, long)}, but only the first {@code max}. */
-    public List<Piece> pieces(String history, long fromIndex, int max) throws IOException {
-        return target.list(history + Piece.FOLDER, Moment.digits(fromIndex), max).stream()
-                .flatMap(item -> Stream.ofNullable(Piece.of(history, item)))
-                .toList();
+    /** Whether the target lists all parts of a copy. */
+    public boolean hasAllParts(Copy copy) throws IOException {
+        for (Copy.Run run : copy.runs()) {
+            if (stored(run.segment(), run.id()).parts() < run.parts()) {
+                return false;
+            }
+        }
+        return true;
     }
 
-    /** The last moment of the history that has this copy. */
-    public Moment end(Copy copy) throws IOException {
-        List<Piece> later = pieces(copy.history(), copy.ready().index() + 1);
-        return later.isEmpty() ? copy.ready() : later.getLast().last();
+    /** The pieces that end at or after an index. */
+    public Pieces pieces(String segment, long fromIndex) {
+        Listing items = new Listing(target, segment + Piece.FOLDER, Moment.digits(fromIndex));
+        return () -> {
+            for (Target.Item item = items.next(); item != null; item = items.next()) {
+                Piece piece = Piece.of(segment, item);
+                if (piece != null) {
+                    return piece;
+                }
+            }
+            return null;
+        };
     }
 
-    /** Stores an object, and returns its stored size. */
+    /** The piece that ends last; null if none ends at or after the index. */
+    @Nullable Piece lastPiece(String segment, long fromIndex) throws IOException {
+        Target.Item last =
+                target.last(segment + Piece.FOLDER, Moment.digits(fromIndex), Piece::isName);
+        return last == null ? null : Piece.of(segment, last);
+    }
+
+    /** Stores a piece or a part, and returns its stored size. */
     public int write(String name, Chunk content) throws IOException {
-        Chunk object = envelope.seal(name, content);
+        return put(name, envelope.seal(name, content));
+    }
+
+    /** Stores the label of a segment, and returns its stored size. */
+    public int write(String segment, Label label) throws IOException {
+        return writeNote(Label.name(segment), label);
+    }
+
+    /** Stores a draft, and returns its stored size. */
+    public int write(Draft draft) throws IOException {
+        return writeNote(Draft.name(draft.segment(), draft.id()), draft);
+    }
+
+    /** Stores the object that completes a copy, and returns its stored size. */
+    public int write(Copy copy) throws IOException {
+        Copy.Run last = copy.last();
+        return copy.earlier().isEmpty()
+                ? write(copy.name(), new Chunk(new byte[0], 0))
+                : writeNote(
+                        copy.name(),
+                        new Draft(last.segment(), last.id(), copy.start(), copy.earlier()));
+    }
+
+    private int writeNote(String name, Record note) throws IOException {
+        byte[] text = json.toJson(note).getBytes(UTF_8);
+        return put(name, clear.seal(name, new Chunk(text, text.length)));
+    }
+
+    private int put(String name, Chunk object) throws IOException {
         target.put(name, object.bytes(), object.length());
         return object.length();
     }
 
     /**
-     * Reads the content of an object.
+     * Reads the content of a piece or a part.
      *
      * @throws BadObjectException if it is missing or damaged
+     * @throws WrongKeyException if it needs other keys
      */
     public byte[] read(String name) throws IOException {
         try {
             return envelope.open(name, target.get(name));
         } catch (NoSuchFileException _) {
-            throw new BadObjectException(name, "is missing");
+            throw BadObjectException.missing(name);
+        }
+    }
+
+    private <T> @Nullable T note(String name, Class<T> type) throws IOException {
+        byte[] text;
+        try {
+            text = clear.open(name, target.get(name));
+        } catch (NoSuchFileException _) {
+            return null;
+        }
+        try {
+            return Objects.requireNonNull(json.fromJson(new String(text, UTF_8), type));
+        } catch (RuntimeException _) {
+            // Gson wraps what a constructor throws in a plain RuntimeException.
+            throw new BadObjectException(name, "is damaged: a field is missing or malformed");
         }
     }
 

@@ -5,63 +5,88 @@ import java.util.List;
 import java.util.Locale;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
  * A full copy of the database. It is read while clients write, so it is only complete together with
- * the changes from {@code start} to {@code ready}. Its own object is empty, and is written after
- * all parts and those changes.
+ * the changes from {@code start} to {@code ready}. Its own object is written after all parts and
+ * those changes.
  *
  * @param start the moment before the first part was read
  * @param ready the moment after the last part was read: the first that this copy can restore
- * @param id tells its parts from those of other copies
- * @param parts the number of parts
+ * @param last the parts of the member that has finished it
+ * @param earlier the parts from before it was interrupted, in the order of their writing
  */
-public record Copy(String history, Moment start, Moment ready, String id, int parts) {
+public record Copy(Moment start, Moment ready, Run last, List<Run> earlier) {
     static final String FOLDER = "/copies";
     static final String PARTS_FOLDER = "/parts";
 
+    /** Hides a copy from release 0.3, which would restore only its last run. */
+    static final String RESUMED = "_resumed";
+
+    private static final int PARTS_MAX = 999_999;
     private static final Pattern NAME =
-            Pattern.compile(Moment.NAME + "_" + Moment.NAME + "_(" + Ids.ID + ")_(\\d{1,6})");
+            Pattern.compile(
+                    "%s_%s_(%s)_(\\d{1,6})(%s)?"
+                            .formatted(Moment.NAME, Moment.NAME, Ids.ID, RESUMED));
+
+    /**
+     * Parts that one member has written in a row. Whoever resumes a copy begins a run with a new
+     * ID, because a deposed leader may still add parts to the old one.
+     */
+    public record Run(String segment, String id, int parts) {
+        /** Checks the fields, because they may come from a file. */
+        public Run {
+            Ids.requireSegment(segment);
+            Ids.requireId(id);
+            if (parts < 0 || parts > PARTS_MAX) {
+                throw new IllegalArgumentException(parts + " parts");
+            }
+        }
+
+        /** The name of a part. They are numbered from 0, in the order of their writing. */
+        public String partName(int number) {
+            return String.format(Locale.ROOT, "%s%s/%s_%06d", segment, PARTS_FOLDER, id, number);
+        }
+    }
 
     /** The name of the object that says that the copy is complete. */
     public String name() {
-        return history
-                + FOLDER
-                + "/"
-                + ready.toName()
-                + "_"
-                + start.toName()
-                + "_"
-                + id
-                + "_"
-                + parts;
+        return String.join(
+                        "_",
+                        last.segment() + FOLDER + "/" + ready.toName(),
+                        start.toName(),
+                        last.id(),
+                        Integer.toString(last.parts()))
+                + (earlier.isEmpty() ? "" : RESUMED);
+    }
+
+    /** All runs, in the order of their writing. */
+    public List<Run> runs() {
+        return Stream.concat(earlier.stream(), Stream.of(last)).toList();
     }
 
     /** The names of the parts in the order for a restore, in which revisions ascend. */
     public List<String> partNames() {
         List<String> names = new ArrayList<>();
-        for (int number = parts - 1; number >= 0; number--) {
-            names.add(partName(history, id, number));
+        for (Run run : runs().reversed()) {
+            for (int number = run.parts() - 1; number >= 0; number--) {
+                names.add(run.partName(number));
+            }
         }
         return names;
     }
 
-    /** The name of a part. They are numbered from 0, in the order in which they are written. */
-    public static String partName(String history, String id, int number) {
-        return String.format(Locale.ROOT, "%s%s/%s_%06d", history, PARTS_FOLDER, id, number);
-    }
-
-    /** Null for an object that someone else has put there. */
-    static @Nullable Copy of(String history, Target.Item item) {
+    /** What a name says, so without earlier runs. Null for someone else's object. */
+    static @Nullable Copy of(String segment, Target.Item item) {
         Matcher name = NAME.matcher(item.name());
         return name.matches()
                 ? new Copy(
-                        history,
                         Moment.ofName(name.group(2)),
                         Moment.ofName(name.group(1)),
-                        name.group(3),
-                        Integer.parseInt(name.group(4)))
+                        new Run(segment, name.group(3), Integer.parseInt(name.group(4))),
+                        List.of())
                 : null;
     }
 }

@@ -77,7 +77,8 @@ final class Envelope {
      * Returns the content of an object.
      *
      * @throws BadObjectException if it is damaged
-     * @throws IOException if it is intact, but we lack its key or do not know its version
+     * @throws WrongKeyException if it is intact, but we lack its key
+     * @throws IOException if we do not know its version
      */
     byte[] open(String name, byte[] object) throws IOException {
         ByteBuffer in = ByteBuffer.wrap(object);
@@ -100,7 +101,7 @@ final class Envelope {
             frame = decrypt(name, in.getInt(KEY_AT), frame, context(name, object));
         } else if (keys != null) {
             // Otherwise, whoever can write to the target could replace an encrypted object.
-            throw new IOException(name + " is not encrypted, but --key-file is given");
+            throw new WrongKeyException(name + " is not encrypted, but --key-file is given");
         }
         int length = in.getInt(SIZE_AT);
         if (length < 0 || length > RATIO_MAX * frame.length) {
@@ -117,7 +118,7 @@ final class Envelope {
             throws IOException {
         String needs = "%s is encrypted with the key %08x".formatted(name, id);
         if (keys == null) {
-            throw new IOException(needs + "; name the file with that key in --key-file");
+            throw new WrongKeyException(needs + "; name the file with that key in --key-file");
         }
         StringJoiner others = new StringJoiner(", ");
         for (KeyFile.Key key : keys.keys()) {
@@ -130,7 +131,7 @@ final class Envelope {
             }
             others.add(HexFormat.of().toHexDigits(key.id()));
         }
-        throw new IOException(needs + ", but " + keys.path() + " only has " + others);
+        throw new WrongKeyException(needs + ", but " + keys.path() + " only has " + others);
     }
 
     private static byte[] context(String name, byte[] object) {

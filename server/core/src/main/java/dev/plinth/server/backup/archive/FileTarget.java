@@ -18,9 +18,12 @@ import java.nio.file.attribute.PosixFilePermissions;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.ArrayList;
-import java.util.Collections;
 import java.util.List;
 import java.util.Objects;
+import java.util.TreeSet;
+import java.util.function.Consumer;
+import java.util.function.Predicate;
+import org.jspecify.annotations.Nullable;
 
 /** A backup in a directory. Only the user who writes it can read it. */
 public final class FileTarget implements Target {
@@ -110,7 +113,7 @@ public final class FileTarget implements Target {
         if (isSwept) {
             return;
         }
-        for (String name : names(unfinished, "")) {
+        for (String name : names(unfinished, "", Integer.MAX_VALUE)) {
             Path file = unfinished.resolve(name);
             if (file.toFile().lastModified() < now.minus(ABANDONED_AFTER).toEpochMilli()) {
                 Files.deleteIfExists(file);
@@ -150,40 +153,71 @@ public final class FileTarget implements Target {
     public List<Item> list(String folder, String after, int max) throws IOException {
         Path path = root.resolve(folder);
         List<Item> items = new ArrayList<>();
-        for (String name : names(path, after)) {
-            if (items.size() == max) {
+        // Fewer than max would mean that the folder has no more, so fill up for what has just gone.
+        for (String from = after; items.size() < max; ) {
+            int wanted = max - items.size();
+            List<String> names = names(path, from, wanted);
+            for (String name : names) {
+                try {
+                    items.add(new Item(name, Files.size(path.resolve(name))));
+                } catch (NoSuchFileException _) {
+                    // It has just expired.
+                }
+            }
+            if (names.size() < wanted) {
                 break;
             }
-            try {
-                items.add(new Item(name, Files.size(path.resolve(name))));
-            } catch (NoSuchFileException _) {
-                // It has just expired.
-            }
+            from = names.getLast();
         }
         return items;
     }
 
+    /** Reads the directory once, where a listing would read it for each page. */
     @Override
-    public List<String> folders() throws IOException {
-        return names(root, "");
+    public @Nullable Item last(String folder, String after, Predicate<String> isWanted)
+            throws IOException {
+        String[] last = {after};
+        Path path = root.resolve(folder);
+        visit(
+                path,
+                name ->
+                        last[0] =
+                                name.compareTo(last[0]) > 0 && isWanted.test(name)
+                                        ? name
+                                        : last[0]);
+        return last[0].equals(after)
+                ? null
+                : new Item(last[0], path.resolve(last[0]).toFile().length());
     }
 
-    private static List<String> names(Path folder, String after) throws IOException {
-        List<String> names = new ArrayList<>();
+    @Override
+    public List<String> folders() throws IOException {
+        return names(root, "", Integer.MAX_VALUE);
+    }
+
+    /** The first names after one, in order. The others take no memory. */
+    private static List<String> names(Path folder, String after, int max) throws IOException {
+        TreeSet<String> names = new TreeSet<>();
+        visit(
+                folder,
+                name -> {
+                    if (name.compareTo(after) > 0 && names.add(name) && names.size() > max) {
+                        names.pollLast();
+                    }
+                });
+        return List.copyOf(names);
+    }
+
+    private static void visit(Path folder, Consumer<String> visitor) throws IOException {
         try (DirectoryStream<Path> files = Files.newDirectoryStream(folder)) {
             for (Path file : files) {
-                String name = String.valueOf(file.getFileName());
-                if (name.compareTo(after) > 0) {
-                    names.add(name);
-                }
+                visitor.accept(String.valueOf(file.getFileName()));
             }
         } catch (NoSuchFileException _) {
             // As in S3, a folder exists only once it has an object.
         } catch (DirectoryIteratorException e) {
             throw new IOException(e.getMessage(), e);
         }
-        Collections.sort(names);
-        return names;
     }
 
     @Override

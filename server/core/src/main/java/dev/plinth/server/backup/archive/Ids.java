@@ -6,11 +6,18 @@ import java.time.format.DateTimeFormatter;
 import java.util.HexFormat;
 import java.util.Locale;
 import java.util.random.RandomGenerator;
+import java.util.regex.Pattern;
 
-/** Names of histories and copies: the time of their beginning, and a random number. */
+/** Names of segments and copies: the time of their beginning, and a random number. */
 public final class Ids {
     /** Matches an ID. */
     static final String ID = "\\d{8}T\\d{6}Z-[0-9a-f]{8}";
+
+    /** Ends the name of an encrypted segment, so that no segment has objects of both kinds. */
+    static final String ENCRYPTED = "-encrypted";
+
+    static final Pattern COPY = Pattern.compile(ID);
+    static final Pattern SEGMENT = Pattern.compile(ID + "(" + ENCRYPTED + ")?");
 
     private static final int TIME_CHARS = 16;
     private static final DateTimeFormatter TIME =
@@ -24,6 +31,23 @@ public final class Ids {
         return TIME.format(Instant.ofEpochMilli(millis))
                 + "-"
                 + HexFormat.of().toHexDigits(random.nextInt());
+    }
+
+    /** Whether the copies and changes of a segment are encrypted. */
+    public static boolean isEncrypted(String segment) {
+        return segment.endsWith(ENCRYPTED);
+    }
+
+    static void requireSegment(String name) {
+        if (!SEGMENT.matcher(name).matches()) {
+            throw new IllegalArgumentException("expected the name of a segment");
+        }
+    }
+
+    static void requireId(String id) {
+        if (!COPY.matcher(id).matches()) {
+            throw new IllegalArgumentException("expected the ID of a copy");
+        }
     }
 
     /** Whether an ID was made in a second before that of {@code millis}. */

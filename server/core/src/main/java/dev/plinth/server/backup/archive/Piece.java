@@ -11,22 +11,33 @@ import org.jspecify.annotations.Nullable;
  * @param last its last entry
  * @param bytes its stored size; 0 if it is not stored yet
  */
-public record Piece(String history, Moment after, Moment last, long bytes) {
+public record Piece(String segment, Moment after, Moment last, long bytes) {
     static final String FOLDER = "/changes";
 
     private static final Pattern NAME = Pattern.compile(Moment.NAME + "_" + Moment.NAME);
 
     /** The name of the object. */
     public String name() {
-        return history + FOLDER + "/" + last.toName() + "_" + after.toName();
+        return segment + FOLDER + "/" + last.toName() + "_" + after.toName();
+    }
+
+    /** Whether this piece has all changes of another one, and more. */
+    public boolean replaces(Piece other) {
+        return after.index() <= other.after.index()
+                && last.index() >= other.last.index()
+                && last.index() - after.index() > other.last.index() - other.after.index();
+    }
+
+    static boolean isName(String name) {
+        return NAME.matcher(name).matches();
     }
 
     /** Null for an object that someone else has put there. */
-    static @Nullable Piece of(String history, Target.Item item) {
+    static @Nullable Piece of(String segment, Target.Item item) {
         Matcher name = NAME.matcher(item.name());
         return name.matches()
                 ? new Piece(
-                        history,
+                        segment,
                         Moment.ofName(name.group(2)),
                         Moment.ofName(name.group(1)),
                         item.bytes())

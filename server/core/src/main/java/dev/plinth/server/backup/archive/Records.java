@@ -73,6 +73,15 @@ public final class Records {
         out.put((byte) BUCKETS.indexOf(bucket)).putInt(keyBytes).putInt(valueBytes);
     }
 
+    /**
+     * The size of the row that starts at {@code at}, if it is one of bucket {@code key}; else 0.
+     */
+    public static int revisionBytes(ByteBuffer in, int at) {
+        return in.get(at) == BUCKETS.indexOf(SchemaBucket.KEY)
+                ? ROW_BYTES + in.getInt(at + 1) + in.getInt(at + 5)
+                : 0;
+    }
+
     /** Splits the content of a piece. */
     public static List<Entry> entries(String name, byte[] content) throws BadObjectException {
         ByteBuffer in = ByteBuffer.wrap(content);

@@ -2,6 +2,8 @@ package dev.plinth.server.backup.archive;
 
 import java.io.IOException;
 import java.util.List;
+import java.util.function.Predicate;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Where a backup is stored: objects whose names are paths such as {@code a/b/c}. Any thread. Every
@@ -27,6 +29,17 @@ public interface Target extends AutoCloseable {
 
     /** The first {@code max} objects of a folder whose names sort after {@code after}, in order. */
     List<Item> list(String folder, String after, int max) throws IOException;
+
+    /** The last wanted object of a folder whose name sorts after {@code after}; null for none. */
+    default @Nullable Item last(String folder, String after, Predicate<String> isWanted)
+            throws IOException {
+        Listing items = new Listing(this, folder, after);
+        Item last = null;
+        for (Item item = items.next(); item != null; item = items.next()) {
+            last = isWanted.test(item.name()) ? item : last;
+        }
+        return last;
+    }
 
     /** The names of the folders at the top, in order. */
     List<String> folders() throws IOException;

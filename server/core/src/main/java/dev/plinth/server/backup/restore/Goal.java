@@ -1,4 +1,4 @@
-package dev.plinth.tools.backup;
+package dev.plinth.server.backup.restore;
 
 import dev.plinth.server.backup.archive.Moment;
 import java.time.Instant;
@@ -12,6 +12,9 @@ import java.time.Instant;
 public record Goal(long revision, long millis) {
     /** In place of a limit. */
     public static final long ANY = Long.MAX_VALUE;
+
+    /** How far the clocks of members may differ without making times ambiguous. */
+    static final long SKEW_MILLIS = 5000;
 
     /** The newest state. */
     public static final Goal NEWEST = new Goal(ANY, ANY);

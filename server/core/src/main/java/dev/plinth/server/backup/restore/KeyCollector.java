@@ -1,4 +1,4 @@
-package dev.plinth.tools.backup;
+package dev.plinth.server.backup.restore;
 
 import dev.plinth.api.mvccpb.KeyValue;
 import dev.plinth.mvcc.backend.SchemaBucket;

@@ -1,0 +1,250 @@
+package dev.plinth.server.backup;
+
+import dev.plinth.server.backup.archive.Archive;
+import dev.plinth.server.backup.archive.Catalog;
+import dev.plinth.server.backup.archive.Copy;
+import dev.plinth.server.backup.archive.Draft;
+import dev.plinth.server.backup.archive.History;
+import dev.plinth.server.backup.archive.Ids;
+import dev.plinth.server.backup.archive.Label;
+import dev.plinth.server.backup.archive.Moment;
+import dev.plinth.server.backup.archive.Piece;
+import dev.plinth.server.backup.archive.Segment;
+import java.io.IOException;
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.HashSet;
+import java.util.Iterator;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import java.util.concurrent.TimeUnit;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Works out what no restore within the retention needs, from one look at the target.
+ *
+ * <p>A copy that stays keeps all changes since its start. The objects that complete copies go
+ * first, so an interruption leaves no copy that lacks something. Another cluster's segments stay
+ * whole, because it may have another retention, until it has been silent for long.
+ */
+final class Expiry {
+    private static final long FOREIGN_MILLIS = TimeUnit.DAYS.toMillis(30);
+
+    /** Until then, objects without a complete copy may belong to one that another member makes. */
+    private static final int ABANDONED_BEATS = 60;
+
+    /** By then, a cluster that this one was restored from has shown whether it still runs. */
+    private static final int SILENT_BEATS = 10;
+
+    /** Names of objects to delete. */
+    interface Names {
+        /** Null after the last one. */
+        @Nullable String next() throws IOException;
+    }
+
+    private final Shift shift;
+    private final Archive archive;
+    private final BackupContext context;
+    private final Catalog catalog;
+    private final long nowMillis;
+    private final long cutMillis;
+    private final long abandonedMillis;
+
+    Expiry(Shift shift, Archive archive, BackupContext context) {
+        this.shift = shift;
+        this.archive = archive;
+        this.context = context;
+        this.catalog = new Catalog(archive);
+        this.nowMillis = context.clock().wallMillis();
+        this.cutMillis = nowMillis - context.schedule().retentionMillis();
+        this.abandonedMillis = nowMillis - context.pace().beatsMillis(ABANDONED_BEATS);
+    }
+
+    /**
+     * What to delete, in that order.
+     *
+     * @param proven the copy on which the reported revision rests
+     * @param running the copy in progress
+     */
+    List<Names> plan(@Nullable Copy proven, @Nullable Draft running) throws IOException {
+        Segment own = catalog.segment(shift.segment);
+        shift.requireLabel(own.label());
+        List<Segment> managed = managed(own);
+        Set<Copy> kept = kept(managed, own);
+        if (proven != null) {
+            kept.add(proven);
+        }
+        Set<String> neededRuns = new HashSet<>();
+        kept.forEach(copy -> copy.runs().forEach(run -> neededRuns.add(run.id())));
+        if (running != null) {
+            neededRuns.add(running.id());
+            running.earlier().forEach(run -> neededRuns.add(run.id()));
+        }
+        Set<String> finishedRuns = new HashSet<>();
+        List<String> copies = new ArrayList<>();
+        for (Segment segment : managed) {
+            for (Copy copy : segment.copies()) {
+                copy.runs().forEach(run -> finishedRuns.add(run.id()));
+                if (!kept.contains(copy)) {
+                    copies.add(copy.name());
+                    context.log()
+                            .info(
+                                    "a full copy has expired",
+                                    "history",
+                                    catalog.history(segment).name(),
+                                    "copy",
+                                    copy.last().id());
+                }
+            }
+        }
+        List<Names> plan = new ArrayList<>(List.of(each(copies)));
+        Map<String, Long> needed = neededChanges(managed, own, kept, running);
+        for (Segment segment : managed) {
+            Long afterIndex = needed.get(segment.name());
+            boolean mayAwaitCopy =
+                    segment.copies().isEmpty() && endMillis(segment) > abandonedMillis;
+            if (afterIndex != null || !mayAwaitCopy) {
+                plan.add(each(leftovers(segment.name(), neededRuns, finishedRuns)));
+                plan.add(pieces(segment.name(), afterIndex == null ? Long.MAX_VALUE : afterIndex));
+            }
+            if (afterIndex == null
+                    && !mayAwaitCopy
+                    && (segment.label() != null || segment.damage() != null)) {
+                plan.add(each(List.of(Label.name(segment.name()))));
+            }
+        }
+        return plan;
+    }
+
+    /** The segments that this cluster's retention applies to, oldest first. */
+    private List<Segment> managed(Segment own) throws IOException {
+        List<Segment> past = new ArrayList<>(List.of(own));
+        for (int i = 0; i < past.size(); i++) {
+            for (Segment other : catalog.segments()) {
+                if (!past.contains(other) && isPast(other, past.get(i))) {
+                    past.add(other);
+                }
+            }
+        }
+        Map<String, Long> lastSigns = new HashMap<>();
+        for (Segment segment : catalog.segments()) {
+            lastSigns.merge(catalog.history(segment).name(), endMillis(segment), Math::max);
+        }
+        long forgottenMillis = Math.min(cutMillis, nowMillis - FOREIGN_MILLIS);
+        return catalog.segments().stream()
+                .filter(segment ->
+                        past.contains(segment)
+                                || segment.label() == null
+                                || lastSigns.getOrDefault(
+                                                catalog.history(segment).name(), nowMillis)
+                                        < forgottenMillis)
+                .toList();
+    }
+
+    private boolean isPast(Segment earlier, Segment later) throws IOException {
+        Label label = later.label();
+        if (label == null || !label.seen().containsKey(earlier.name())) {
+            return false;
+        }
+        if (!catalog.succeeds(later, earlier)) {
+            return catalog.overtakes(catalog.segment(shift.segment), earlier);
+        }
+        return earlier.endIndex() <= label.own().index()
+                || endMillis(earlier) < nowMillis - context.pace().beatsMillis(SILENT_BEATS);
+    }
+
+    private static long endMillis(Segment segment) throws IOException {
+        Moment end = segment.end();
+        return end == null ? 0 : end.millis();
+    }
+
+    private Set<Copy> kept(List<Segment> managed, Segment own) throws IOException {
+        List<Copy> all = new ArrayList<>();
+        Set<Copy> kept = new HashSet<>();
+        for (Segment segment : managed) {
+            all.addAll(segment.copies());
+            if (segment.equals(own) || endMillis(segment) > cutMillis) {
+                kept.addAll(reaching(catalog.history(segment).copies()));
+            }
+        }
+        kept.addAll(reaching(all));
+        all.reversed().stream().limit(context.schedule().retainedCopies()).forEach(kept::add);
+        return kept;
+    }
+
+    /** The copies within the retention, and the last one before it. */
+    private List<Copy> reaching(List<Copy> copies) {
+        int first = 0;
+        for (int i = 0; i < copies.size(); i++) {
+            long millis = copies.get(i).ready().millis();
+            if (millis <= cutMillis) {
+                first = i;
+            } else if (millis <= nowMillis) {
+                // One from the future has a wrong time, and must not keep all later ones until
+                // then.
+                break;
+            }
+        }
+        return copies.subList(first, copies.size());
+    }
+
+    /** For each segment that stays, the index after which its changes are needed. */
+    private Map<String, Long> neededChanges(
+            List<Segment> managed, Segment own, Set<Copy> kept, @Nullable Draft running)
+            throws IOException {
+        Map<String, Long> needed = new HashMap<>();
+        for (Segment segment : managed) {
+            History history = catalog.history(segment);
+            long afterIndex =
+                    history.copies().stream()
+                            .filter(kept::contains)
+                            .mapToLong(copy -> copy.start().index())
+                            .min()
+                            .orElse(segment.equals(own) ? 0 : Long.MAX_VALUE);
+            if (segment.equals(own) && running != null) {
+                afterIndex = Math.min(afterIndex, running.start().index());
+            }
+            if (afterIndex != Long.MAX_VALUE) {
+                // One earlier, because a copy may lie in the segment that ends with its start.
+                for (History.Stretch stretch : history.since(afterIndex - 1)) {
+                    needed.merge(stretch.segment().name(), afterIndex, Math::min);
+                }
+            }
+        }
+        return needed;
+    }
+
+    /** Parts of expired and abandoned copies, and drafts that are of no more use. */
+    private List<String> leftovers(String segment, Set<String> needed, Set<String> finished)
+            throws IOException {
+        List<String> names = new ArrayList<>();
+        for (String id : archive.drafts(segment)) {
+            if (finished.contains(id)
+                    || (!needed.contains(id) && Ids.isOlder(id, abandonedMillis))) {
+                names.add(Draft.name(segment, id));
+            }
+        }
+        for (Archive.Part part : archive.parts(segment)) {
+            if (!needed.contains(part.run())
+                    && (finished.contains(part.run())
+                            || Ids.isOlder(part.run(), abandonedMillis))) {
+                names.add(part.name());
+            }
+        }
+        return names;
+    }
+
+    private Names pieces(String segment, long upToIndex) {
+        Archive.Pieces pieces = archive.pieces(segment, 0);
+        return () -> {
+            Piece piece = pieces.next();
+            return piece != null && piece.last().index() <= upToIndex ? piece.name() : null;
+        };
+    }
+
+    private static Names each(List<String> names) {
+        Iterator<String> rest = names.iterator();
+        return () -> rest.hasNext() ? rest.next() : null;
+    }
+}

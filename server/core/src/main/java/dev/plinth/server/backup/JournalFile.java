@@ -1,0 +1,252 @@
+package dev.plinth.server.backup;
+
+import dev.plinth.mvcc.backend.Backend;
+import dev.plinth.pagestore.error.DatabaseException;
+import dev.plinth.server.backup.archive.Failures;
+import dev.plinth.server.backup.archive.Moment;
+import dev.plinth.server.backup.archive.Records;
+import dev.plinth.server.observe.Log;
+import dev.plinth.walio.io.Disk;
+import dev.plinth.walio.io.DiskFile;
+import dev.plinth.walio.io.OpenFlag;
+import java.io.IOException;
+import java.lang.foreign.Arena;
+import java.lang.foreign.MemorySegment;
+import java.lang.foreign.ValueLayout;
+import java.nio.BufferUnderflowException;
+import java.nio.ByteBuffer;
+import java.nio.file.Path;
+import java.util.zip.CRC32C;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Carries the journal over a restart. The log replays the entries after the database's checkpoint,
+ * so before each checkpoint, this saves an outline of the latest ones. It leaves out the rows of
+ * bucket {@code key}, which are most of the bytes: a start finds them in the database's history.
+ *
+ * <pre>
+ *   block   size of the rest (4)  CRC-32C of the rest (4)  index (8)  outlines
+ *   outline size of the rows left out, or -1 for a hole (4)  the entry without those rows
+ * </pre>
+ *
+ * <p>The index says up to where the file is complete; it is 0 if more blocks must follow. Nothing
+ * depends on the file but the backup, which begins a new history without it. So no error in here
+ * ends the member.
+ */
+public final class JournalFile implements AutoCloseable {
+    private static final String NAME = "backup-journal";
+    private static final int FRAME_BYTES = 2 * Integer.BYTES;
+    private static final int BLOCK_BYTES = 64 << 10;
+
+    private final Journal journal;
+    private final Disk disk;
+    private final Path folder;
+    private final Path path;
+    private final Log log;
+
+    // Guarded by this.
+    private ByteBuffer block = ByteBuffer.allocate(2 * BLOCK_BYTES);
+    private final ByteBuffer window = ByteBuffer.allocate(BLOCK_BYTES);
+    private long windowStart;
+    private long fileBytes;
+    private boolean hasWarned;
+    private boolean isClosed;
+
+    /** What the file has; null if the next save must write it anew. */
+    private Journal.@Nullable Tail saved;
+
+    /**
+     * Fills an empty journal with the entries before the start, and saves it from now on. Call this
+     * before the first entry is applied.
+     *
+     * @param folder the member's directory
+     */
+    public JournalFile(
+            Journal journal, Backend backend, long revision, Disk disk, Path folder, Log log) {
+        this.journal = journal;
+        this.disk = disk;
+        this.folder = folder;
+        this.path = folder.resolve(NAME);
+        this.log = log;
+        try {
+            if (disk.exists(path) && !load(backend, revision)) {
+                journal.clear();
+            }
+        } catch (IOException
+                | DatabaseException
+                | BufferUnderflowException
+                | IndexOutOfBoundsException e) {
+            journal.clear();
+            log.warn("cannot load the journal of the backup", "error", Failures.text(e));
+        }
+        journal.onCheckpoint(this::save);
+    }
+
+    /** Returns whether the file leads up to the database. Another program may have used that. */
+    private boolean load(Backend backend, long revision) throws IOException {
+        long index = backend.consistentIndex();
+        long completeIndex = 0;
+        try (DiskFile file = disk.open(path, 0, OpenFlag.READ);
+                RevisionRows rows = new RevisionRows(backend)) {
+            long at = 0;
+            for (ByteBuffer in = readBlock(file, at); in != null; in = readBlock(file, at)) {
+                at += FRAME_BYTES + in.remaining();
+                completeIndex = Math.max(completeIndex, in.getLong());
+                while (in.hasRemaining()) {
+                    int leftOut = in.getInt();
+                    int start = in.position();
+                    int size = in.getInt(start);
+                    Moment moment = Records.moment(in, start);
+                    ByteBuffer others =
+                            in.slice(start + Records.ENTRY_BYTES, size - Records.ENTRY_BYTES);
+                    in.position(start + size);
+                    if (moment.index() <= index) {
+                        journal.restore(
+                                moment,
+                                leftOut == Journal.HOLE
+                                        ? null
+                                        : rows.read(moment.revision(), leftOut, others));
+                    }
+                }
+            }
+        }
+        Journal.Place end = journal.end();
+        return completeIndex >= index && end != null && end.moment().revision() == revision;
+    }
+
+    /** Null at the end of the file, and for a block that a crash has torn. */
+    private static @Nullable ByteBuffer readBlock(DiskFile file, long at) throws IOException {
+        long left = file.size() - at - FRAME_BYTES;
+        if (left < Long.BYTES) {
+            return null;
+        }
+        ByteBuffer frame = ByteBuffer.wrap(read(file, at, FRAME_BYTES));
+        int size = frame.getInt();
+        if (size < Long.BYTES || size > left) {
+            return null;
+        }
+        byte[] content = read(file, at + FRAME_BYTES, size);
+        return checksum(content, 0, size) == frame.getInt() ? ByteBuffer.wrap(content) : null;
+    }
+
+    private static byte[] read(DiskFile file, long at, int length) throws IOException {
+        try (Arena arena = Arena.ofConfined()) {
+            MemorySegment memory = arena.allocate(length);
+            var _ = file.pread(memory, at);
+            return memory.toArray(ValueLayout.JAVA_BYTE);
+        }
+    }
+
+    private static int checksum(byte[] bytes, int at, int length) {
+        CRC32C crc = new CRC32C();
+        crc.update(bytes, at, length);
+        return (int) crc.getValue();
+    }
+
+    private synchronized void save() {
+        Journal.Tail tail = journal.tail();
+        Journal.Tail before = saved;
+        if (isClosed || (before != null && before.index() == tail.index())) {
+            return;
+        }
+        saved = null;
+        try {
+            if (before != null
+                    && before.to() >= tail.from()
+                    && tail.to() - before.from() <= journal.capacity()) {
+                write(path, before.to(), tail);
+                saved = new Journal.Tail(before.from(), tail.to(), tail.index());
+            } else {
+                Path temporary = folder.resolve(NAME + ".tmp");
+                fileBytes = 0;
+                write(temporary, tail.from(), tail);
+                disk.rename(temporary, path);
+                disk.syncDirectory(folder);
+                saved = tail;
+            }
+            hasWarned = false;
+        } catch (IOException e) {
+            if (!hasWarned) {
+                log.warn(
+                        "cannot save the journal of the backup, so a restart may leave a gap",
+                        "error",
+                        Failures.text(e));
+            }
+            hasWarned = true;
+        }
+    }
+
+    private void write(Path name, long from, Journal.Tail tail) throws IOException {
+        try (DiskFile file = disk.open(name, Disk.OWNER_FILE, OpenFlag.WRITE, OpenFlag.CREATE)) {
+            if (fileBytes == 0) {
+                file.ftruncate(0);
+            }
+            window.limit(0);
+            block.clear().position(FRAME_BYTES + Long.BYTES);
+            for (long at = from; at < tail.to(); ) {
+                at = addOutline(at, tail.to());
+                if (block.position() >= BLOCK_BYTES) {
+                    writeBlock(file, 0);
+                }
+            }
+            writeBlock(file, tail.index());
+            file.fdatasync();
+        }
+    }
+
+    /** Returns the position of the next entry. */
+    private long addOutline(long position, long to) throws IOException {
+        int start = show(position, Records.ENTRY_BYTES, to);
+        int size = window.getInt(start);
+        Moment moment = Records.moment(window, start);
+        long end = position + Math.max(size, Records.ENTRY_BYTES);
+        long at = position + Records.ENTRY_BYTES;
+        for (int row = -1; row != 0 && at < end; at += row) {
+            row = Records.revisionBytes(window, show(at, Records.ROW_BYTES, to));
+        }
+        int kept = Records.ENTRY_BYTES + (int) (end - at);
+        if (block.remaining() < Integer.BYTES + kept) {
+            block = ByteBuffer.allocate(block.position() + Integer.BYTES + kept).put(block.flip());
+        }
+        block.putInt(size == Journal.HOLE ? Journal.HOLE : size - kept);
+        Records.putEntry(
+                block, kept, moment.index(), moment.checksum(), moment.revision(), moment.millis());
+        while (at < end) {
+            int length = (int) Math.min(end - at, window.capacity());
+            block.put(window.array(), show(at, length, to), length);
+            at += length;
+        }
+        return end;
+    }
+
+    /** Moves the window so that it shows some bytes of the journal. Returns where they start. */
+    private int show(long position, int length, long to) throws IOException {
+        if (position < windowStart || position + length > windowStart + window.limit()) {
+            windowStart = position;
+            window.limit((int) Math.min(window.capacity(), to - position));
+            if (!journal.copy(position, window.array(), window.limit())) {
+                throw new IOException("new changes have overtaken it; raise --backup-buffer-bytes");
+            }
+        }
+        return (int) (position - windowStart);
+    }
+
+    private void writeBlock(DiskFile file, long index) throws IOException {
+        int length = block.position();
+        block.putInt(0, length - FRAME_BYTES).putLong(FRAME_BYTES, index);
+        block.putInt(Integer.BYTES, checksum(block.array(), FRAME_BYTES, length - FRAME_BYTES));
+        try (Arena arena = Arena.ofConfined()) {
+            MemorySegment memory = arena.allocate(length);
+            MemorySegment.copy(block.array(), 0, memory, ValueLayout.JAVA_BYTE, 0, length);
+            file.pwrite(memory, fileBytes);
+        }
+        fileBytes += length;
+        block.clear().position(FRAME_BYTES + Long.BYTES);
+    }
+
+    /** Stops saving. Call this before the journal's memory is freed. */
+    @Override
+    public synchronized void close() {
+        isClosed = true;
+    }
+}

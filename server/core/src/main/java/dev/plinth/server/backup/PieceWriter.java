@@ -1,0 +1,45 @@
+package dev.plinth.server.backup;
+
+import dev.plinth.server.backup.archive.Archive;
+import dev.plinth.server.backup.archive.Piece;
+import java.io.IOException;
+import org.jspecify.annotations.Nullable;
+
+/** Stores entries of the journal as pieces. One thread. */
+final class PieceWriter {
+    /**
+     * A stored piece.
+     *
+     * @param end the place after it
+     */
+    record Written(Piece piece, Journal.Place end) {}
+
+    private final Archive archive;
+    private final BackupContext context;
+    private byte[] buffer = {};
+
+    PieceWriter(Archive archive, BackupContext context) {
+        this.archive = archive;
+        this.context = context;
+    }
+
+    /**
+     * Stores the entries after a place, as far as one piece has room. There must be some.
+     *
+     * @param bytes the size of these entries in the journal
+     * @return null if the journal no longer has them
+     */
+    @Nullable Written write(String segment, Journal.Place from, long bytes) throws IOException {
+        int objectBytes = context.schedule().objectBytes();
+        if (buffer.length < Math.min(bytes, objectBytes)) {
+            buffer = new byte[(int) Math.min(2 * bytes, objectBytes)];
+        }
+        Journal.Batch batch = context.journal().read(from, bytes, buffer);
+        if (batch == null) {
+            return null;
+        }
+        Piece piece = new Piece(segment, from.moment(), batch.end().moment(), 0);
+        context.metrics().writtenBytes.add(archive.write(piece.name(), batch.content()));
+        return new Written(piece, batch.end());
+    }
+}

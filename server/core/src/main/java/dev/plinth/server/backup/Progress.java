@@ -1,0 +1,95 @@
+package dev.plinth.server.backup;
+
+import dev.plinth.server.backup.archive.Moment;
+import dev.plinth.walio.io.Clock;
+import java.util.Map;
+import java.util.concurrent.ConcurrentSkipListMap;
+import java.util.concurrent.atomic.AtomicLong;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * How far a member's backup is, and how far it is asked to get. What it reports is computed for
+ * each question, so that it also gets worse while a call to the target hangs. Any thread.
+ */
+final class Progress {
+    /** In place of a time. */
+    static final long NEVER = Long.MAX_VALUE;
+
+    /** A check vouches for the uploads of so many intervals after it. */
+    private static final int CHECKS_VALID = 6;
+
+    private static final double NANOS_PER_SECOND = 1e9;
+
+    /** The index up to which changes should be uploaded without waiting for the interval. */
+    final AtomicLong wantedUpload = new AtomicLong();
+
+    /** The same for a check of the target. */
+    final AtomicLong wantedCheck = new AtomicLong();
+
+    /** A full copy should start at this index or later. */
+    final AtomicLong wantedCopy = new AtomicLong();
+
+    /** The last error of each kind of work that keeps failing. */
+    final Map<String, String> problems = new ConcurrentSkipListMap<>();
+
+    /** Null unless this member writes a segment. */
+    volatile @Nullable Shift shift;
+
+    /** Since when the oldest change waits for its upload. */
+    volatile long waitingSinceNanos = NEVER;
+
+    /** Since when this member has led without a backup that has all uploads. */
+    volatile long brokenSinceNanos = NEVER;
+
+    /** The parts of the copy in progress; -1 if there is none. */
+    volatile int copiedParts = -1;
+
+    private final Leadership member;
+    private final Clock clock;
+    private final long validNanos;
+
+    Progress(Leadership member, Clock clock, Schedule.Pace pace) {
+        this.member = member;
+        this.clock = clock;
+        this.validNanos = CHECKS_VALID * Math.max(pace.checkNanos(), pace.heartbeatNanos() / 2);
+    }
+
+    /** What the last check has found; null if this member vouches for nothing. */
+    Shift.@Nullable Proof proof() {
+        return proof(shift);
+    }
+
+    private Shift.@Nullable Proof proof(@Nullable Shift current) {
+        return current == null || current.isLost || !current.isLedBy(member) ? null : current.proof;
+    }
+
+    /** Whether whatever is uploaded can be restored. */
+    boolean isWhole() {
+        return extendsToUploads(proof());
+    }
+
+    private boolean extendsToUploads(Shift.@Nullable Proof proof) {
+        return proof != null
+                && proof.isWhole()
+                && clock.monotonicNanos() - proof.nanos() < validNanos;
+    }
+
+    /** The newest moment that can be restored with this member's key; null if it knows none. */
+    @Nullable Moment restorable() {
+        Shift current = shift;
+        Shift.Proof proof = proof(current);
+        if (current == null || proof == null) {
+            return null;
+        }
+        return extendsToUploads(proof) ? current.uploaded.moment() : proof.reached();
+    }
+
+    double lagSeconds() {
+        long since = Math.min(waitingSinceNanos, brokenSinceNanos);
+        return since == NEVER || !member.leads() ? 0 : secondsSince(since);
+    }
+
+    double secondsSince(long nanos) {
+        return Math.max(0, clock.monotonicNanos() - nanos) / NANOS_PER_SECOND;
+    }
+}

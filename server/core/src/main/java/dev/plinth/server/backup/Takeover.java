@@ -1,0 +1,230 @@
+package dev.plinth.server.backup;
+
+import dev.plinth.server.backup.archive.Archive;
+import dev.plinth.server.backup.archive.Catalog;
+import dev.plinth.server.backup.archive.Ids;
+import dev.plinth.server.backup.archive.Label;
+import dev.plinth.server.backup.archive.Moment;
+import dev.plinth.server.backup.archive.Segment;
+import java.io.IOException;
+import java.util.ArrayList;
+import java.util.Comparator;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.concurrent.CompletableFuture;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Decides where a new leader writes. One thread.
+ *
+ * <p>It continues a history if its journal has the history's last entry and all changes since. It
+ * adds to the last segment only if no other cluster can do the same: that segment must end after
+ * this process has announced itself, and after its own first writer's entry. Otherwise it begins a
+ * segment that points to the last one. A restarted cluster cannot tell whether it was copied, and
+ * this way, it need not.
+ */
+final class Takeover {
+    /** How many of the newest segments of its cluster a leader looks at. */
+    private static final int LABELLED = 8;
+
+    /** The same for segments of release 0.3. */
+    private static final int UNLABELLED = 4;
+
+    /** The target as it was before this member caught up with the log. */
+    private record Look(
+            List<Segment> newest, long number, long term, CompletableFuture<Void> caughtUp) {}
+
+    private final Archive archive;
+    private final BackupContext context;
+    private volatile boolean hasSeenEncryption;
+    private @Nullable Look look;
+    private @Nullable Shift lost;
+    private long lostNanos;
+
+    Takeover(Archive archive, BackupContext context) {
+        this.archive = archive;
+        this.context = context;
+    }
+
+    /** Fails if this member must not write to the target. Any thread. */
+    void requireKey(List<String> segments) throws IOException {
+        // An empty directory may be the mount point of the volume with the encrypted backup.
+        if (segments.stream().anyMatch(Ids::isEncrypted)) {
+            hasSeenEncryption = true;
+        }
+        if (hasSeenEncryption && archive.keyId().isEmpty()) {
+            throw new IOException(
+                    "the backup is encrypted, but this member has no --backup-key-file, so it stores"
+                            + " nothing. To turn encryption off, use another --backup-url");
+        }
+    }
+
+    /** The target no longer has the segment of a shift. */
+    void lost(Shift ended) {
+        lost = ended;
+        lostNanos = context.clock().monotonicNanos();
+    }
+
+    /** Gives up, because this member no longer leads. */
+    void cancel() {
+        look = null;
+    }
+
+    /**
+     * Does one step. Returns null until it has decided.
+     *
+     * @param ownFromIndex the first index that is certainly not before this process's announcement
+     */
+    @Nullable Shift step(long ownFromIndex) throws IOException {
+        if (look == null) {
+            look = look();
+        }
+        Look taken = look;
+        if (!taken.caughtUp().isDone()) {
+            return null;
+        }
+        look = null;
+        Futures.require(taken.caughtUp());
+        Journal.Place now = context.journal().awaitEnd();
+        return now == null || !context.member().leads() || context.member().term() != taken.term()
+                ? null
+                : decide(taken, now, ownFromIndex);
+    }
+
+    private Look look() throws IOException {
+        long term = context.member().term();
+        List<String> names = archive.segments();
+        requireKey(names);
+        awaitVolume(names);
+        List<Segment> newest = new ArrayList<>();
+        int labelled = 0;
+        int unlabelled = 0;
+        long number = 0;
+        for (Segment segment : new Catalog(archive).segments().reversed()) {
+            number = Math.max(number, segment.number());
+            if (segment.mayBeOf(context.member().cluster())
+                    && (segment.label() == null ? unlabelled++ < UNLABELLED : labelled++ < LABELLED)
+                    && segment.end() != null) {
+                newest.add(segment);
+            }
+        }
+        // Otherwise, a leader that was paused would take its successor's segment for a foreign one.
+        return new Look(newest, number + 1, term, context.member().catchUp());
+    }
+
+    /** A copy to a bare mount point would fill the wrong disk, so wait a while for the volume. */
+    private void awaitVolume(List<String> names) throws IOException {
+        Shift ended = lost;
+        if (ended != null
+                && !context.hasPassed(context.pace().heartbeatNanos(), lostNanos)
+                && names.stream().allMatch(ended.segment::equals)
+                && new Catalog(archive).segment(ended.segment).label() == null) {
+            throw new IOException(ended.absence());
+        }
+    }
+
+    private Shift decide(Look taken, Journal.Place now, long ownFromIndex) throws IOException {
+        Map<String, Long> seen = new HashMap<>();
+        for (Segment segment : taken.newest()) {
+            seen.put(segment.name(), segment.endIndex());
+        }
+        warnOfOtherKey(taken.newest());
+        // The sort is stable, so among those with the same end, the newest comes first.
+        List<Segment> furthest = new ArrayList<>(taken.newest());
+        furthest.sort(Comparator.comparing((Segment each) -> seen.get(each.name())).reversed());
+        for (Segment segment : furthest) {
+            Journal.Place end = endInJournal(segment);
+            if (end != null) {
+                boolean mayAdd =
+                        end.moment().index() >= ownFromIndex
+                                && isOpen(segment, end, taken.newest());
+                Label label = segment.label();
+                String history = label == null ? segment.name() : label.history();
+                tell("continuing the backup", history, end.moment());
+                if (mayAdd && label != null) {
+                    return new Shift(segment.name(), label, end, taken.term());
+                }
+                String name = mayAdd ? segment.name() : newName();
+                seen.remove(name);
+                return begin(
+                        taken,
+                        name,
+                        label(history, taken, mayAdd ? null : segment.name(), end, now, seen),
+                        end);
+            }
+        }
+        String name = newName();
+        Shift shift = begin(taken, name, label(name, taken, null, now, now, seen), now);
+        tell("beginning a new history of the backup", name, now.moment());
+        context.metrics().histories.increment();
+        return shift;
+    }
+
+    /** Null unless this member can go on from the end of a segment. */
+    private Journal.@Nullable Place endInJournal(Segment segment) throws IOException {
+        if (Ids.isEncrypted(segment.name()) == archive.keyId().isEmpty()) {
+            return null;
+        }
+        Journal.Place end = context.journal().find(Objects.requireNonNull(segment.end()));
+        return end != null && context.journal().hasAllAfter(end) ? end : null;
+    }
+
+    /** A segment has one key. And only a new label can say that it is newer than another one. */
+    private boolean isOpen(Segment segment, Journal.Place end, List<Segment> newest) {
+        Label label = segment.label();
+        return label == null
+                ? segment.damage() == null
+                : label.key().equals(archive.keyId())
+                        && label.own().index() <= end.moment().index()
+                        && newest.getFirst().equals(segment);
+    }
+
+    private void warnOfOtherKey(List<Segment> newest) {
+        Label label = newest.isEmpty() ? null : newest.getFirst().label();
+        if (label != null && !label.key().isEmpty() && !archive.hasKey(label.key())) {
+            context.log()
+                    .warn(
+                            "the backup was encrypted with a key that this member lacks; making a full copy with its own",
+                            "earlier-key",
+                            label.key(),
+                            "own-key",
+                            archive.keyId(),
+                            "remedy",
+                            "give all members the same --backup-key-file, and keep both keys");
+        }
+    }
+
+    private String newName() {
+        return archive.newSegment(context.clock().wallMillis(), context.random());
+    }
+
+    private Label label(
+            String history,
+            Look taken,
+            @Nullable String parent,
+            Journal.Place start,
+            Journal.Place now,
+            Map<String, Long> seen) {
+        return new Label(
+                history,
+                context.member().cluster(),
+                taken.number(),
+                archive.keyId(),
+                parent,
+                start.moment(),
+                now.moment(),
+                seen);
+    }
+
+    private Shift begin(Look taken, String segment, Label label, Journal.Place start)
+            throws IOException {
+        context.metrics().writtenBytes.add(archive.write(segment, label));
+        return new Shift(segment, label, start, taken.term());
+    }
+
+    private void tell(String what, String history, Moment at) {
+        context.log().info(what, "history", history, "revision", at.revision());
+    }
+}

@@ -1,0 +1,111 @@
+package dev.plinth.server.backup.archive;
+
+import java.io.IOException;
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * One look at the segments of a target, and at how they are related. It remembers what it has read,
+ * so a later look needs a new catalog. One thread.
+ */
+public final class Catalog {
+    private final Archive archive;
+    private final Map<String, Segment> known = new HashMap<>();
+    private @Nullable List<Segment> all;
+
+    public Catalog(Archive archive) {
+        this.archive = archive;
+    }
+
+    /** The segment with a name. If the target has none, it is empty. */
+    public Segment segment(String name) throws IOException {
+        Segment segment = known.get(name);
+        if (segment == null) {
+            segment = new Segment(archive, name);
+            known.put(name, segment);
+        }
+        return segment;
+    }
+
+    /** All segments, oldest first. */
+    public List<Segment> segments() throws IOException {
+        if (all == null) {
+            List<Segment> found = new ArrayList<>();
+            for (String name : archive.segments()) {
+                found.add(segment(name));
+            }
+            found.sort(Segment.OLDEST_FIRST);
+            all = found;
+        }
+        return all;
+    }
+
+    /** The history that ends with a segment. */
+    public History history(Segment last) {
+        return new History(this, archive, last);
+    }
+
+    /** The histories that are not just the beginning of another one, oldest first. */
+    public List<History> histories() throws IOException {
+        List<Segment> ends = new ArrayList<>(segments());
+        for (Segment segment : segments()) {
+            Label label = segment.label();
+            String parent = label == null ? null : label.parent();
+            if (label != null
+                    && parent != null
+                    && segment(parent).endIndex() <= label.start().index()) {
+                ends.remove(segment(parent));
+            }
+        }
+        List<History> histories = new ArrayList<>();
+        for (Segment segment : List.copyOf(ends)) {
+            if (segment.end() == null || isRepeated(segment, ends)) {
+                ends.remove(segment);
+            } else {
+                histories.add(history(segment));
+            }
+        }
+        return histories;
+    }
+
+    /** A deposed leader may have added changes to a segment that its successor has in the next. */
+    private boolean isRepeated(Segment segment, List<Segment> others) throws IOException {
+        for (Segment other : others) {
+            if (history(other).name().equals(history(segment).name())
+                    && overtakes(other, segment)) {
+                return true;
+            }
+        }
+        return false;
+    }
+
+    /**
+     * Whether a label says that its segment came after another one of the same cluster. This needs
+     * no clock: the other one had ended then, and a cluster that runs keeps adding heartbeats.
+     */
+    public boolean succeeds(Segment later, Segment earlier) throws IOException {
+        Label label = later.label();
+        Long seen = label == null ? null : label.seen().get(earlier.name());
+        return label != null
+                && seen != null
+                && earlier.mayBeOf(label.cluster())
+                // The second case is a deposed leader's last upload before a gap.
+                && (earlier.endIndex() <= seen || earlier.endIndex() < label.start().index());
+    }
+
+    /** Whether a segment's history has the last entry of another segment, and so all of its log. */
+    public boolean overtakes(Segment later, Segment earlier) throws IOException {
+        Moment end = earlier.end();
+        if (end == null) {
+            return false;
+        }
+        boolean isFurther =
+                later.endIndex() == end.index()
+                        ? Segment.OLDEST_FIRST.compare(later, earlier) > 0
+                        : later.endIndex() > end.index();
+        return isFurther && history(later).contains(end);
+    }
+}

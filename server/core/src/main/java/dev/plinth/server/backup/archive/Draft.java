@@ -1,0 +1,28 @@
+package dev.plinth.server.backup.archive;
+
+import java.util.List;
+import java.util.Objects;
+
+/**
+ * A full copy in progress, which the next leader can resume.
+ *
+ * @param id that of the parts that are being written
+ * @param start the moment before the first part was read
+ * @param earlier the parts from before the interruptions so far, in the order of their writing
+ */
+public record Draft(String segment, String id, Moment start, List<Copy.Run> earlier) {
+    static final String FOLDER = "/drafts";
+
+    /** Checks the fields, because they may come from a file. */
+    public Draft {
+        Ids.requireSegment(segment);
+        Ids.requireId(id);
+        Objects.requireNonNull(start);
+        earlier = List.copyOf(earlier);
+    }
+
+    /** The name of the object. */
+    public static String name(String segment, String id) {
+        return segment + FOLDER + "/" + id;
+    }
+}

@@ -1,0 +1,192 @@
+package dev.plinth.server.backup.archive;
+
+import java.io.IOException;
+import java.util.ArrayList;
+import java.util.Iterator;
+import java.util.List;
+import java.util.function.Predicate;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * A segment and those that it continues: the copies and changes of one log. It reads older segments
+ * only if a question reaches back to them. One thread.
+ */
+public final class History {
+    /**
+     * What a history uses of a segment.
+     *
+     * @param limit where the next segment takes over; null for the last one. Whatever the segment
+     *     has beyond that may come from another cluster
+     */
+    public record Stretch(Segment segment, @Nullable Moment limit) {
+        /** Whether an index is not beyond the limit. */
+        public boolean reaches(long index) {
+            return limit == null || index <= limit.index();
+        }
+
+        /** The copies that belong to the history, oldest first. */
+        public List<Copy> copies() throws IOException {
+            return segment.copies().stream().filter(copy -> reaches(copy.ready().index())).toList();
+        }
+    }
+
+    /**
+     * A piece within a history.
+     *
+     * @param last the piece's last entry that belongs to the history
+     */
+    public record Link(Piece piece, Moment last) {
+        /** Whether the piece has the changes right after a moment. */
+        public boolean continues(Moment at) {
+            Moment after = piece.after();
+            return last.index() > at.index()
+                    && (after.index() < at.index() || after.isSameEntry(at));
+        }
+    }
+
+    /** Links, segment by segment, in the order of their ends. They are listed page by page. */
+    public final class Links {
+        private final Iterator<Stretch> stretches;
+        private final long afterIndex;
+        private Archive.Pieces pieces = () -> null;
+        private @Nullable Moment limit;
+
+        private Links(long afterIndex) throws IOException {
+            this.stretches = since(afterIndex).iterator();
+            this.afterIndex = afterIndex;
+        }
+
+        /** Null after the last one. */
+        public @Nullable Link next() throws IOException {
+            while (true) {
+                Piece piece = pieces.next();
+                if (piece == null) {
+                    if (!stretches.hasNext()) {
+                        return null;
+                    }
+                    Stretch stretch = stretches.next();
+                    limit = stretch.limit();
+                    pieces = archive.pieces(stretch.segment().name(), afterIndex + 1);
+                } else if (limit == null || piece.last().index() <= limit.index()) {
+                    return new Link(piece, piece.last());
+                } else if (piece.after().index() < limit.index()) {
+                    return new Link(piece, limit);
+                }
+            }
+        }
+    }
+
+    private final Catalog catalog;
+    private final Archive archive;
+    private final Segment last;
+
+    History(Catalog catalog, Archive archive, Segment last) {
+        this.catalog = catalog;
+        this.archive = archive;
+        this.last = last;
+    }
+
+    /** The newest segment. */
+    public Segment last() {
+        return last;
+    }
+
+    /** The name that stays while segments come and go. A copied cluster shares it. */
+    public String name() {
+        Label label = last.label();
+        return label == null ? last.name() : label.history();
+    }
+
+    /** All stretches, oldest first. */
+    public List<Stretch> stretches() throws IOException {
+        return since(-1);
+    }
+
+    /** The stretches with the changes after an index, oldest first. */
+    public List<Stretch> since(long index) throws IOException {
+        List<Stretch> found = newest();
+        while (startIndex(found.getFirst()) > index && addParent(found)) {}
+        return found;
+    }
+
+    private List<Stretch> newest() {
+        return new ArrayList<>(List.of(new Stretch(last, null)));
+    }
+
+    private static long startIndex(Stretch stretch) {
+        Label label = stretch.segment().label();
+        return label == null ? 0 : label.start().index();
+    }
+
+    /** Puts the stretch before the first one in front. Returns false if there is none. */
+    private boolean addParent(List<Stretch> found) throws IOException {
+        Label label = found.getFirst().segment().label();
+        String parent = label == null ? null : label.parent();
+        if (label == null
+                || parent == null
+                || found.stream().anyMatch(each -> each.segment().name().equals(parent))) {
+            return false;
+        }
+        found.addFirst(new Stretch(catalog.segment(parent), label.start()));
+        return true;
+    }
+
+    /** All complete copies, oldest first. */
+    public List<Copy> copies() throws IOException {
+        List<Copy> copies = new ArrayList<>();
+        for (Stretch stretch : stretches()) {
+            copies.addAll(stretch.copies());
+        }
+        return copies;
+    }
+
+    /** The copies of the newest segment that has any, oldest first. */
+    public List<Copy> latestCopies() throws IOException {
+        List<Stretch> found = newest();
+        while (found.getFirst().copies().isEmpty() && addParent(found)) {}
+        return found.getFirst().copies();
+    }
+
+    /** The pieces with changes after an index. */
+    public Links links(long afterIndex) throws IOException {
+        return new Links(afterIndex);
+    }
+
+    /**
+     * The last moment that the pieces lead to without a gap, going by their names.
+     *
+     * @param isUsable is asked about each piece that would lead further
+     */
+    public Moment follow(Moment from, Predicate<Piece> isUsable) throws IOException {
+        Moment at = from;
+        Links links = links(from.index());
+        for (Link link = links.next(); link != null; link = links.next()) {
+            if (link.continues(at) && isUsable.test(link.piece())) {
+                at = link.last();
+            }
+        }
+        return at;
+    }
+
+    /** Whether an entry is provably in this history. That may need a piece, and so its key. */
+    public boolean contains(Moment wanted) throws IOException {
+        if (wanted.index() > last.endIndex()) {
+            return false;
+        }
+        Links links = links(wanted.index() - 1);
+        Link link = links.next();
+        if (link == null || link.piece().after().index() > wanted.index()) {
+            return false;
+        }
+        if (link.last().isSameEntry(wanted) || link.piece().after().isSameEntry(wanted)) {
+            return true;
+        }
+        String name = link.piece().name();
+        try {
+            return Records.entries(name, archive.read(name)).stream()
+                    .anyMatch(entry -> entry.moment().isSameEntry(wanted));
+        } catch (BadObjectException | WrongKeyException _) {
+            return false;
+        }
+    }
+}

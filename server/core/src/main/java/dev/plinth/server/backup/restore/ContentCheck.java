@@ -1,0 +1,72 @@
+package dev.plinth.server.backup.restore;
+
+import dev.plinth.server.backup.archive.Archive;
+import dev.plinth.server.backup.archive.BadObjectException;
+import dev.plinth.server.backup.archive.Copy;
+import dev.plinth.server.backup.archive.History;
+import dev.plinth.server.backup.archive.History.Link;
+import dev.plinth.server.backup.archive.Ids;
+import dev.plinth.server.backup.archive.Records;
+import dev.plinth.server.backup.archive.WrongKeyException;
+import java.io.IOException;
+import java.nio.ByteBuffer;
+import java.util.ArrayList;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+
+/**
+ * What reading all objects of a history has shown. An object that was gone by then is not in here:
+ * it may have expired or been merged, and {@link HistorySurvey} finds out whether it is missing.
+ *
+ * @param damaged what is wrong, by the object's name
+ * @param locked the same for objects that have the right checksum but need another key
+ */
+public record ContentCheck(Map<String, String> damaged, Map<String, String> locked) {
+    /** In place of a check. */
+    public static final ContentCheck NONE = new ContentCheck(Map.of(), Map.of());
+
+    /** Reads every part and piece that a restore may need. */
+    public static ContentCheck of(Archive archive, History history, Replay.Observer observer)
+            throws IOException {
+        List<Copy> copies = history.copies();
+        List<String> names = new ArrayList<>();
+        copies.forEach(copy -> names.addAll(copy.partNames()));
+        int parts = names.size();
+        History.Links links = history.links(HistorySurvey.firstIndex(copies));
+        for (Link link = links.next(); link != null; link = links.next()) {
+            names.add(link.piece().name());
+        }
+        ContentCheck check = new ContentCheck(new LinkedHashMap<>(), new LinkedHashMap<>());
+        // A history from before the encryption is intact without it.
+        ReadAhead contents =
+                new ReadAhead(
+                        Ids.isEncrypted(history.last().name()) ? archive : archive.withoutKeys(),
+                        names);
+        for (int i = 0; i < names.size(); i++) {
+            String name = names.get(i);
+            try {
+                parse(name, contents.next(), i < parts);
+            } catch (BadObjectException e) {
+                if (!e.isMissing()) {
+                    check.damaged.put(name, String.valueOf(e.getMessage()));
+                }
+            } catch (WrongKeyException e) {
+                check.locked.put(name, String.valueOf(e.getMessage()));
+            }
+            observer.progress(i + 1, names.size());
+        }
+        return check;
+    }
+
+    private static void parse(String name, byte[] content, boolean isPart) throws IOException {
+        Records.Rows nowhere = (_, _, _) -> {};
+        if (isPart) {
+            Records.rows(name, ByteBuffer.wrap(content), nowhere);
+            return;
+        }
+        for (Records.Entry entry : Records.entries(name, content)) {
+            Records.rows(name, entry.rows(), nowhere);
+        }
+    }
+}

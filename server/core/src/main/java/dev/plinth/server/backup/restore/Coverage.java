@@ -1,0 +1,57 @@
+package dev.plinth.server.backup.restore;
+
+import dev.plinth.server.backup.archive.History.Link;
+import dev.plinth.server.backup.archive.Moment;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+import java.util.TreeMap;
+
+/** The periods that pieces cover without a gap. It needs memory only for each gap. */
+final class Coverage {
+    /** The changes after one moment, up to another. */
+    record Period(Moment after, Moment last) {}
+
+    /** By the index of their start. */
+    private final TreeMap<Long, Period> periods = new TreeMap<>();
+
+    void add(Link link) {
+        Moment after = link.piece().after();
+        Moment last = link.last();
+        for (Map.Entry<Long, Period> before = periods.floorEntry(last.index());
+                before != null && before.getValue().last().index() >= after.index();
+                before = periods.floorEntry(last.index())) {
+            Period joined = before.getValue();
+            periods.remove(before.getKey());
+            after = joined.after().index() < after.index() ? joined.after() : after;
+            last = joined.last().index() > last.index() ? joined.last() : last;
+        }
+        periods.put(after.index(), new Period(after, last));
+    }
+
+    /** The last moment that the pieces lead to. */
+    Moment reach(Moment from) {
+        Map.Entry<Long, Period> around = periods.floorEntry(from.index());
+        return around == null || around.getValue().last().index() <= from.index()
+                ? from
+                : around.getValue().last();
+    }
+
+    /** The end of the last period, or the given moment if that is later. */
+    Moment last(Moment atLeast) {
+        return periods.isEmpty() || periods.lastEntry().getValue().last().index() < atLeast.index()
+                ? atLeast
+                : periods.lastEntry().getValue().last();
+    }
+
+    /** What is missing between two moments. */
+    List<Period> gaps(Moment from, Moment to) {
+        List<Period> gaps = new ArrayList<>();
+        for (Moment at = reach(from); at.index() < to.index(); ) {
+            Map.Entry<Long, Period> next = periods.higherEntry(at.index());
+            gaps.add(new Period(at, next == null ? to : next.getValue().after()));
+            at = next == null ? to : next.getValue().last();
+        }
+        return gaps;
+    }
+}

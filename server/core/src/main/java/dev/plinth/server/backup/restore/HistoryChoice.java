@@ -1,0 +1,288 @@
+package dev.plinth.server.backup.restore;
+
+import dev.plinth.server.backup.archive.Archive;
+import dev.plinth.server.backup.archive.Catalog;
+import dev.plinth.server.backup.archive.Copy;
+import dev.plinth.server.backup.archive.History;
+import dev.plinth.server.backup.archive.Label;
+import dev.plinth.server.backup.archive.Moment;
+import dev.plinth.server.backup.archive.Segment;
+import java.io.IOException;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Objects;
+import java.util.function.Consumer;
+import java.util.stream.Collectors;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Finds the history with a goal. It never guesses between clusters, and never takes an older state
+ * for one that the backup lacks.
+ */
+public final class HistoryChoice {
+    /**
+     * A history, as the user sees it.
+     *
+     * @param name unique in the target
+     * @param first the first moment that can be restored; null if there is no complete copy
+     */
+    public record Extent(String name, History history, @Nullable Moment first, Moment last) {
+        /** The ID of the cluster; empty if release 0.3 has written the history. */
+        public String cluster() {
+            Label label = history.last().label();
+            return label == null ? "" : label.cluster();
+        }
+
+        private boolean beginsBefore(Goal goal) {
+            return first != null && goal.includes(first);
+        }
+
+        private boolean has(Goal goal) {
+            return beginsBefore(goal)
+                    && (goal.revision() <= last.revision() || goal.millis() <= last.millis());
+        }
+
+        @Override
+        public String toString() {
+            return name
+                    + (cluster().isEmpty() ? "" : " of cluster " + cluster())
+                    + ": "
+                    + (first == null ? "no complete copy, and changes up" : first)
+                    + " to "
+                    + last;
+        }
+    }
+
+    private final Catalog catalog;
+    private final List<Extent> all = new ArrayList<>();
+
+    /**
+     * Looks at a target.
+     *
+     * @throws IOException if it has no history
+     */
+    public HistoryChoice(Archive archive) throws IOException {
+        catalog = new Catalog(archive);
+        List<History> histories = catalog.histories();
+        if (histories.isEmpty()) {
+            throw new IOException("there is no backup at this URL");
+        }
+        for (History history : histories) {
+            boolean isShared =
+                    histories.stream().filter(each -> each.name().equals(history.name())).count()
+                            > 1;
+            List<Copy> copies = history.copies();
+            all.add(
+                    new Extent(
+                            isShared ? history.last().name() : history.name(),
+                            history,
+                            copies.isEmpty() ? null : copies.getFirst().ready(),
+                            Objects.requireNonNull(history.last().end())));
+        }
+    }
+
+    /** The histories with a name, or all of them if it is empty. There is at least one. */
+    public List<Extent> named(String name) throws IOException {
+        List<Extent> found =
+                all.stream().filter(each -> name.isEmpty() || each.name().equals(name)).toList();
+        if (found.isEmpty()) {
+            found = new ArrayList<>();
+            // The name of each of its folders means the history too.
+            for (Extent each : all) {
+                if (each.history().name().equals(name)
+                        || each.history().stretches().stream()
+                                .anyMatch(stretch -> stretch.segment().name().equals(name))) {
+                    found.add(each);
+                }
+            }
+        }
+        if (found.isEmpty()) {
+            throw new IOException("there is no history " + name + ", but:" + lines(all));
+        }
+        return found;
+    }
+
+    /** The highest revision that any history has reached. */
+    public long highestRevision() {
+        return all.stream().mapToLong(each -> each.last().revision()).max().orElseThrow();
+    }
+
+    /**
+     * Chooses a history.
+     *
+     * @param name the user's choice; empty if there is none
+     * @param warnings is told if the choice rests on clocks
+     * @throws IOException with the histories that there are
+     */
+    public Extent choose(String name, Goal goal, Consumer<String> warnings) throws IOException {
+        List<Extent> offered = named(name);
+        if (offered.stream().allMatch(each -> each.first() == null)) {
+            throw new IOException("the backup has no complete copy yet");
+        }
+        return goal.equals(Goal.NEWEST) ? newest(offered, warnings) : past(offered, goal);
+    }
+
+    private Extent newest(List<Extent> offered, Consumer<String> warnings) throws IOException {
+        List<Extent> open = open(offered);
+        Extent last = open.getLast();
+        if (open.size() > 1) {
+            for (Extent other : open.subList(0, open.size() - 1)) {
+                if (!last.cluster().isEmpty() || other.last().millis() >= start(last).millis()) {
+                    throw several(Goal.NEWEST, open);
+                }
+            }
+            warnings.accept(
+                    "release 0.3 has not recorded which history is the newest; going by their clocks:"
+                            + lines(open));
+        }
+        if (last.first() == null) {
+            throw new IOException(
+                    "the newest state cannot be restored, because its history has no complete copy."
+                            + " Choose an older one with --history:"
+                            + lines(offered));
+        }
+        return last;
+    }
+
+    /** The histories that no other one has succeeded. Each may be the present of some cluster. */
+    public List<Extent> open(List<Extent> offered) throws IOException {
+        List<Extent> open = new ArrayList<>();
+        for (Extent each : offered) {
+            if (offered.size() == 1 || !isPast(each)) {
+                open.add(each);
+            }
+        }
+        return open.isEmpty() ? offered : open;
+    }
+
+    private boolean isPast(Extent extent) throws IOException {
+        Segment last = extent.history().last();
+        for (Segment other : catalog.segments()) {
+            if (catalog.succeeds(other, last)) {
+                return true;
+            }
+        }
+        for (Extent other : all) {
+            boolean isUnlabelled = other.cluster().isEmpty() || extent.cluster().isEmpty();
+            if ((isUnlabelled && continuesLog(other, extent))
+                    || catalog.overtakes(other.history().last(), last)) {
+                return true;
+            }
+        }
+        return false;
+    }
+
+    /** Whether index, revision and time all go on from one history to the other. */
+    private static boolean continuesLog(Extent later, Extent earlier) throws IOException {
+        Moment start = start(later);
+        Moment end = earlier.last();
+        return start.index() > end.index()
+                && start.revision() >= end.revision()
+                && start.millis() + Goal.SKEW_MILLIS > end.millis();
+    }
+
+    private static Moment start(Extent extent) throws IOException {
+        for (History.Stretch stretch : extent.history().stretches()) {
+            Moment first = stretch.segment().first();
+            if (first != null) {
+                return first;
+            }
+        }
+        return extent.last();
+    }
+
+    private Extent past(List<Extent> offered, Goal goal) throws IOException {
+        List<Extent> found = new ArrayList<>();
+        for (Extent each : offered) {
+            if (each.has(goal) || isUnchangedUntil(each, goal)) {
+                found.add(each);
+            }
+        }
+        if (found.isEmpty()) {
+            throw lacks(offered, goal);
+        }
+        Extent chosen = found.getLast();
+        List<Extent> open = open(offered);
+        List<Extent> rivals = new ArrayList<>();
+        for (Extent other : offered) {
+            // A cluster whose own backup ends too early must not get the state of another one.
+            boolean isRival =
+                    found.contains(other)
+                            ? !agree(other, chosen, goal)
+                            : open.contains(other)
+                                    && other.beginsBefore(goal)
+                                    && !(other.cluster().isEmpty()
+                                            && other.last().millis() < start(chosen).millis())
+                                    && (goal.revision() == Goal.ANY || open.contains(chosen));
+            if (isRival || other.equals(chosen)) {
+                rivals.add(other);
+            }
+        }
+        if (rivals.size() > 1) {
+            throw several(goal, rivals);
+        }
+        return chosen;
+    }
+
+    /** Whether a time is between a history and the next one, which begins at the same revision. */
+    private boolean isUnchangedUntil(Extent extent, Goal goal) throws IOException {
+        if (goal.millis() == Goal.ANY || !extent.beginsBefore(goal)) {
+            return false;
+        }
+        for (Extent next : all) {
+            Moment first = next.first();
+            if (first != null
+                    && first.millis() > goal.millis()
+                    && first.revision() == extent.last().revision()
+                    && continuesLog(next, extent)) {
+                return true;
+            }
+        }
+        return false;
+    }
+
+    /** Whether two histories that both have a goal have the same state there. */
+    private boolean agree(Extent one, Extent other, Goal goal) throws IOException {
+        Segment oneLast = one.history().last();
+        Segment otherLast = other.history().last();
+        boolean isHandover =
+                one.last().revision() == goal.revision()
+                        && Objects.requireNonNull(other.first()).revision() == goal.revision();
+        return isHandover
+                || segmentAt(one, goal).equals(segmentAt(other, goal))
+                || catalog.overtakes(oneLast, otherLast)
+                || catalog.overtakes(otherLast, oneLast);
+    }
+
+    private static String segmentAt(Extent extent, Goal goal) throws IOException {
+        for (History.Stretch stretch : extent.history().stretches()) {
+            Moment limit = stretch.limit();
+            if (limit != null && (!goal.includes(limit) || goal.isMetBy(limit))) {
+                return stretch.segment().name();
+            }
+        }
+        return extent.history().last().name();
+    }
+
+    private static IOException lacks(List<Extent> offered, Goal goal) {
+        List<Extent> before = offered.stream().filter(each -> each.beginsBefore(goal)).toList();
+        String last =
+                goal.millis() == Goal.ANY || before.isEmpty()
+                        ? ""
+                        : " The last moment before it is " + before.getLast().last() + ".";
+        return new IOException(
+                "the backup does not have " + goal + "." + last + " It has:" + lines(offered));
+    }
+
+    private static IOException several(Goal goal, List<Extent> rivals) {
+        return new IOException(
+                "several histories may have "
+                        + goal
+                        + "; choose one with --history:"
+                        + lines(rivals));
+    }
+
+    private static String lines(List<Extent> extents) {
+        return extents.stream().map(each -> "\n  " + each).collect(Collectors.joining());
+    }
+}

@@ -1,0 +1,164 @@
+package dev.plinth.server.backup.restore;
+
+import dev.plinth.server.backup.archive.Archive;
+import dev.plinth.server.backup.archive.Catalog;
+import dev.plinth.server.backup.archive.Copy;
+import dev.plinth.server.backup.archive.History;
+import dev.plinth.server.backup.archive.History.Link;
+import dev.plinth.server.backup.archive.Label;
+import dev.plinth.server.backup.archive.Moment;
+import dev.plinth.server.backup.archive.Segment;
+import java.io.IOException;
+import java.util.ArrayList;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Objects;
+import java.util.Set;
+
+/**
+ * What a history can restore.
+ *
+ * @param spans the periods in which every moment can be restored, oldest first
+ * @param problems missing and damaged objects that a restore may need
+ * @param bytes the stored size of the history
+ */
+public record HistorySurvey(List<Span> spans, List<String> problems, long bytes) {
+    private static final int LOOKS_MAX = 4;
+
+    /** Every moment from {@code first} to {@code last} can be restored. */
+    public record Span(Moment first, Moment last, int copies) {}
+
+    /**
+     * Judges a history by the names of its objects.
+     *
+     * @param check what reading the objects has shown; {@link ContentCheck#NONE} if they were not
+     */
+    public static HistorySurvey of(Archive archive, History history, ContentCheck check)
+            throws IOException {
+        // A member may be deleting what has expired. Only what two looks find is really missing.
+        HistorySurvey survey = look(archive, history, check);
+        for (int looks = 1; looks < LOOKS_MAX && !survey.problems().isEmpty(); looks++) {
+            HistorySurvey before = survey;
+            survey = look(archive, history, check);
+            if (survey.problems().equals(before.problems())) {
+                break;
+            }
+        }
+        return survey;
+    }
+
+    private static HistorySurvey look(Archive archive, History seen, ContentCheck check)
+            throws IOException {
+        Catalog catalog = new Catalog(archive);
+        History history = catalog.history(catalog.segment(seen.last().name()));
+        // In this order, because a member may be writing: a copy's object comes after its content.
+        List<Copy> copies = history.copies();
+        List<String> problems = new ArrayList<>();
+        Set<String> stored = new HashSet<>();
+        long bytes = 0;
+        for (History.Stretch stretch : history.stretches()) {
+            String damage = stretch.segment().damage();
+            if (damage != null) {
+                problems.add(damage);
+            }
+            for (Archive.Part part : archive.parts(stretch.segment().name())) {
+                stored.add(part.name());
+                bytes += part.bytes();
+            }
+        }
+        List<Copy> usableCopies = new ArrayList<>();
+        for (Copy copy : copies) {
+            if (isUsable(copy, stored, check, problems)) {
+                usableCopies.add(copy);
+            }
+        }
+        Coverage listed = new Coverage();
+        Coverage usable = new Coverage();
+        List<Link> damaged = new ArrayList<>();
+        History.Links links = history.links(firstIndex(copies));
+        for (Link link = links.next(); link != null; link = links.next()) {
+            String name = link.piece().name();
+            bytes += link.piece().bytes();
+            listed.add(link);
+            if (check.damaged().containsKey(name)) {
+                damaged.add(link);
+            } else if (!check.locked().containsKey(name)) {
+                usable.add(link);
+            }
+        }
+        for (Link link : damaged) {
+            if (usable.reach(link.piece().after()).index() < link.last().index()) {
+                problems.add(Objects.requireNonNull(check.damaged().get(link.piece().name())));
+            }
+        }
+        if (!copies.isEmpty()) {
+            findGaps(history, copies, listed, problems);
+        }
+        return new HistorySurvey(spans(usableCopies, usable), problems, bytes);
+    }
+
+    /** No restore needs the changes up to this index. */
+    static long firstIndex(List<Copy> copies) {
+        return copies.stream().mapToLong(copy -> copy.start().index()).min().orElse(0);
+    }
+
+    private static boolean isUsable(
+            Copy copy, Set<String> stored, ContentCheck check, List<String> problems) {
+        boolean isUsable = true;
+        for (String name : copy.partNames()) {
+            String problem =
+                    stored.contains(name) ? check.damaged().get(name) : name + " is missing";
+            if (problem != null) {
+                problems.add(problem);
+            }
+            isUsable &= problem == null && !check.locked().containsKey(name);
+        }
+        return isUsable;
+    }
+
+    private static List<Span> spans(List<Copy> copies, Coverage pieces) {
+        List<Span> spans = new ArrayList<>();
+        for (Copy copy : copies) {
+            if (!spans.isEmpty() && copy.ready().index() <= spans.getLast().last().index()) {
+                Span span = spans.removeLast();
+                spans.add(new Span(span.first(), span.last(), span.copies() + 1));
+                continue;
+            }
+            Moment last = pieces.reach(copy.start());
+            if (last.index() >= copy.ready().index()) {
+                spans.add(new Span(copy.ready(), last, 1));
+            }
+        }
+        return spans;
+    }
+
+    private static void findGaps(
+            History history, List<Copy> copies, Coverage pieces, List<String> problems)
+            throws IOException {
+        // Not the history's end, which may have moved on since the pieces were listed.
+        Moment to = pieces.last(copies.getLast().ready());
+        Label label = history.last().label();
+        to = label != null && label.start().index() > to.index() ? label.start() : to;
+        for (Coverage.Period gap : pieces.gaps(copies.getFirst().start(), to)) {
+            if (!hasExpired(history, gap)) {
+                problems.add(
+                        "%s lacks the changes from %s to %s"
+                                .formatted(history.name(), gap.after(), gap.last()));
+            }
+        }
+    }
+
+    /**
+     * A segment's changes before its oldest copy expire on their own if the segment before it
+     * belongs to another cluster, or if release 0.3 leads.
+     */
+    private static boolean hasExpired(History history, Coverage.Period gap) throws IOException {
+        Segment segment = history.since(gap.after().index()).getFirst().segment();
+        Label label = segment.label();
+        return label != null
+                && label.parent() != null
+                && label.start().isSameEntry(gap.after())
+                && !segment.copies().isEmpty()
+                && gap.last().index() <= segment.copies().getFirst().start().index();
+    }
+}

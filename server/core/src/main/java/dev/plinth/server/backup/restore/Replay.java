@@ -1,0 +1,250 @@
+package dev.plinth.server.backup.restore;
+
+import dev.plinth.server.backup.archive.Archive;
+import dev.plinth.server.backup.archive.BadObjectException;
+import dev.plinth.server.backup.archive.Copy;
+import dev.plinth.server.backup.archive.History;
+import dev.plinth.server.backup.archive.History.Link;
+import dev.plinth.server.backup.archive.Label;
+import dev.plinth.server.backup.archive.Moment;
+import dev.plinth.server.backup.archive.Records;
+import dev.plinth.server.backup.archive.WrongKeyException;
+import java.io.IOException;
+import java.nio.ByteBuffer;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Objects;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Passes on the rows that make up the state at a goal: those of the newest copy before it, and then
+ * the changes. If that copy is damaged, an older one and more changes lead to the same state.
+ */
+public final class Replay {
+    /** Receives the rows. */
+    public interface Receiver extends Records.Rows {
+        /** Forgets all rows, because another copy follows. */
+        void reset() throws IOException;
+
+        /**
+         * Called after each object.
+         *
+         * @param isComplete whether the rows so far are a state that the cluster had
+         */
+        void pause(boolean isComplete) throws IOException;
+    }
+
+    /** Shows how the work goes. */
+    public interface Observer {
+        /** So many objects are read. */
+        void progress(long done, long total);
+
+        /** Something is wrong, but there may be a way around it. */
+        void warn(String problem);
+    }
+
+    private final Archive archive;
+    private final History history;
+    private final Goal goal;
+    private final Receiver receiver;
+    private final Observer observer;
+
+    // Of the current attempt.
+    private long done;
+    private long total;
+    private @Nullable Moment beyondGoal;
+    private @Nullable String problem;
+
+    public Replay(
+            Archive archive, History history, Goal goal, Receiver receiver, Observer observer) {
+        this.archive = archive;
+        this.history = history;
+        this.goal = goal;
+        this.receiver = receiver;
+        this.observer = observer;
+    }
+
+    /**
+     * Replays the history, and returns the moment that the receiver has then.
+     *
+     * @throws IOException with the object that is in the way, and the last moment before it
+     */
+    public Moment run() throws IOException {
+        List<Copy> copies = history.copies();
+        if (goal.millis() != Goal.ANY && !copies.isEmpty()) {
+            requireOneSuchTime(copies.getFirst().start());
+        }
+        long endIndex = history.last().endIndex();
+        for (Copy copy : copies.reversed()) {
+            Moment reached = goal.includes(copy.ready()) ? replay(copy) : null;
+            if (reached == null) {
+                continue;
+            }
+            if (beyondGoal != null || goal.isMetBy(reached) || reached.index() >= endIndex) {
+                warnOfLateTimes(reached);
+                return reached;
+            }
+            throw new IOException(
+                    problem(reached)
+                            + ". The last moment before that which can be restored is "
+                            + reached);
+        }
+        throw new IOException(
+                "history %s has no intact copy for %s. \"backup verify\" shows what can be restored"
+                        .formatted(history.name(), goal));
+    }
+
+    /** Returns null if the copy is of no use. */
+    private @Nullable Moment replay(Copy copy) throws IOException {
+        List<Link> links = links(copy.start(), copy.ready());
+        done = 0;
+        total = (long) copy.partNames().size() + links.size();
+        beyondGoal = null;
+        problem = null;
+        receiver.reset();
+        try {
+            readParts(copy);
+        } catch (BadObjectException e) {
+            observer.warn(e.getMessage() + "; looking for an older copy");
+            return null;
+        }
+        Moment at = readPieces(links, copy.start(), copy.ready());
+        // A member may have merged pieces since they were listed.
+        for (Moment before = null; problem != null && !at.equals(before); ) {
+            before = at;
+            links = links(at, copy.ready());
+            total += links.size();
+            at = readPieces(links, at, copy.ready());
+        }
+        if (at.index() < copy.ready().index()) {
+            observer.warn(problem(at) + "; looking for an older copy");
+            return null;
+        }
+        return at;
+    }
+
+    /** The pieces after a moment that begin before the goal. */
+    private List<Link> links(Moment from, Moment ready) throws IOException {
+        List<Link> needed = new ArrayList<>();
+        History.Links links = history.links(from.index());
+        boolean wasNeeded = true;
+        for (Link link = links.next(); link != null; link = links.next()) {
+            Moment after = link.piece().after();
+            boolean isNeeded = after.index() <= ready.index() || goal.includes(after);
+            // Members give an entry different times, so the piece after it may seem too late.
+            if (isNeeded || wasNeeded) {
+                needed.add(link);
+            }
+            wasNeeded = isNeeded;
+        }
+        return needed;
+    }
+
+    private String problem(Moment reached) {
+        return Objects.requireNonNullElse(
+                problem, history.name() + " lacks the changes after entry " + reached.index());
+    }
+
+    private void readParts(Copy copy) throws IOException {
+        List<String> names = copy.partNames();
+        ReadAhead parts = new ReadAhead(archive, names);
+        for (String name : names) {
+            Records.rows(name, ByteBuffer.wrap(parts.next()), receiver);
+            receiver.pause(false);
+            observer.progress(++done, total);
+        }
+    }
+
+    private Moment readPieces(List<Link> links, Moment from, Moment ready) throws IOException {
+        Moment at = from;
+        ReadAhead contents =
+                new ReadAhead(archive, links.stream().map(link -> link.piece().name()).toList());
+        for (int i = 0; i < links.size() && beyondGoal == null; i++) {
+            Link link = links.get(i);
+            // After a missing piece, a longer one may still cover it.
+            boolean isNext =
+                    link.piece().after().index() <= at.index() && link.last().index() > at.index();
+            try {
+                byte[] content = contents.next();
+                if (isNext) {
+                    at = apply(link, Records.entries(link.piece().name(), content), at, ready);
+                    problem = null;
+                    receiver.pause(at.index() >= ready.index());
+                }
+            } catch (BadObjectException | WrongKeyException e) {
+                if (problem == null && isNext) {
+                    problem = e.getMessage();
+                }
+            }
+            observer.progress(++done, total);
+        }
+        return at;
+    }
+
+    private Moment apply(Link link, List<Records.Entry> entries, Moment from, Moment ready)
+            throws IOException {
+        String name = link.piece().name();
+        if (!link.piece().after().isSameEntry(from)
+                && entries.stream().noneMatch(entry -> entry.moment().isSameEntry(from))) {
+            throw new BadObjectException(name, "is from another cluster");
+        }
+        Moment at = from;
+        for (Records.Entry entry : entries) {
+            Moment moment = entry.moment();
+            if (moment.index() <= at.index() || moment.index() > link.last().index()) {
+                continue;
+            }
+            if (beyondGoal != null) {
+                requireNoReturn(beyondGoal, moment);
+            } else if (moment.index() > ready.index() && !goal.includes(moment)) {
+                beyondGoal = moment;
+            } else {
+                Records.rows(name, entry.rows(), receiver);
+                at = moment;
+            }
+        }
+        return at;
+    }
+
+    /** A clock that was set back has shown the time of the goal twice. */
+    private void requireOneSuchTime(Moment first) throws IOException {
+        Moment beyond = goal.includes(first) ? null : first;
+        History.Links links = history.links(first.index());
+        for (Link link = links.next(); link != null; link = links.next()) {
+            if (beyond != null) {
+                requireNoReturn(beyond, link.last());
+            } else if (!goal.includes(link.last())) {
+                beyond = link.last();
+            }
+        }
+    }
+
+    private void requireNoReturn(Moment beyond, Moment later) throws IOException {
+        if (goal.millis() != Goal.ANY
+                && later.index() > beyond.index()
+                && later.millis() < goal.millis() - Goal.SKEW_MILLIS) {
+            throw new IOException(
+                    "%s is ambiguous, because the clock went back: %s was followed by %s. Use --to-revision"
+                            .formatted(goal, beyond, later));
+        }
+    }
+
+    /** What a member applies again after a crash gets the time of the restart. */
+    private void warnOfLateTimes(Moment reached) throws IOException {
+        if (goal.millis() == Goal.ANY || beyondGoal == null) {
+            return;
+        }
+        for (History.Stretch stretch : history.since(reached.index())) {
+            Label label = stretch.segment().label();
+            if (label != null
+                    && label.parent() != null
+                    && label.start().index() <= reached.index()
+                    && label.own().index() > reached.index()
+                    && label.own().revision() > reached.revision()) {
+                observer.warn(
+                        "the cluster was restarted after revision %d, and the revisions up to %d may be from before %s too"
+                                .formatted(reached.revision(), label.own().revision(), goal));
+            }
+        }
+    }
+}

@@ -1,0 +1,143 @@
+package dev.plinth.server.sim;
+
+import com.google.protobuf.ByteString;
+import dev.plinth.api.etcdserverpb.RangeRequest;
+import dev.plinth.api.mvccpb.KeyValue;
+import dev.plinth.mvcc.backend.SchemaBucket;
+import dev.plinth.server.backup.BackupStatus;
+import dev.plinth.server.backup.archive.Archive;
+import dev.plinth.server.backup.archive.Moment;
+import dev.plinth.server.backup.restore.Goal;
+import dev.plinth.server.backup.restore.HistoryChoice;
+import dev.plinth.server.backup.restore.KeyCollector;
+import dev.plinth.server.backup.restore.Replay;
+import java.io.IOException;
+import java.lang.foreign.MemorySegment;
+import java.lang.foreign.ValueLayout;
+import java.nio.ByteBuffer;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Set;
+import java.util.TreeMap;
+import java.util.TreeSet;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Restores what a member reports, with that member's key and the code of the tools. At the end of a
+ * run, it compares the keys and leases of each restore with the log.
+ */
+final class BackupCheck {
+    private static final RangeRequest EVERYTHING =
+            RangeRequest.newBuilder()
+                    .setKey(ByteString.copyFrom(new byte[1]))
+                    .setRangeEnd(ByteString.copyFrom(new byte[1]))
+                    .build();
+
+    /** Collects one restore. */
+    private static final class State implements Replay.Receiver, Replay.Observer {
+        private final KeyCollector keys = new KeyCollector(new byte[0], true);
+        private final Set<Long> leases = new TreeSet<>();
+
+        @Override
+        public void row(SchemaBucket bucket, MemorySegment key, @Nullable MemorySegment value) {
+            keys.row(bucket, key, value);
+            if (bucket == SchemaBucket.LEASE) {
+                long id = ByteBuffer.wrap(key.toArray(ValueLayout.JAVA_BYTE)).getLong();
+                var _ = value == null ? leases.remove(id) : leases.add(id);
+            }
+        }
+
+        @Override
+        public void reset() {
+            keys.reset();
+            leases.clear();
+        }
+
+        @Override
+        public void pause(boolean isComplete) {}
+
+        @Override
+        public void progress(long done, long total) {}
+
+        @Override
+        public void warn(String problem) {}
+    }
+
+    private record Restored(Moment moment, List<KeyValue> pairs, Set<Long> leases) {}
+
+    /** By the index of their last entry. */
+    private final TreeMap<Long, List<Restored>> restored = new TreeMap<>();
+
+    /** Throws unless the reported revision can be restored. */
+    void require(int member, BackupStatus status, Archive archive) {
+        String claim = "member %d reports revision %d".formatted(member, status.revision());
+        List<String> errors = new ArrayList<>();
+        try {
+            HistoryChoice choice = new HistoryChoice(archive);
+            Goal goal = new Goal(status.revision(), Goal.ANY);
+            for (HistoryChoice.Extent extent : choice.named("")) {
+                try {
+                    restore(archive, choice.choose(extent.name(), goal, _ -> {}), goal);
+                    requireNoOlderNewest(claim, status.revision(), choice);
+                    return;
+                } catch (IOException e) {
+                    errors.add(e.getMessage());
+                }
+            }
+        } catch (IOException e) {
+            errors.add(e.getMessage());
+        }
+        throw new Violation("backup", claim + ", which cannot be restored: " + errors);
+    }
+
+    /** Without a choice of history, a restore may refuse, but it must not give something older. */
+    private static void requireNoOlderNewest(String claim, long revision, HistoryChoice choice) {
+        List<String> warnings = new ArrayList<>();
+        HistoryChoice.Extent newest;
+        try {
+            newest = choice.choose("", Goal.NEWEST, warnings::add);
+        } catch (IOException _) {
+            return;
+        }
+        if (newest.last().revision() < revision && warnings.isEmpty()) {
+            throw new Violation("backup", claim + ", but a restore silently takes " + newest);
+        }
+    }
+
+    private void restore(Archive archive, HistoryChoice.Extent extent, Goal goal)
+            throws IOException {
+        State state = new State();
+        Moment reached = new Replay(archive, extent.history(), goal, state, state).run();
+        if (reached.revision() != goal.revision()) {
+            throw new Violation("backup", "a restore of " + goal + " gives " + reached);
+        }
+        restored.computeIfAbsent(reached.index(), _ -> new ArrayList<>())
+                .add(new Restored(reached, state.keys.pairs(), state.leases));
+    }
+
+    /** The number of restores so far. */
+    int restores() {
+        return restored.values().stream().mapToInt(List::size).sum();
+    }
+
+    /**
+     * @param model has applied nothing yet
+     */
+    void compareWith(CommittedLog committed, StoreModel model) {
+        for (CommittedLog.Committed entry : committed.all()) {
+            if (entry.request() != null) {
+                var _ = model.apply(entry.request());
+            }
+            for (Restored one : restored.getOrDefault(entry.index(), List.of())) {
+                if (one.moment().revision() != model.revision()
+                        || !one.pairs()
+                                .equals(model.range(EVERYTHING, model.revision()).getKvsList())
+                        || !one.leases().equals(model.leases().keySet())) {
+                    throw new Violation(
+                            "backup",
+                            "a restore of entry " + entry.index() + " differs from the log");
+                }
+            }
+        }
+    }
+}

@@ -1,0 +1,279 @@
+package dev.plinth.server.sim;
+
+import static dev.plinth.server.sim.SimulationOptions.MILLI;
+import static dev.plinth.server.sim.SimulationOptions.SECOND;
+
+import dev.plinth.server.backup.Backup;
+import dev.plinth.server.backup.BackupStatus;
+import dev.plinth.server.backup.Journal;
+import dev.plinth.server.backup.JournalFile;
+import dev.plinth.server.backup.Leadership;
+import dev.plinth.server.backup.MemberLeadership;
+import dev.plinth.server.backup.Schedule;
+import dev.plinth.server.backup.archive.Archive;
+import dev.plinth.server.backup.archive.KeyFile;
+import dev.plinth.server.backup.archive.Target;
+import dev.plinth.server.boot.WholeMember;
+import dev.plinth.server.observe.Metrics;
+import dev.plinth.server.testing.QuietLog;
+import dev.plinth.walio.io.Clock;
+import java.lang.foreign.MemorySegment;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.concurrent.CompletableFuture;
+import java.util.random.RandomGenerator;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * The continuous backup of the members, in one run of three. The target has faults, wall clocks
+ * jump, and a member may start with another key or none. At random moments, the revision that the
+ * leader reports must be restorable. After a loss, the leader has the time of two checks to notice.
+ */
+final class SimulatedBackups {
+    private static final int ONE_RUN_IN = 3;
+    private static final long STEP_NANOS_MAX = 60 * MILLI;
+    private static final long HOUR_MILLIS = 3_600_000;
+
+    /** The backup of one process. */
+    private final class Running implements Clock {
+        private final SimulatedMember slot;
+        private final int life;
+        private final @Nullable KeyFile key = drawKey();
+        private final Leadership leadership;
+        private final Backup backup;
+        private @Nullable CompletableFuture<Void> announcement;
+        private boolean isAnnounced;
+
+        /** How much longer it must work undisturbed before it has surely noticed a loss. */
+        private long graceNanos;
+
+        Running(SimulatedMember slot) {
+            WholeMember member = slot.up();
+            this.slot = slot;
+            this.life = slot.life();
+            this.leadership = new MemberLeadership(member.member(), member.store());
+            Journal journal =
+                    new Journal(
+                            member::backend,
+                            member.store(),
+                            this,
+                            MemorySegment.ofArray(new byte[bufferBytes]));
+            var _ =
+                    new JournalFile(
+                            journal,
+                            member.backend(),
+                            member.store().currentRevision(),
+                            slot.disk(),
+                            Path.of("/data/member"),
+                            QuietLog.create());
+            member.wrapApplier(journal::around);
+            Target view = target.view(() -> graceNanos = graceNanos > 0 ? noticeNanos() : 0);
+            this.backup =
+                    new Backup(
+                            journal,
+                            () -> new Archive(view, libraries, key),
+                            schedule,
+                            new Backup.Member(
+                                    leadership,
+                                    member::backend,
+                                    this,
+                                    random,
+                                    new Metrics(),
+                                    QuietLog.create()));
+            backup.probe();
+        }
+
+        @Override
+        public long monotonicNanos() {
+            return slot.clock().monotonicNanos();
+        }
+
+        @Override
+        public long wallMillis() {
+            return slot.clock().wallMillis() + jumpMillis[slot.index()];
+        }
+
+        void stepLater() {
+            long pause = MILLI + random.nextLong(STEP_NANOS_MAX);
+            time.after(pause, () -> slot.call(life, () -> step(pause)));
+        }
+
+        private void step(long pause) {
+            if (isStopped) {
+                return;
+            }
+            stepLater();
+            announce();
+            for (int steps = 1 + random.nextInt(3); steps > 0; steps--) {
+                var _ = backup.upload();
+                var _ = backup.keepUp();
+            }
+            graceNanos = Math.max(0, graceNanos - pause);
+            if (random.nextInt(12) == 0) {
+                checkReport();
+            }
+        }
+
+        /** Stands in for the entry with which a server publishes its name and URLs. */
+        private void announce() {
+            if (announcement == null || announcement.isCompletedExceptionally()) {
+                announcement = leadership.catchUp();
+            } else if (announcement.isDone() && !isAnnounced) {
+                isAnnounced = true;
+                backup.announced();
+            }
+        }
+
+        /** Returns the reported revision if it was checked; otherwise 0. */
+        long checkReport() {
+            BackupStatus status = backup.status();
+            // A deposed leader cannot know yet what its successor has replaced.
+            if (status.revision() == 0
+                    || graceNanos > 0
+                    || !committed.isNewestLeader(leadership.term())) {
+                return 0;
+            }
+            check.require(slot.index(), status, new Archive(target.visible(), libraries, key));
+            return status.revision();
+        }
+
+        boolean lacksKey() {
+            return leadership.leads()
+                    && backup.status().problems().stream()
+                            .anyMatch(text -> text.contains("has no --backup-key-file"));
+        }
+    }
+
+    private final Timeline time;
+    private final CommittedLog committed;
+    private final RandomGenerator random;
+    private final SimulatedLibraries libraries = new SimulatedLibraries();
+    private final BackupCheck check = new BackupCheck();
+    private final List<Running> processes = new ArrayList<>();
+    private final SimulatedTarget target;
+    private final Schedule schedule;
+    private final boolean isUsed;
+    private final int bufferBytes;
+    private final long[] jumpMillis;
+
+    /** 1 if no member has a key, 2 if all have the same, and more if they differ. */
+    private final int keyKinds;
+
+    private boolean isCalm;
+    private boolean isStopped;
+
+    SimulatedBackups(
+            Timeline time,
+            SimulationOptions options,
+            SimulatedMember[] members,
+            CommittedLog committed) {
+        this.time = time;
+        this.committed = committed;
+        this.random = SimulationOptions.generator(options.seed(), 700);
+        this.isUsed = options.seed() % ONE_RUN_IN == 0;
+        this.target = new SimulatedTarget(time, random, this::allowForLoss);
+        this.bufferBytes = (8 << 10 << random.nextInt(6)) + 16 * options.longKeyBytes();
+        this.jumpMillis = new long[members.length];
+        this.keyKinds = 1 + random.nextInt(4);
+        this.schedule =
+                new Schedule(
+                        (20 + random.nextInt(200)) * MILLI,
+                        random.nextBoolean() ? HOUR_MILLIS : 500 + random.nextInt(4000),
+                        random.nextBoolean() ? HOUR_MILLIS : random.nextInt(3000),
+                        1 + random.nextInt(3),
+                        (512 << random.nextInt(5)) + options.longKeyBytes(),
+                        new Schedule.Pace(
+                                (200 + random.nextInt(800)) * MILLI,
+                                (100 + random.nextInt(200)) * MILLI,
+                                random.nextBoolean(),
+                                3 + random.nextInt(10)));
+        if (isUsed) {
+            for (SimulatedMember member : members) {
+                member.onStart(() -> started(member));
+            }
+            if (random.nextInt(6) != 0) {
+                harmLater();
+            }
+        }
+    }
+
+    private void started(SimulatedMember member) {
+        Running process = new Running(member);
+        processes.add(process);
+        member.onEnd(() -> processes.remove(process));
+        process.stepLater();
+    }
+
+    private @Nullable KeyFile drawKey() {
+        int kind = keyKinds <= 2 ? keyKinds - 1 : random.nextBoolean() ? 1 : random.nextInt(3);
+        return kind == 0 ? null : libraries.keyFile((byte) kind);
+    }
+
+    private long noticeNanos() {
+        return 2 * schedule.pace().checkNanos() + 3 * STEP_NANOS_MAX;
+    }
+
+    private void allowForLoss() {
+        processes.forEach(process -> process.graceNanos = noticeNanos());
+    }
+
+    private void harmLater() {
+        time.after(random.nextLong(3 * SECOND), this::harm);
+    }
+
+    private void harm() {
+        if (isCalm) {
+            return;
+        }
+        if (random.nextInt(4) == 0) {
+            int member = random.nextInt(jumpMillis.length);
+            long far = random.nextBoolean() ? 10_000 : 10_000 * HOUR_MILLIS;
+            jumpMillis[member] = random.nextInt(3) == 0 ? 0 : random.nextLong(-far, far);
+            time.tell(() ->
+                    "member %d: the clock is %d ms off".formatted(member, jumpMillis[member]));
+        } else {
+            target.harm();
+        }
+        harmLater();
+    }
+
+    /** Ends the faults. */
+    void calm() {
+        isCalm = true;
+        target.heal();
+    }
+
+    /** Whether the newest revision is reported and can be restored, or the leader has no key. */
+    boolean isUpToDate() {
+        if (!isUsed) {
+            return true;
+        }
+        for (Running process : processes) {
+            long revision = process.slot.up().store().currentRevision();
+            if (process.lacksKey()
+                    || (process.backup.status().revision() == revision
+                            && process.checkReport() == revision)) {
+                return true;
+            }
+        }
+        return false;
+    }
+
+    /** Ends the backups, whose heartbeats would keep the log growing. */
+    void stop() {
+        isStopped = true;
+    }
+
+    /**
+     * Compares all restores with the log, and returns their number.
+     *
+     * @param model has applied nothing yet
+     */
+    int check(StoreModel model) {
+        if (isUsed) {
+            check.compareWith(committed, model);
+        }
+        return check.restores();
+    }
+}

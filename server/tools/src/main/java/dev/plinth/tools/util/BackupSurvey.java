@@ -1,0 +1,135 @@
+package dev.plinth.tools.util;
+
+import com.google.gson.JsonArray;
+import com.google.gson.JsonObject;
+import dev.plinth.server.backup.restore.ContentCheck;
+import dev.plinth.server.backup.restore.HistoryChoice.Extent;
+import dev.plinth.server.backup.restore.HistorySurvey;
+import dev.plinth.tools.cli.ParsedFlags;
+import dev.plinth.tools.cli.ToolFailure;
+import dev.plinth.tools.print.Rows;
+import dev.plinth.tools.print.Table;
+import dev.plinth.tools.text.Console;
+import java.io.IOException;
+import java.util.ArrayList;
+import java.util.List;
+
+/** {@code backup list} and {@code backup verify}. */
+final class BackupSurvey {
+    private static final List<String> HEADERS =
+            List.of(
+                    "history",
+                    "from revision",
+                    "from time",
+                    "to revision",
+                    "to time",
+                    "copies",
+                    "size",
+                    "cluster");
+
+    private record Found(Extent extent, ContentCheck check, HistorySurvey survey) {}
+
+    private final Console console;
+
+    BackupSurvey(Console console) {
+        this.console = console;
+    }
+
+    void list(BackupSource source, ParsedFlags flags) throws IOException, ToolFailure {
+        var _ = show(source, flags, false);
+    }
+
+    void verify(BackupSource source, ParsedFlags flags) throws IOException, ToolFailure {
+        List<Found> all = show(source, flags, true);
+        if (all.stream().anyMatch(each -> !each.survey().problems().isEmpty())) {
+            throw ToolFailure.error("the backup is damaged; the list shows what can be restored");
+        }
+        if (all.stream().anyMatch(each -> !each.check().locked().isEmpty())) {
+            throw ToolFailure.error(
+                    "all checksums are right, but some objects cannot be verified or restored without their key");
+        }
+        if (all.stream().allMatch(each -> each.survey().spans().isEmpty())) {
+            throw ToolFailure.error("the backup has no complete copy yet");
+        }
+    }
+
+    private List<Found> show(BackupSource source, ParsedFlags flags, boolean reads)
+            throws IOException, ToolFailure {
+        String format = flags.text("write-out");
+        if (!List.of("simple", "table", "json").contains(format)) {
+            throw new ToolFailure(ToolFailure.BAD_FEATURE, "unsupported output format");
+        }
+        List<Extent> extents = source.choice().named(flags.text("history"));
+        List<Found> all = new ArrayList<>();
+        for (Extent extent : extents) {
+            ContentCheck check =
+                    reads
+                            ? ContentCheck.of(source.archive(), extent.history(), source)
+                            : ContentCheck.NONE;
+            all.add(
+                    new Found(
+                            extent,
+                            check,
+                            HistorySurvey.of(source.archive(), extent.history(), check)));
+        }
+        source.endProgress();
+        console.print(format.equals("json") ? json(all) : table(all));
+        console.flush();
+        for (Found each : all) {
+            each.survey().problems().forEach(source::warn);
+            each.check().locked().values().stream().limit(1).forEach(source::warn);
+        }
+        List<Extent> open = source.choice().open(extents);
+        for (Extent extent : open) {
+            if (extent.first() == null) {
+                source.warn("the newest changes cannot be restored yet: " + extent);
+            }
+        }
+        if (open.size() > 1) {
+            source.warn(
+                    "more than one cluster may have written to this URL, so a restore may need --history");
+        }
+        return all;
+    }
+
+    private static String table(List<Found> all) {
+        List<List<String>> rows = new ArrayList<>();
+        for (Found found : all) {
+            String size = Rows.size(found.survey().bytes());
+            for (HistorySurvey.Span span : found.survey().spans()) {
+                rows.add(
+                        List.of(
+                                found.extent().name(),
+                                Long.toString(span.first().revision()),
+                                span.first().time(),
+                                Long.toString(span.last().revision()),
+                                span.last().time(),
+                                Integer.toString(span.copies()),
+                                size,
+                                found.extent().cluster()));
+                // The size is that of the whole history.
+                size = "";
+            }
+        }
+        return Table.draw(HEADERS, rows);
+    }
+
+    private static String json(List<Found> all) {
+        JsonArray spans = new JsonArray();
+        for (Found found : all) {
+            for (HistorySurvey.Span span : found.survey().spans()) {
+                JsonObject one = new JsonObject();
+                one.addProperty("history", found.extent().name());
+                one.addProperty("firstRevision", span.first().revision());
+                one.addProperty("firstTime", span.first().time());
+                one.addProperty("lastRevision", span.last().revision());
+                one.addProperty("lastTime", span.last().time());
+                one.addProperty("copies", span.copies());
+                one.addProperty("historyBytes", found.survey().bytes());
+                one.addProperty("cluster", found.extent().cluster());
+                spans.add(one);
+            }
+        }
+        return spans + "\n";
+    }
+}

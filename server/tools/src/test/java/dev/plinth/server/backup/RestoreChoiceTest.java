@@ -1,0 +1,125 @@
+package dev.plinth.server.backup;
+
+import static dev.plinth.server.backup.BackupSite.HOUR;
+import static dev.plinth.server.backup.BackupSite.MINUTE;
+import static dev.plinth.server.backup.BackupSite.revision;
+import static dev.plinth.server.backup.BackupSite.time;
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
+import dev.plinth.server.backup.BackupSite.Cluster;
+import dev.plinth.server.backup.BackupSite.Member;
+import dev.plinth.server.backup.restore.Goal;
+import java.io.IOException;
+import java.nio.file.Path;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+
+/** A restore gives what was asked for, or fails and says what there is. */
+class RestoreChoiceTest {
+    private BackupSite site;
+    private Cluster production;
+    private Member leader;
+
+    @BeforeEach
+    void open(@TempDir Path folder) throws IOException {
+        site = new BackupSite(folder);
+        production = site.new Cluster();
+        leader = production.startLeader();
+        production.put("key", "production");
+        leader.workFor(10 * MINUTE);
+    }
+
+    @AfterEach
+    void close() throws IOException {
+        site.close();
+    }
+
+    /** Like a restored cluster, it has a log of its own. */
+    private Member startOther(String id, String value) {
+        Cluster other = site.new Cluster();
+        other.id = id;
+        other.put("key", value);
+        return other.startLeader();
+    }
+
+    @Test
+    void idleClusterCanBeRestoredUpToItsLastHeartbeatAndNoFurther() throws IOException {
+        assertThat(site.get("", time(site.millis - MINUTE), "key")).isEqualTo("production");
+        assertThatThrownBy(() -> site.get("", time(site.millis + MINUTE), "key"))
+                .hasMessageContainingAll(
+                        "does not have", "The last moment before it is revision 2 at");
+    }
+
+    @Test
+    void historyWithoutACopyIsNotPassedOver() throws IOException {
+        production.members.clear();
+        for (int i = 0; i < 30; i++) {
+            production.put("key", "x".repeat(1000));
+        }
+        Member next = production.start();
+        next.leads = true;
+        while (site.target.names("/drafts/").isEmpty()) {
+            next.step();
+        }
+        assertThatThrownBy(() -> site.get("", Goal.NEWEST, "key"))
+                .hasMessageContainingAll("has no complete copy", "changes up to revision 32");
+        assertThat(site.get(site.histories().getFirst(), Goal.NEWEST, "key"))
+                .isEqualTo("production");
+    }
+
+    @Test
+    void drillIsNeverTakenForProduction() throws IOException {
+        long before = site.millis - MINUTE;
+        startOther("d2", "drill").workFor(5 * MINUTE);
+        for (Goal goal : new Goal[] {Goal.NEWEST, time(site.millis - MINUTE)}) {
+            assertThatThrownBy(() -> site.get("", goal, "key"))
+                    .hasMessageContainingAll("--history", "of cluster c1", "of cluster d2");
+        }
+        assertThat(site.get("", time(before), "key")).isEqualTo("production");
+    }
+
+    @Test
+    void heartbeatShowsThatADrillWithTheSameClusterIdIsNoSuccessor() throws IOException {
+        startOther("c1", "drill");
+        leader.workFor(MINUTE);
+        assertThatThrownBy(() -> site.get("", Goal.NEWEST, "key"))
+                .hasMessageContaining("--history");
+    }
+
+    @Test
+    void restoredClusterIsTheNewestWhateverItsClockSays() throws IOException {
+        site.jumpMillis = -24 * HOUR;
+        startOther("c1", "restored");
+        assertThat(site.get("", Goal.NEWEST, "key")).isEqualTo("restored");
+        assertThat(site.warnings).isEmpty();
+    }
+
+    @Test
+    void timeThatAClockHasShownTwiceIsRefused() throws IOException {
+        long early = site.millis - 5 * MINUTE;
+        site.jumpMillis = HOUR;
+        production.put("key", "ahead");
+        leader.work();
+        site.jumpMillis = 0;
+        production.put("key", "right again");
+        leader.workFor(5 * MINUTE);
+        assertThatThrownBy(() -> site.get("", time(site.millis - MINUTE), "key"))
+                .hasMessageContainingAll("the clock went back", "--to-revision");
+        assertThat(site.get("", time(early), "key")).isEqualTo("production");
+        assertThat(site.get("", revision(4), "key")).isEqualTo("right again");
+    }
+
+    @Test
+    void timeDuringACrashWarnsOfChangesThatWereAppliedAgain() throws IOException {
+        production.put("key", "acknowledged");
+        long down = site.millis + MINUTE;
+        production.members.clear();
+        site.millis += HOUR;
+        production.startLeader();
+        assertThat(site.get("", time(down), "key")).isEqualTo("production");
+        assertThat(site.warnings).singleElement().asString().contains("revisions up to 3");
+    }
+}
