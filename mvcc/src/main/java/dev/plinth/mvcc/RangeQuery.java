@@ -28,6 +28,9 @@ public record RangeQuery(
         boolean countOnly,
         RevisionFilter filter) {
 
+    /** A sorted query drops the entries beyond its limit once it has at least this many. */
+    private static final int SURPLUS_MIN = 256;
+
     /** The sort order. The ordinals are the numbers in etcd's protocol. */
     public enum SortOrder {
         NONE,
@@ -103,7 +106,30 @@ public record RangeQuery(
                 RevisionFilter.NONE);
     }
 
-    boolean isDefaultOrder() {
+    /**
+     * The most entries that the query holds at a time, however many keys its interval has; {@link
+     * Long#MAX_VALUE} if it may hold all of them.
+     */
+    public long heldKeysMax() {
+        if (countOnly || end == null) {
+            return countOnly ? 0 : 1;
+        } else if (wanted() == 0) {
+            return Long.MAX_VALUE;
+        }
+        return stopsEarly() ? wanted() : (long) wanted() + Math.max(wanted(), SURPLUS_MIN);
+    }
+
+    /** One more than the limit, to know whether there are more; 0 if there is no limit. */
+    int wanted() {
+        return limit > 0 && limit < Integer.MAX_VALUE ? (int) limit + 1 : 0;
+    }
+
+    /** Whether the first keys that pass the filter are the wanted ones. */
+    boolean stopsEarly() {
+        return isDefaultOrder() && (target == SortTarget.KEY || filter.isNone());
+    }
+
+    private boolean isDefaultOrder() {
         return order == SortOrder.NONE || (target == SortTarget.KEY && order == SortOrder.ASCEND);
     }
 }

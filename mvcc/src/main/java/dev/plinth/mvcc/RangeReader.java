@@ -18,9 +18,6 @@ import java.lang.foreign.MemorySegment;
  * It reads only the pairs that it returns, unless it sorts by value.
  */
 final class RangeReader {
-    /** A sorted query drops the entries beyond its limit once it has at least this many. */
-    private static final int SURPLUS_MIN = 1024;
-
     private final IndexReader index;
     private final ValueLocator values;
 
@@ -119,13 +116,9 @@ final class RangeReader {
         private final RangeQuery query;
         private final RangeResult result;
         private final Source source;
-
-        /** One more than the limit, to know whether there are more; 0 if there is no limit. */
         private final int wanted;
-
-        /** Whether the first entries of the scan are the wanted ones. */
         private final boolean stopsEarly;
-
+        private final long heldMax;
         private long seen;
         private boolean isComplete = true;
 
@@ -133,11 +126,9 @@ final class RangeReader {
             this.query = query;
             this.result = result;
             this.source = Source.of(query);
-            long limit = query.limit();
-            this.wanted = limit > 0 && limit < Integer.MAX_VALUE ? (int) limit + 1 : 0;
-            this.stopsEarly =
-                    query.isDefaultOrder()
-                            && (query.target() == SortTarget.KEY || query.filter().isNone());
+            this.wanted = query.wanted();
+            this.stopsEarly = query.stopsEarly();
+            this.heldMax = query.heldKeysMax();
         }
 
         @Override
@@ -149,7 +140,7 @@ final class RangeReader {
             add(reader, state);
             if (wanted > 0 && stopsEarly) {
                 isComplete = result.size() < wanted;
-            } else if (wanted > 0 && result.size() - wanted >= Math.max(wanted, SURPLUS_MIN)) {
+            } else if (wanted > 0 && result.size() > wanted && result.size() >= heldMax) {
                 dropSurplus();
             }
             return isComplete;

@@ -19,7 +19,7 @@ import org.junit.jupiter.api.io.TempDir;
 
 /** Compares queries with sorting, filtering and cutting the whole range. */
 final class RangeReaderTest {
-    /** Enough for a query with a limit to drop its surplus twice. */
+    /** Enough for a query with a limit to drop its surplus. */
     private static final int KEYS = 2500;
 
     private static final byte[] ALL = {};

@@ -34,7 +34,7 @@ class LimitsTest {
                     "--max-request-bytes",
                     "--max-txn-ops",
                     "ConsensusMember.APPLY_GAP_MAX",
-                    "ListenerOptions.HEAP_BYTES_PER_STREAM",
+                    "MemoryPlan.HEAP_BYTES_PER_STREAM",
                     "ClientPort.RESERVED_FILES",
                     "--grpc-keepalive-min-time",
                     "HeldRevisions.WAIT_NANOS_MAX",

@@ -5,7 +5,6 @@ import dev.plinth.server.call.MemoryBudget.Use;
 import dev.plinth.server.call.ReceivedBytes;
 import dev.plinth.server.call.SlowCalls;
 import dev.plinth.server.call.UnaryCall;
-import dev.plinth.server.member.RefusedException;
 import io.grpc.Metadata;
 import io.grpc.ServerStreamTracer;
 import io.grpc.Status;
@@ -47,12 +46,9 @@ public class ChargedCallStress {
     public void work() {
         received.inboundWireSize(BYTES);
         received.inboundWireSize(BYTES);
-        try {
-            call.charge(BYTES);
-            call.charge(BYTES);
-        } catch (RefusedException e) {
-            throw new IllegalStateException(e);
-        }
+        var _ = call.reserve(BYTES, () -> {});
+        var _ = call.reserve(2 * BYTES, () -> {});
+        call.keepOnly(BYTES);
     }
 
     /** The end of the call. */

@@ -6,10 +6,7 @@ import dev.plinth.api.etcdserverpb.InternalRaftRequest;
 import dev.plinth.api.etcdserverpb.PutRequest;
 import dev.plinth.api.etcdserverpb.RangeRequest;
 import dev.plinth.api.etcdserverpb.TxnRequest;
-import dev.plinth.mvcc.HeldRevision;
 import dev.plinth.mvcc.KeyValueStore;
-import dev.plinth.mvcc.RangeQuery;
-import dev.plinth.mvcc.RangeResult;
 import dev.plinth.mvcc.ReadView;
 import dev.plinth.mvcc.backend.Backend;
 import dev.plinth.mvcc.error.MvccException;
@@ -18,8 +15,6 @@ import dev.plinth.server.apply.ApplyRecorder;
 import dev.plinth.server.apply.BackendQuota;
 import dev.plinth.server.apply.MvccRefusals;
 import dev.plinth.server.apply.NamespaceCheck;
-import dev.plinth.server.apply.RangeBody;
-import dev.plinth.server.apply.RangeQueries;
 import dev.plinth.server.apply.RequestValidator;
 import dev.plinth.server.apply.TxnExecutor;
 import dev.plinth.server.auth.AuthStore;
@@ -28,8 +23,6 @@ import dev.plinth.server.auth.RequestRights;
 import dev.plinth.server.call.Callers;
 import dev.plinth.server.call.EncodedRequest;
 import dev.plinth.server.call.MemoryBudget;
-import dev.plinth.server.call.MemoryBudget.Use;
-import dev.plinth.server.call.PacedRange;
 import dev.plinth.server.call.ProposedTxn;
 import dev.plinth.server.call.ServiceContext;
 import dev.plinth.server.call.UnaryCall;
@@ -51,7 +44,8 @@ import org.jspecify.annotations.Nullable;
  *
  * <p>Called on a socket's event loop. That thread checks and proposes writes. It also answers reads
  * of a single key, if they do not have to wait for the read barrier. All other reads run on the
- * thread pool for reads. If there is a memory budget, a response is charged before it is created.
+ * thread pool for reads. If there is a memory budget, a response gets its memory before it is
+ * created. A step that has to wait for it runs again from its beginning.
  */
 final class KvService {
     /**
@@ -80,8 +74,8 @@ final class KvService {
     private final NamespaceGate namespaceGate;
 
     private final MemoryBudget memory;
+    private final ResponseSizes sizes;
     private final Executor reads;
-    private final Executor background;
 
     /** For work that may block for long. */
     private final Executor computations;
@@ -107,8 +101,8 @@ final class KvService {
                 new TxnExecutor(context.state().lessor(), namespaces, recorder.operations());
         this.rangeGate = new RangeGate(context.state(), rights, executor);
         this.memory = context.memory();
+        this.sizes = new ResponseSizes(context.state().store().watchHub()::isWatched);
         this.reads = context.threads().reads();
-        this.background = context.threads().background();
         this.computations = context.threads().computations();
         this.context = context;
         this.backend = context.state().backend();
@@ -128,11 +122,12 @@ final class KvService {
         }
     }
 
-    private void checkedPut(EncodedRequest<PutRequest> request, UnaryCall call)
-            throws RefusedException {
+    private void checkedPut(EncodedRequest<PutRequest> request, UnaryCall call) {
         PutRequest put = request.message();
-        if (put.getPrevKv()) {
-            charge(view -> ResponseSizes.answer(put, view), call);
+        if (put.getPrevKv()
+                && !reserve(
+                        view -> sizes.response(put, view), call, () -> checkedPut(request, call))) {
+            return;
         }
         callers.identify(
                 call,
@@ -150,21 +145,29 @@ final class KvService {
             throws RefusedException {
         DeleteRangeRequest delete = request.message();
         validator.check(delete);
-        Step write =
-                () -> {
-                    charge(view -> ResponseSizes.answer(delete, view), call);
-                    callers.identify(call, caller -> proposer.write(request.entry(), caller, call));
-                };
         // With a budget, this first estimates the size of the response. That is slow for an
         // interval.
-        start(!memory.isBounded() || delete.getRangeEnd().isEmpty(), call, write);
+        start(
+                !memory.isBounded() || delete.getRangeEnd().isEmpty(),
+                call,
+                () -> checkedDelete(request, call));
     }
 
-    private void charge(ToLongFunction<ReadView> bytes, UnaryCall call) throws RefusedException {
-        if (memory.isBounded()) {
-            try (ReadView view = store.read()) {
-                call.charge(bytes.applyAsLong(view));
-            }
+    private void checkedDelete(EncodedRequest<DeleteRangeRequest> request, UnaryCall call) {
+        DeleteRangeRequest delete = request.message();
+        if (reserve(
+                view -> sizes.response(delete, view), call, () -> checkedDelete(request, call))) {
+            callers.identify(call, caller -> proposer.write(request.entry(), caller, call));
+        }
+    }
+
+    /** Returns false if the call has no memory for its response. It may then be {@code retried}. */
+    private boolean reserve(ToLongFunction<ReadView> bytes, UnaryCall call, Step retried) {
+        if (!memory.isBounded()) {
+            return true;
+        }
+        try (ReadView view = store.read()) {
+            return call.reserve(bytes.applyAsLong(view), () -> start(false, call, retried));
         }
     }
 
@@ -193,11 +196,7 @@ final class KvService {
         TxnRequest txn = request.message();
         validator.checkOverlap(txn);
         if (RequestValidator.isReadOnly(txn)) {
-            read(
-                    RequestValidator.isSerializable(txn),
-                    false,
-                    call,
-                    () -> callers.identify(call, caller -> readTxn(txn, caller, call)));
+            read(RequestValidator.isSerializable(txn), false, call, () -> readTxn(txn, call));
         } else {
             start(
                     !memory.isBounded() || !ResponseSizes.isLong(txn),
@@ -206,10 +205,11 @@ final class KvService {
         }
     }
 
-    private void writeTxn(EncodedRequest<TxnRequest> request, UnaryCall call)
-            throws RefusedException {
+    private void writeTxn(EncodedRequest<TxnRequest> request, UnaryCall call) {
         TxnRequest txn = request.message();
-        charge(view -> ResponseSizes.answer(txn, view), call);
+        if (!reserve(view -> sizes.response(txn, view), call, () -> writeTxn(request, call))) {
+            return;
+        }
         callers.identify(
                 call,
                 caller ->
@@ -232,101 +232,25 @@ final class KvService {
     void range(RangeRequest request, UnaryCall call) throws RefusedException {
         validator.check(request);
         boolean single = request.getRangeEnd().isEmpty();
-        read(
-                request.getSerializable(),
-                single,
+        read(request.getSerializable(), single, call, () -> readRange(request, true, call));
+    }
+
+    private void readRange(RangeRequest request, boolean isFirstAttempt, UnaryCall call) {
+        Runnable retry = () -> start(false, call, () -> readRange(request, false, call));
+        callers.identify(
                 call,
-                () -> callers.identify(call, caller -> readRange(request, caller, call)));
+                caller -> {
+                    rights.check(request, caller);
+                    if (isFirstAttempt) {
+                        // etcd also counts ranges that fail.
+                        recorder.operations().range();
+                    }
+                    new RangeRead(context, request, caller, call, retry).run();
+                });
     }
 
-    private void readRange(RangeRequest request, Caller caller, UnaryCall call)
-            throws RefusedException {
-        rights.check(request, caller);
-        // Before the loop: etcd also counts ranges that fail, but a retry must not count again.
-        recorder.operations().range();
-        long startNanos = nanoClock.getAsLong();
-        while (!responseRange(request, caller, startNanos, call)) {
-            // The revision was compacted before the response could begin. If the request names this
-            // revision, the next attempt fails.
-        }
-    }
-
-    /** Returns false if the range must be read again. */
-    private boolean responseRange(
-            RangeRequest request, Caller caller, long startNanos, UnaryCall call)
-            throws RefusedException {
-        try (ReadView view = store.read()) {
-            RangeQuery query = RangeQueries.of(request);
-            long foundBytes = memory.isBounded() ? ResponseSizes.found(query, view) : 0;
-            memory.charge(Use.READS, foundBytes);
-            try {
-                RangeResult result = view.range(query);
-                auth.checkUnchanged(caller);
-                return respond(request, result, startNanos, call);
-            } finally {
-                memory.release(Use.READS, foundBytes);
-            }
-        }
-    }
-
-    /**
-     * Sends the result. A long one is read again, part by part, while it is sent. Compactions must
-     * keep its revision until then.
-     *
-     * @return false if the revision was compacted already
-     */
-    private boolean respond(
-            RangeRequest request, RangeResult result, long startNanos, UnaryCall call)
-            throws RefusedException {
-        RangeBody body = RangeBody.of(result);
-        if (call.refusesSize(result.revision(), body.bytes())) {
-            return true;
-        }
-        HeldRevision held = null;
-        if (PacedRange.suits(request, body, call.isOfGateway())
-                && (call.isOfGateway() || !PacedRange.fitsAtOnce(body, memory))) {
-            long revision = request.getRevision() > 0 ? request.getRevision() : result.revision();
-            held = store.hold(revision);
-            if (held == null) {
-                return false;
-            }
-        }
-        long doneNanos = nanoClock.getAsLong();
-        call.read(startNanos, doneNanos);
-        recorder.read(
-                "range",
-                request,
-                result.size(),
-                body.size(),
-                doneNanos - startNanos,
-                /* isSuccess= */ true);
-        if (held == null) {
-            call.charge(body.size());
-            call.respond(result.revision(), body);
-        } else {
-            respondPaced(request, held, result, body, call);
-        }
-        return true;
-    }
-
-    private void respondPaced(
-            RangeRequest request,
-            HeldRevision held,
-            RangeResult result,
-            RangeBody body,
-            UnaryCall call)
-            throws RefusedException {
-        try {
-            call.charge(Math.min(body.size(), PacedRange.HELD_BYTES));
-        } catch (RefusedException e) {
-            held.close();
-            throw e;
-        }
-        // These bytes also count as part of the client's unread responses.
-        call.holds(PacedRange.HELD_BYTES);
-        long revision = result.revision();
-        PacedRange paced = new PacedRange(context, request, held, result, body, call::awaitRoom);
-        background.execute(() -> call.respond(revision, paced));
+    private void readTxn(TxnRequest request, UnaryCall call) {
+        callers.identify(call, caller -> readTxn(request, caller, call));
     }
 
     private void readTxn(TxnRequest request, Caller caller, UnaryCall call)
@@ -334,8 +258,9 @@ final class KvService {
         rights.check(request, caller);
         long startNanos = nanoClock.getAsLong();
         try (ReadView view = store.read()) {
-            if (memory.isBounded()) {
-                call.charge(ResponseSizes.answer(request, view));
+            Runnable retry = () -> start(false, call, () -> readTxn(request, call));
+            if (memory.isBounded() && !call.reserve(sizes.response(request, view), retry)) {
+                return;
             }
             ApplyResult.Done done = executor.read(request, view);
             auth.checkUnchanged(caller);
@@ -349,6 +274,7 @@ final class KvService {
                     doneNanos - startNanos,
                     /* isSuccess= */ true);
             call.respond(done.revision(), done.body());
+            call.keepOnly(done.body().size());
         }
     }
 

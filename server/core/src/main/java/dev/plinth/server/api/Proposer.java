@@ -5,7 +5,6 @@ import dev.plinth.api.etcdserverpb.RequestHeader;
 import dev.plinth.server.apply.EntryWriter;
 import dev.plinth.server.auth.Caller;
 import dev.plinth.server.call.MemoryBudget;
-import dev.plinth.server.call.MemoryBudget.Use;
 import dev.plinth.server.call.UnaryCall;
 import dev.plinth.server.error.EtcdError;
 import dev.plinth.server.member.ApplyResult;
@@ -63,6 +62,7 @@ final class Proposer {
         long id = member.nextRequestId();
         entry.finish(id, caller.user(), caller.authRevision());
         propose(id, entry.array(), entry.length(), new Response(call));
+        call.proposed();
     }
 
     /**
@@ -95,7 +95,7 @@ final class Proposer {
         if (length > requestBytesMax) {
             throw RefusedException.of(EtcdError.REQUEST_TOO_LARGE);
         }
-        memory.charge(Use.WRITES, entry.length + PROPOSAL_BYTES);
+        memory.chargeWrite(entry.length + PROPOSAL_BYTES);
         member.propose(new Pending(id, entry, length, outcome, memory, failures));
     }
 
@@ -146,7 +146,7 @@ final class Proposer {
         }
 
         private void release() {
-            memory.release(Use.WRITES, entry().length + PROPOSAL_BYTES);
+            memory.releaseWrite(entry().length + PROPOSAL_BYTES);
         }
 
         @Override

@@ -18,6 +18,7 @@ import dev.plinth.server.auth.Caller;
 import dev.plinth.server.call.EncodedResponse;
 import dev.plinth.server.call.MemoryBudget;
 import dev.plinth.server.call.MemoryBudget.Use;
+import dev.plinth.server.call.Reservation;
 import dev.plinth.server.call.ServerStreamHandler;
 import dev.plinth.server.call.ServiceContext;
 import dev.plinth.server.call.StreamSender;
@@ -82,13 +83,10 @@ final class RangeStream implements ServerStreamHandler.Method<RangeRequest> {
             count(request, caller, sender);
             return;
         }
-        // One part is being sent while the next one is prepared.
-        long held = 2L * targetBytes;
-        memory.charge(Use.READS, held);
-        try {
+        try (Reservation reserved = new Reservation(memory, Use.READS)) {
+            // One part is being sent while the next one is prepared.
+            reserved.hold(Math.min(2L * targetBytes, memory.limitBytes() / 2));
             chunks(request, caller, sender);
-        } finally {
-            memory.release(Use.READS, held);
         }
     }
 

@@ -19,7 +19,6 @@ import dev.plinth.server.call.Callers;
 import dev.plinth.server.call.EncodedResponse;
 import dev.plinth.server.call.ErrorMapping;
 import dev.plinth.server.call.LeaderWatch;
-import dev.plinth.server.call.MemoryBudget.Use;
 import dev.plinth.server.call.ReceivedMessage;
 import dev.plinth.server.call.ServiceContext;
 import dev.plinth.server.error.EtcdError;
@@ -249,7 +248,7 @@ final class WatchHandler
                 // The stream ended while this request waited for its user.
                 return;
             }
-            context.memory().charge(Use.WATCHES, WATCHER_BYTES);
+            context.memory().chargeWatcher(WATCHER_BYTES);
             boolean isAdded = false;
             byte[] start = key.toByteArray();
             creating = new Watcher(request, new ActiveWatcher(origin, user, start));
@@ -268,7 +267,7 @@ final class WatchHandler
             } finally {
                 creating = null;
                 if (!isAdded) {
-                    context.memory().release(Use.WATCHES, WATCHER_BYTES);
+                    context.memory().releaseWatcher(WATCHER_BYTES);
                 }
             }
             report(request, user, isAdded ? Status.OK : Status.INVALID_ARGUMENT);
@@ -299,7 +298,7 @@ final class WatchHandler
 
         private void forget(long watchId) {
             if (watchers.remove(watchId) != null) {
-                context.memory().release(Use.WATCHES, WATCHER_BYTES);
+                context.memory().releaseWatcher(WATCHER_BYTES);
             }
         }
 

@@ -5,7 +5,6 @@ import dev.plinth.api.etcdserverpb.Compare;
 import dev.plinth.mvcc.RangeQuery;
 import dev.plinth.mvcc.RangeResult;
 import dev.plinth.mvcc.ReadView;
-import dev.plinth.pagestore.error.DatabaseException;
 import java.util.Arrays;
 
 /**
@@ -17,14 +16,28 @@ import java.util.Arrays;
  * target counts as zero or empty.
  */
 final class Comparison {
+    /** An interval is read in pieces, so that its size does not matter for the heap. */
+    private static final int PIECE_KEYS = 1024;
+
     private Comparison() {}
 
     static boolean holds(Compare compare, ReadView view) {
-        RangeResult pairs = pairs(compare, view);
+        RangeQuery query = query(compare);
+        RangeResult pairs = view.piece(query);
         if (pairs.size() == 0) {
             return compare.getTarget() != Compare.CompareTarget.VALUE
                     && satisfied(compare, Long.compare(0, operand(compare)));
         }
+        while (holdsForAll(compare, pairs)) {
+            if (!pairs.more()) {
+                return true;
+            }
+            pairs = view.piece(RangeQueries.piece(query, RangeQueries.keyAfter(pairs), PIECE_KEYS));
+        }
+        return false;
+    }
+
+    private static boolean holdsForAll(Compare compare, RangeResult pairs) {
         boolean holds = true;
         for (int i = 0; holds && i < pairs.size(); i++) {
             holds = satisfied(compare, compared(compare, pairs, i));
@@ -41,29 +54,16 @@ final class Comparison {
                 || compare.getTarget() == Compare.CompareTarget.LEASE;
     }
 
-    private static RangeResult pairs(Compare compare, ReadView view) {
-        if (needsPairs(compare) || compare.getRangeEnd().isEmpty()) {
-            return view.range(query(compare, !needsPairs(compare)));
-        }
-        try {
-            // For an interval, the copies of its keys would take more memory than the pairs'
-            // places.
-            return view.range(query(compare, false));
-        } catch (DatabaseException.Corrupted _) {
-            return view.range(query(compare, true));
-        }
-    }
-
-    private static RangeQuery query(Compare compare, boolean isFromIndex) {
+    private static RangeQuery query(Compare compare) {
         byte[] end = RangeQueries.end(compare.getRangeEnd());
         return new RangeQuery(
                 compare.getKey().toByteArray(),
                 end,
-                0,
+                PIECE_KEYS,
                 0,
                 RangeQuery.SortOrder.NONE,
                 RangeQuery.SortTarget.KEY,
-                isFromIndex ? RangeQuery.KeysOnly.FROM_INDEX : RangeQuery.KeysOnly.NO,
+                needsPairs(compare) ? RangeQuery.KeysOnly.NO : RangeQuery.KeysOnly.FROM_INDEX,
                 /* countOnly= */ false,
                 RangeQuery.RevisionFilter.NONE);
     }

@@ -48,9 +48,9 @@ public final class RangeBody implements DirectBody {
         return new RangeBody(result, result.more(), count);
     }
 
-    /** The response without its pairs. Does not reference the result. */
-    public ResponseBody tail() {
-        return tail;
+    /** The fields that follow the pairs of a response. */
+    public static ResponseBody tail(boolean more, long count) {
+        return new Tail(more, count);
     }
 
     /** The size, also if it is larger than a message can be. */

@@ -7,6 +7,8 @@ import dev.plinth.mvcc.RangeQuery.KeysOnly;
 import dev.plinth.mvcc.RangeQuery.RevisionFilter;
 import dev.plinth.mvcc.RangeQuery.SortOrder;
 import dev.plinth.mvcc.RangeQuery.SortTarget;
+import dev.plinth.mvcc.RangeResult;
+import java.util.Arrays;
 import org.jspecify.annotations.Nullable;
 
 /** Converts clients' range requests to queries of the store. */
@@ -33,6 +35,32 @@ public final class RangeQueries {
                 keysOnly(request, target),
                 request.getCountOnly(),
                 filter(request));
+    }
+
+    /** Whether a query returns its pairs in the order of the index. */
+    public static boolean isInKeyOrder(RangeQuery query) {
+        return query.target() == SortTarget.KEY && query.order() != SortOrder.DESCEND;
+    }
+
+    /** The query for some of another one's pairs, from a key on and in key order. */
+    static RangeQuery piece(RangeQuery whole, byte[] from, long limit) {
+        return new RangeQuery(
+                from,
+                whole.end(),
+                limit,
+                whole.revision(),
+                SortOrder.NONE,
+                SortTarget.KEY,
+                whole.keys(),
+                /* countOnly= */ false,
+                whole.filter());
+    }
+
+    /** The first possible key of the next piece. */
+    static byte[] keyAfter(RangeResult piece) {
+        byte[] last = piece.key(piece.size() - 1);
+        piece.recheck();
+        return Arrays.copyOf(last, last.length + 1);
     }
 
     /** The store's form of a range end: null for a single key, empty for no end. */

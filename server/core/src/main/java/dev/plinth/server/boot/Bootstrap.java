@@ -11,6 +11,7 @@ import dev.plinth.server.formation.NewCluster;
 import dev.plinth.server.listener.ListenerOptions;
 import dev.plinth.server.member.Build;
 import dev.plinth.server.member.StartException;
+import dev.plinth.server.memory.MemoryPlan;
 import dev.plinth.server.observe.Log;
 import dev.plinth.server.observe.LogMetrics;
 import dev.plinth.server.observe.Metrics;
@@ -238,7 +239,7 @@ public final class Bootstrap {
                 new EngineOpener(
                                 config,
                                 EngineOptions.SERVER.forMemory(
-                                        Runtime.getRuntime().maxMemory(), MemberCore::memoryBytes),
+                                        MemoryPlan.ofProcess(), MemberCore::memoryBytes),
                                 disk,
                                 clock,
                                 new LogMetrics(metrics),

@@ -17,6 +17,7 @@ import dev.plinth.server.config.ServerConfig;
 import dev.plinth.server.formation.ClusterPlan;
 import dev.plinth.server.maintenance.Versions;
 import dev.plinth.server.member.StartException;
+import dev.plinth.server.memory.MemoryPlan;
 import dev.plinth.server.observe.Log;
 import dev.plinth.server.observe.Metrics;
 import dev.plinth.server.storage.BackendOpener;
@@ -48,8 +49,6 @@ import org.jspecify.annotations.Nullable;
  * reads the state to start from. All access to the system goes through the given disk and clock.
  */
 final class EngineOpener {
-    /** Maximum memory for sorting the keys at start. */
-    private static final long RESTORE_BYTES_MAX = 128L << 20;
 
     private final ServerConfig config;
     private final EngineOptions options;
@@ -165,7 +164,7 @@ final class EngineOpener {
                         new StoreOptions(
                                 config.storage().compactionBatch(),
                                 config.storage().compactionPauseNanos(),
-                                restoreBytesMax()));
+                                MemoryPlan.ofProcess().restoreBytes()));
         parts.onClose("store", store);
         log.info(
                 "kvstore restored",
@@ -224,10 +223,6 @@ final class EngineOpener {
     private WalFiles walFiles(DataDir dir, CompatVersion version) {
         return new WalFiles(
                 disk, clock, dir, config, WalFiles.form(version), options.wal(), observer, log);
-    }
-
-    private static int restoreBytesMax() {
-        return (int) Math.min(RESTORE_BYTES_MAX, Runtime.getRuntime().maxMemory() / 4);
     }
 
     private Backend openBackend(BackendOpener opener, DataDir dir) throws StartException {

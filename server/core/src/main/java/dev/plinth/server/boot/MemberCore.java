@@ -32,6 +32,7 @@ import dev.plinth.server.consensus.SnapshotInstaller;
 import dev.plinth.server.consensus.SnapshotKeeper;
 import dev.plinth.server.consensus.TieredStorage;
 import dev.plinth.server.member.StartException;
+import dev.plinth.server.memory.MemoryPlan;
 import dev.plinth.server.metrics.ClusterVersionMetric;
 import dev.plinth.server.metrics.MemoryMetrics;
 import dev.plinth.server.observe.Gauge;
@@ -77,12 +78,6 @@ record MemberCore(
         PinnedStates states) {
     private static final long MILLI = 1_000_000L;
     private static final long DEFAULT_TOKEN_SECONDS = 300;
-
-    /**
-     * One part in this many of the heap may hold proposals that wait for the log. Another one may
-     * hold the log: first the entries that are not applied yet, then those for slow followers.
-     */
-    private static final int HEAP_PARTS = 8;
 
     /**
      * Connects the parts of an opened member. Nothing runs yet.
@@ -161,7 +156,7 @@ record MemberCore(
                         around,
                         removal);
         Consensus consensus =
-                consensus(engine, around, parts, hooks, heapBytes / HEAP_PARTS, random);
+                consensus(engine, around, parts, hooks, new MemoryPlan(heapBytes), random);
         if (catchesUpFromDisk(config.flags())) {
             consensus.catchUpFrom(
                     new TieredStorage.Files(
@@ -210,15 +205,21 @@ record MemberCore(
         ServerConfig config = around.config();
         ServerConfig.Requests requests = config.requests();
         Clock clock = around.clock();
-        long heapBytes = Runtime.getRuntime().maxMemory();
+        MemoryPlan plan = MemoryPlan.ofProcess();
         MemoryBudget memory =
                 new MemoryBudget(
-                        requests.memoryBytesMax().orElse(MemoryBudget.defaultBytes(heapBytes)));
+                        requests.memoryBytesMax().orElse(plan.budgetBytes()),
+                        plan,
+                        engine.lessor()::heapBytes);
         StoreMemory stored =
                 memory.isBounded()
-                        ? StoreMemory.of(engine.store(), heapBytes, MemberCore::memoryBytes)
+                        ? StoreMemory.of(engine.store(), plan, MemberCore::memoryBytes)
                         : StoreMemory.unbounded(engine.store());
-        new MemoryMetrics(around.metrics()).register(memory, stored);
+        new MemoryMetrics(around.metrics())
+                .register(memory, stored, consensus::droppedForwardedWrites);
+        var _ =
+                threads.timer()
+                        .scheduleWithFixedDelay(memory::secondPassed, 1, 1, TimeUnit.SECONDS);
         return new ServiceContext(
                 new MemberState(
                         consensus.member(),
@@ -306,7 +307,7 @@ record MemberCore(
             Surroundings around,
             Consensus.Parts parts,
             MemberHooks hooks,
-            long heapPartBytes,
+            MemoryPlan plan,
             RandomGenerator random)
             throws StartException {
         ServerConfig config = around.config();
@@ -325,16 +326,17 @@ record MemberCore(
                             raft.requestTimeoutNanos(),
                             engine.version(),
                             drivesWorkers,
-                            /* waitingBytesMax= */ heapPartBytes,
-                            /* backlogBytesMax= */ heapPartBytes,
+                            /* waitingBytesMax= */ plan.proposalBytes(),
+                            /* backlogBytesMax= */ plan.logBytes(),
                             new SnapshotKeeper.Settings(
                                     engine.membership().localId(),
                                     raft.snapshotCount(),
                                     raft.catchUpEntries(),
-                                    raft.catchUpBytes() > 0 ? raft.catchUpBytes() : heapPartBytes,
+                                    raft.catchUpBytes() > 0 ? raft.catchUpBytes() : plan.logBytes(),
                                     raft.catchUpBytes() > 0
                                             ? raft.catchUpBytes()
-                                            : Math.min(heapPartBytes, SnapshotKeeper.SPARE_BYTES))),
+                                            : Math.min(
+                                                    plan.logBytes(), SnapshotKeeper.SPARE_BYTES))),
                     new Consensus.Recovered(
                             found.snapshotIndex(),
                             found.snapshotTerm(),

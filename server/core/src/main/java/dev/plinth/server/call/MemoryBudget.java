@@ -2,24 +2,29 @@ package dev.plinth.server.call;
 
 import dev.plinth.server.error.EtcdError;
 import dev.plinth.server.member.RefusedException;
+import dev.plinth.server.memory.MemoryPlan;
+import dev.plinth.server.memory.MemoryPool;
 import java.util.EnumMap;
-import java.util.Locale;
 import java.util.Map;
 import java.util.Objects;
 import java.util.concurrent.atomic.AtomicLong;
+import java.util.function.LongSupplier;
 
 /**
- * A limit for the memory that all requests use together. A request that needs much memory charges
- * it first, and is rejected if the total would exceed the budget. Afterwards, it releases the
- * charge.
+ * Limits the memory that all requests use together. A call gets its memory before it allocates it,
+ * through a {@link Reservation}, and waits if others have it.
  *
- * <p>Charges are estimates of heap and network buffer memory, made before the memory is allocated.
- * Any thread. A charge costs two atomic additions, or nothing if there is no budget.
+ * <p>Incoming requests and responses have a pool each. A call that holds memory for its request may
+ * wait for that of its response, but never the other way round, so calls cannot block each other
+ * for ever. Watchers and leases make both pools smaller, as the {@link MemoryPlan} says.
+ *
+ * <p>Charges are estimates of heap and network buffer memory. Any thread. A charge costs two atomic
+ * additions, or nothing if there is no budget.
  */
 public final class MemoryBudget {
     /** What the memory is used for. */
     public enum Use {
-        /** Requests that are still being received. */
+        /** Requests, until they are proposed or answered. */
         REQUESTS("request"),
         /** Responses of ranges, and of writes that return pairs. */
         READS("read"),
@@ -42,33 +47,58 @@ public final class MemoryBudget {
 
     private record Counts(AtomicLong chargedBytes, AtomicLong refusals) {}
 
-    private static final long DEFAULT_BYTES_MIN = 16 << 20;
+    /** Requests and writes get one part in this many, and responses the rest. */
+    private static final int INCOMING_PARTS = 3;
 
-    /**
-     * The default leaves at least this much of the heap alone. Beside a small heap there is little
-     * room for network buffers, and a large write is copied several times on its way to the disk.
-     */
-    private static final long SPARED_HEAP_BYTES = 80 << 20;
-
-    /** Larger charges leave a part of the budget free, so that small requests go on beside them. */
-    private static final int SMALL_BYTES_MAX = 64 << 10;
-
-    private static final int RESERVE_PARTS = 16;
     private static final int BACKLOG_PARTS = 4;
 
+    /** With this budget, hundreds of requests can wait although each has sent 1 MiB. */
+    private static final long AMPLE_BYTES = 512L << 20;
+
     private final long limitBytes;
+    private final long sharedBytes;
+    private final long incomingBytesMax;
+    private final LongSupplier leaseBytes;
+    private final MemoryPool incoming = new MemoryPool(this::incomingBytes, this::largestBytes);
+    private final MemoryPool outgoing = new MemoryPool(this::outgoingBytes, this::largestBytes);
     private final AtomicLong backlog = new AtomicLong();
-    private final AtomicLong charged = new AtomicLong();
+    private final AtomicLong watchers = new AtomicLong();
+    private final AtomicLong unreserved = new AtomicLong();
     private final Map<Use, Counts> counts = new EnumMap<>(Use.class);
 
     /**
+     * Creates a budget that only watchers make smaller.
+     *
      * @param limitBytes 0 for no limit
      */
     public MemoryBudget(long limitBytes) {
+        this(limitBytes, limitBytes, limitBytes, () -> 0);
+    }
+
+    /**
+     * Creates the budget of a member.
+     *
+     * @param limitBytes 0 for no limit
+     * @param leaseBytes how much of the heap the leases take now
+     */
+    public MemoryBudget(long limitBytes, MemoryPlan plan, LongSupplier leaseBytes) {
+        // More writes than the queue of proposals takes would be refused there.
+        this(
+                limitBytes,
+                Math.max(limitBytes, plan.sharedBytes()),
+                plan.proposalBytes(),
+                leaseBytes);
+    }
+
+    private MemoryBudget(
+            long limitBytes, long sharedBytes, long incomingBytesMax, LongSupplier leaseBytes) {
         if (limitBytes < 0) {
             throw new IllegalArgumentException("budget of " + limitBytes + " bytes");
         }
         this.limitBytes = limitBytes;
+        this.sharedBytes = sharedBytes;
+        this.incomingBytesMax = incomingBytesMax;
+        this.leaseBytes = leaseBytes;
         for (Use use : Use.values()) {
             counts.put(use, new Counts(new AtomicLong(), new AtomicLong()));
         }
@@ -83,14 +113,14 @@ public final class MemoryBudget {
         return new MemoryBudget(0);
     }
 
-    /** The limit for a member that was given none. Charges are estimates, so it leaves room. */
-    public static long defaultBytes(long heapBytes) {
-        return Math.max(DEFAULT_BYTES_MIN, Math.min(heapBytes / 2, heapBytes - SPARED_HEAP_BYTES));
-    }
-
     /** Whether there is a limit. Without one, there is no need to estimate sizes. */
     public boolean isBounded() {
         return limitBytes > 0;
+    }
+
+    /** Whether a request that waits should hold little, even if a large one then arrives later. */
+    public boolean isTight() {
+        return isBounded() && limitBytes < AMPLE_BYTES;
     }
 
     /** The limit; 0 if there is none. */
@@ -108,52 +138,114 @@ public final class MemoryBudget {
         return of(use).refusals().get();
     }
 
-    /**
-     * Charges the full amount or nothing.
-     *
-     * @throws RefusedException if it would exceed the budget
-     */
-    public void charge(Use use, long bytes) throws RefusedException {
-        if (!tryCharge(use, bytes)) {
-            throw RefusedException.of(
-                    EtcdError.MEMORY_BUDGET_EXCEEDED,
-                    String.format(
-                            Locale.ROOT,
-                            "memory budget exceeded: %s of %d bytes, %d of %d in use",
-                            use.label(),
-                            bytes,
-                            charged.get() + countedBacklog(),
-                            limitBytes));
-        }
+    /** How many calls wait for memory. */
+    public int waitingCalls() {
+        return incoming.waiting() + outgoing.waiting();
     }
 
-    /** Charges the full amount or nothing. Returns whether it was charged. */
-    public boolean tryCharge(Use use, long bytes) {
-        if (!isBounded()) {
-            return true;
-        }
-        long room =
-                limitBytes
-                        - countedBacklog()
-                        - (bytes > SMALL_BYTES_MAX ? limitBytes / RESERVE_PARTS : 0);
-        long now;
-        do {
-            now = charged.get();
-            if (bytes > room - now) {
-                of(use).refusals().incrementAndGet();
-                return false;
-            }
-        } while (!charged.compareAndSet(now, now + bytes));
+    /** The most that one call can get now: what leases and watchers leave of the budget. */
+    long largestBytes() {
+        return Math.clamp(unsharedBytes(), leastBytes(), limitBytes);
+    }
+
+    private long unsharedBytes() {
+        return sharedBytes - leaseBytes.getAsLong() - watchers.get();
+    }
+
+    private long leastBytes() {
+        return Math.min(MemoryPlan.REQUEST_BYTES_MIN, limitBytes / 2);
+    }
+
+    private long incomingBytes() {
+        return Math.min(largestBytes() / INCOMING_PARTS, incomingBytesMax);
+    }
+
+    private long outgoingBytes() {
+        long all = largestBytes();
+        return all - incomingBytes() - Math.min(backlog.get(), all / BACKLOG_PARTS);
+    }
+
+    MemoryPool poolOf(Use use) {
+        return use == Use.READS ? outgoing : incoming;
+    }
+
+    /** Records a change of what a use holds. */
+    void count(Use use, long bytes) {
         of(use).chargedBytes().addAndGet(bytes);
-        return true;
     }
 
-    /** Charges even if this exceeds the budget, for memory that cannot be refused. */
-    public void chargeAlways(Use use, long bytes) {
-        if (isBounded()) {
-            charged.addAndGet(bytes);
-            of(use).chargedBytes().addAndGet(bytes);
+    /** Counts a refusal, and returns its error. */
+    RefusedException refusal(Use use, long bytes, String why) {
+        of(use).refusals().incrementAndGet();
+        return RefusedException.of(
+                EtcdError.MEMORY_BUDGET_EXCEEDED,
+                "memory budget exceeded: " + use.label() + " of " + bytes + " bytes, " + why);
+    }
+
+    /** Call this once a second, so that no call waits for ever. */
+    public void secondPassed() {
+        incoming.secondPassed();
+        outgoing.secondPassed();
+    }
+
+    /**
+     * Charges a log entry. It is in memory already, so waiting would save nothing. Requests over
+     * gRPC have waited before they arrived, and stay far below this limit.
+     *
+     * @throws RefusedException if writes alone would exceed the budget
+     */
+    public void chargeWrite(long bytes) throws RefusedException {
+        if (!isBounded()) {
+            return;
         }
+        long others = chargedBytes(Use.WRITES);
+        if (bytes > limitBytes - others) {
+            throw refusal(Use.WRITES, bytes, others + " of " + limitBytes + " in use");
+        }
+        incoming.take(bytes);
+        count(Use.WRITES, bytes);
+    }
+
+    public void releaseWrite(long bytes) {
+        if (isBounded()) {
+            count(Use.WRITES, -bytes);
+            incoming.give(bytes);
+        }
+    }
+
+    /**
+     * Charges a watcher. It does not wait, because the others may never end.
+     *
+     * @throws RefusedException if watchers and leases would leave too little for requests
+     */
+    public void chargeWatcher(long bytes) throws RefusedException {
+        if (!isBounded()) {
+            return;
+        }
+        if (bytes > unsharedBytes() - leastBytes()) {
+            long used = sharedBytes - unsharedBytes();
+            throw refusal(Use.WATCHES, bytes, "but watchers and leases take " + used + " already");
+        }
+        watchers.addAndGet(bytes);
+        count(Use.WATCHES, bytes);
+    }
+
+    public void releaseWatcher(long bytes) {
+        if (isBounded()) {
+            watchers.addAndGet(-bytes);
+            count(Use.WATCHES, -bytes);
+        }
+    }
+
+    /**
+     * Charges received bytes that no reservation covers, or releases them if negative. They are
+     * network buffers, and take no heap.
+     *
+     * @return whether all such bytes are still within two thirds of the budget
+     */
+    boolean chargeUnreserved(long bytes) {
+        count(Use.REQUESTS, bytes);
+        return unreserved.addAndGet(bytes) <= limitBytes - limitBytes / INCOMING_PARTS;
     }
 
     /**
@@ -161,9 +253,10 @@ public final class MemoryBudget {
      * Returns whether it was charged. Concurrent calls may exceed the quarter.
      */
     public boolean tryChargeBacklog(Use use, long bytes) {
+        long all = largestBytes();
         if (isBounded()
                 && backlog.get() + bytes
-                        > Math.min(limitBytes / BACKLOG_PARTS, limitBytes - charged.get())) {
+                        > Math.min(all / BACKLOG_PARTS, all - outgoing.takenBytes())) {
             of(use).refusals().incrementAndGet();
             return false;
         }
@@ -184,17 +277,5 @@ public final class MemoryBudget {
 
     public void releaseBacklog(Use use, long bytes) {
         chargeBacklog(use, -bytes);
-    }
-
-    private long countedBacklog() {
-        return Math.min(backlog.get(), limitBytes / BACKLOG_PARTS);
-    }
-
-    /** Releases a charge. */
-    public void release(Use use, long bytes) {
-        if (isBounded()) {
-            charged.addAndGet(-bytes);
-            of(use).chargedBytes().addAndGet(-bytes);
-        }
     }
 }

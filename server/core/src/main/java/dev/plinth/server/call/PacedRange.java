@@ -4,14 +4,13 @@ import com.google.protobuf.ByteString;
 import com.google.protobuf.CodedOutputStream;
 import com.google.protobuf.UnsafeByteOperations;
 import dev.plinth.api.etcdserverpb.RangeRequest;
-import dev.plinth.api.etcdserverpb.RangeRequest.SortOrder;
-import dev.plinth.api.etcdserverpb.RangeRequest.SortTarget;
 import dev.plinth.mvcc.HeldRevision;
 import dev.plinth.mvcc.RangeResult;
 import dev.plinth.mvcc.ReadView;
 import dev.plinth.mvcc.error.MvccException;
 import dev.plinth.server.apply.RangeBody;
 import dev.plinth.server.apply.RangeQueries;
+import dev.plinth.server.apply.RangeSize;
 import dev.plinth.server.call.MemoryBudget.Use;
 import dev.plinth.server.key.KeyBytes;
 import dev.plinth.server.member.DirectBody;
@@ -19,6 +18,7 @@ import dev.plinth.server.member.ResponseBody;
 import java.io.IOException;
 import java.io.InterruptedIOException;
 import java.nio.channels.WritableByteChannel;
+import java.util.List;
 import java.util.concurrent.Semaphore;
 import org.jspecify.annotations.Nullable;
 
@@ -36,14 +36,18 @@ import org.jspecify.annotations.Nullable;
  *
  * <p>It has one part in memory at a time. A part ends after {@value #PIECE_KEYS} keys, or with the
  * pair that reaches {@value #PIECE_BYTES} bytes. If the first pair of a part is longer, it is read
- * in several parts. gRPC's frames need additional memory.
+ * in several parts. A response that is not in key order also keeps its keys, and reads one pair at
+ * a time.
  */
 public final class PacedRange implements DirectBody, AutoCloseable {
     /** Shorter responses are built in memory, except for the gateway. */
     private static final int BODY_BYTES_MIN = 1 << 20;
 
-    /** How much memory it uses at a time. */
-    public static final int HELD_BYTES = 3 << 20;
+    /** Longer responses are never built in memory, if they can be read in parts. */
+    private static final int WHOLE_BYTES_MAX = 3 << 20;
+
+    /** What a stream may have left to send when it takes the next part, and that part's keys. */
+    private static final int BESIDE_PIECE_BYTES = 64 << 10;
 
     private static final long AT_ONCE_BYTES_MAX = 16 << 20;
     private static final int AT_ONCE_BUDGET_PARTS = 8;
@@ -58,9 +62,22 @@ public final class PacedRange implements DirectBody, AutoCloseable {
      */
     private static final int GATEWAY_PIECE_BYTES = 128 << 10;
 
+    /**
+     * What the first pass has found.
+     *
+     * @param tail the fields after the pairs
+     * @param keys the keys in the order of the response; empty if that is the key order
+     */
+    public record Found(RangeSize size, ResponseBody tail, List<byte[]> keys) {
+        /** The size of the response without its header. */
+        public long bytes() {
+            return size.bytes() + tail.size();
+        }
+    }
+
     private final HeldRevision held;
     private final RangeRequest request;
-    private final ResponseBody tail;
+    private final Found found;
     private final int size;
     private final int pairs;
     private final Pace pace;
@@ -69,51 +86,43 @@ public final class PacedRange implements DirectBody, AutoCloseable {
 
     /**
      * @param held the revision being read; released when the response is complete or closed
-     * @param result what the first pass has found; only the number of pairs is used
-     * @param whole the response made of it; only its size and the fields after the pairs are used
      */
     public PacedRange(
             ServiceContext context,
             RangeRequest request,
             HeldRevision held,
-            RangeResult result,
-            RangeBody whole,
+            Found found,
             Pace pace) {
         this.held = held;
         this.turns = context.threads().listTurns();
         this.memory = context.memory();
-        this.request = request;
-        this.tail = whole.tail();
-        this.size = whole.size();
-        this.pairs = result.size();
+        this.request =
+                found.keys().isEmpty() ? request : request.toBuilder().clearRangeEnd().build();
+        this.found = found;
+        this.size = Math.toIntExact(found.bytes());
+        this.pairs = Math.toIntExact(found.size().pairs());
         this.pace = pace;
     }
 
     /**
-     * Whether the response is long and can be read in parts: it must be in key order, and the
-     * request must not have minimum or maximum revisions. With those, the store would read the
-     * whole rest of the range for each part.
+     * Whether a response is worth a second pass. A long one is built in memory all the same while
+     * all responses together hold little, which is faster.
      *
      * @param ofGateway whether it is for the gateway
      */
-    public static boolean suits(RangeRequest request, RangeBody body, boolean ofGateway) {
-        return body.size() >= (ofGateway ? GATEWAY_PIECE_BYTES : BODY_BYTES_MIN)
-                && request.getMinModRevision() == 0
-                && request.getMaxModRevision() == 0
-                && request.getMinCreateRevision() == 0
-                && request.getMaxCreateRevision() == 0
-                && request.getSortTarget() == SortTarget.KEY
-                && request.getSortOrder() != SortOrder.DESCEND;
+    public static boolean suits(long bodyBytes, boolean ofGateway, MemoryBudget memory) {
+        if (ofGateway) {
+            return bodyBytes >= GATEWAY_PIECE_BYTES;
+        }
+        long room = Math.min(AT_ONCE_BYTES_MAX, memory.limitBytes() / AT_ONCE_BUDGET_PARTS);
+        return bodyBytes > WHOLE_BYTES_MAX
+                || (bodyBytes >= BODY_BYTES_MIN
+                        && memory.chargedBytes(Use.READS) + bodyBytes > room);
     }
 
-    /**
-     * Whether a long response may be built in memory all the same, which spares it the second pass.
-     * It must be no longer than what a paced one is charged, and all responses together must hold
-     * little.
-     */
-    public static boolean fitsAtOnce(RangeBody body, MemoryBudget memory) {
-        long room = Math.min(AT_ONCE_BYTES_MAX, memory.limitBytes() / AT_ONCE_BUDGET_PARTS);
-        return body.size() <= HELD_BYTES && memory.chargedBytes(Use.READS) + body.size() <= room;
+    /** How much memory the parts of a response take at a time. */
+    public static int pieceBytes(int largestPairBytes) {
+        return PIECE_BYTES + largestPairBytes + BESIDE_PIECE_BYTES;
     }
 
     @Override
@@ -138,11 +147,12 @@ public final class PacedRange implements DirectBody, AutoCloseable {
      * again.
      */
     void writeTo(CodedOutputStream out, Pace receiver) throws IOException {
-        memory.chargeBacklog(Use.READS, HELD_BYTES);
+        int bytes = pieceBytes(found.size().largestPairBytes());
+        memory.chargeBacklog(Use.READS, bytes);
         try {
             write(out, null, receiver, GATEWAY_PIECE_BYTES);
         } finally {
-            memory.releaseBacklog(Use.READS, HELD_BYTES);
+            memory.releaseBacklog(Use.READS, bytes);
         }
     }
 
@@ -179,6 +189,9 @@ public final class PacedRange implements DirectBody, AutoCloseable {
             out.flush();
             awaitTurn(receiver);
             try (ReadView view = held.read()) {
+                if (!found.keys().isEmpty()) {
+                    key = UnsafeByteOperations.unsafeWrap(found.keys().get(pairs - left));
+                }
                 RangeResult piece =
                         view.piece(RangeQueries.of(request, key, Math.min(left, keys), revision));
                 if (piece.size() == 0) {
@@ -204,7 +217,7 @@ public final class PacedRange implements DirectBody, AutoCloseable {
                 turns.release();
             }
         }
-        tail.writeTo(out);
+        found.tail().writeTo(out);
     }
 
     /** Waits for the receiver first, so that a slow one does not block a turn. */

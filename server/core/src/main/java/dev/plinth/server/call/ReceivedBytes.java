@@ -3,6 +3,7 @@ package dev.plinth.server.call;
 import dev.plinth.server.call.MemoryBudget.Use;
 import dev.plinth.server.member.RefusedException;
 import dev.plinth.server.rpc.GrpcCall;
+import dev.plinth.server.rpc.MessageAdmission;
 import io.grpc.Metadata;
 import io.grpc.ServerCall;
 import io.grpc.ServerStreamTracer;
@@ -12,24 +13,19 @@ import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Charges requests to the memory budget while they are being received. A call keeps a message's
- * bytes in memory until it is complete. So with many large requests at once, all of them would be
- * in memory before the first one reaches a method. The network buffers would run out, and every
- * call on the connection would fail.
+ * Gives requests their memory before they arrive. A unary request announces its length. If there is
+ * no room for it, it waits, and its client can send no more than the stream's first window.
  *
- * <p>A request that does not fit is rejected before it is complete, and its memory is released.
- * Messages on streams (watches and lease renewals) are charged but never rejected, because a lease
- * must not expire just because others send a lot. The first {@value #SMALL_BYTES} bytes of a
- * message are free, so small messages cost nothing here.
+ * <p>Those first bytes are charged too, and a request is refused if too many of them wait. Messages
+ * on streams (watches and lease renewals) are charged as they arrive, but neither wait nor are
+ * refused, because a lease must not expire just because others send a lot. Messages of up to
+ * {@value #SMALL_BYTES} bytes cost nothing here.
  *
- * <p>Only used if there is a budget. It then costs an object per call.
+ * <p>Only used if there is a budget. It then costs a few objects per call.
  */
 public final class ReceivedBytes extends ServerStreamTracer.Factory {
 
     private static final int SMALL_BYTES = 1024;
-
-    /** What each part of a message is charged in addition to its bytes, for their buffers. */
-    private static final int PIECE_BYTES = 128;
 
     private final MemoryBudget memory;
 
@@ -49,75 +45,93 @@ public final class ReceivedBytes extends ServerStreamTracer.Factory {
     }
 
     /**
-     * Sets how to reject a call if its request does not fit. Call this before requesting the
-     * message.
+     * Lets the request of a unary call wait for memory. Call this before requesting the message.
+     *
+     * @return the memory for the request, which ends with the call at the latest
      */
-    static void onExcess(@Nullable ServerStreamTracer tracer, Consumer<RefusedException> refusal) {
+    static @Nullable Reservation reserveFor(
+            @Nullable ServerStreamTracer tracer, Consumer<RefusedException> refusal) {
         if (tracer instanceof Stream stream) {
             stream.refusal = refusal;
+            return stream.reserved;
         }
+        return null;
     }
 
     /**
-     * One call. gRPC reports the parts of its messages in order; its end may be reported on any
-     * thread.
+     * One call. Its messages arrive on the event loop; other threads read them and grant memory.
      */
-    private static final class Stream extends ServerStreamTracer {
+    private static final class Stream extends ServerStreamTracer implements MessageAdmission {
         private static final long ENDED = -1;
 
         private final MemoryBudget memory;
-        private final AtomicLong charged = new AtomicLong();
+        private final Reservation reserved;
+
+        /** The received bytes that {@link #reserved} does not cover. */
+        private final AtomicLong unreserved = new AtomicLong();
+
         private volatile @Nullable Consumer<RefusedException> refusal;
-        private long received;
+        private volatile boolean isCovered;
+        private int length;
 
         Stream(MemoryBudget memory) {
             this.memory = memory;
+            this.reserved = new Reservation(memory, Use.REQUESTS);
+        }
+
+        @Override
+        public boolean admits(int messageBytes, Runnable admitted) {
+            Consumer<RefusedException> refuse = refusal;
+            length = messageBytes;
+            isCovered = length <= SMALL_BYTES || (refuse != null && reserved.tryHold(length));
+            if (isCovered || refuse == null) {
+                return true;
+            }
+            reserved.await(
+                    length,
+                    () -> {
+                        isCovered = true;
+                        release(0);
+                        admitted.run();
+                    },
+                    refuse);
+            return false;
         }
 
         @Override
         public void inboundWireSize(long bytes) {
-            received += bytes + PIECE_BYTES;
-            long held = charged.get();
-            long more = received - SMALL_BYTES - held;
-            if (held == ENDED || more <= 0) {
+            if (isCovered) {
                 return;
             }
+            boolean fits = memory.chargeUnreserved(bytes);
             Consumer<RefusedException> refuse = refusal;
-            if (refuse == null) {
-                memory.chargeAlways(Use.REQUESTS, more);
-            } else {
-                try {
-                    memory.charge(Use.REQUESTS, more);
-                } catch (RefusedException excess) {
-                    refuse.accept(excess);
-                    release(ENDED);
-                    return;
-                }
-            }
-            if (!charged.compareAndSet(held, held + more)) {
-                // The call has just ended.
-                memory.release(Use.REQUESTS, more);
+            if (unreserved.getAndUpdate(now -> now == ENDED ? ENDED : now + bytes) == ENDED) {
+                var _ = memory.chargeUnreserved(-bytes);
+            } else if (!fits && refuse != null) {
+                end();
+                refuse.accept(memory.refusal(Use.REQUESTS, length, "but too many wait already"));
             }
         }
 
-        /** The message now belongs to the method, which charges its own memory. */
         @Override
         public void inboundMessageRead(int number, long wireBytes, long bytes) {
-            received = 0;
-            if (charged.get() != ENDED) {
-                release(0);
-            }
+            release(0);
         }
 
         @Override
         public void streamClosed(Status status) {
+            end();
+        }
+
+        private void end() {
+            reserved.close();
             release(ENDED);
         }
 
         private void release(long next) {
-            long held = charged.getAndUpdate(now -> now == ENDED ? ENDED : next);
+            long held = unreserved.getAndUpdate(now -> now == ENDED ? ENDED : next);
             if (held > 0) {
-                memory.release(Use.REQUESTS, held);
+                var _ = memory.chargeUnreserved(-held);
             }
         }
     }

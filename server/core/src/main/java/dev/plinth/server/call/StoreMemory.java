@@ -6,6 +6,7 @@ import dev.plinth.api.etcdserverpb.TxnRequest;
 import dev.plinth.mvcc.KeyValueStore;
 import dev.plinth.server.error.EtcdError;
 import dev.plinth.server.member.RefusedException;
+import dev.plinth.server.memory.MemoryPlan;
 import java.util.List;
 import java.util.Locale;
 import java.util.concurrent.atomic.AtomicLong;
@@ -21,14 +22,6 @@ import java.util.function.Predicate;
  * <p>Any thread. While there is room, a check reads two counters.
  */
 public final class StoreMemory {
-    /** The JVM's code, classes and threads, the network's buffers, and a little page cache. */
-    private static final long PROCESS_BYTES = 128L << 20;
-
-    /** An index of this size is allowed everywhere, so a start need not find out the limit. */
-    private static final long INDEX_BYTES_MIN = 8L << 20;
-
-    private static final int LEASE_HEAP_PARTS = 3;
-
     /** One of the things that are limited. */
     public static final class Part {
         private final String label;
@@ -64,7 +57,7 @@ public final class StoreMemory {
         /** The limit; 0 if there is none. */
         public long limitBytes() {
             if (limitBytes < 0) {
-                limitBytes = Math.max(limitBytesMin, findLimit.getAsLong());
+                limitBytes = findLimit.getAsLong();
             }
             return limitBytes;
         }
@@ -117,25 +110,17 @@ public final class StoreMemory {
      *
      * @param memoryBytes returns the memory of the machine or container; may be slow
      */
-    public static StoreMemory of(KeyValueStore store, long heapBytes, LongSupplier memoryBytes) {
+    public static StoreMemory of(KeyValueStore store, MemoryPlan plan, LongSupplier memoryBytes) {
         return new StoreMemory(
                 store,
-                INDEX_BYTES_MIN,
-                () -> indexBytesMax(heapBytes, memoryBytes.getAsLong()),
-                heapBytes / LEASE_HEAP_PARTS);
+                MemoryPlan.INDEX_BYTES_MIN,
+                () -> plan.indexBytes(memoryBytes.getAsLong()),
+                plan.leaseBytes());
     }
 
     /** Creates one that only measures. */
     public static StoreMemory unbounded(KeyValueStore store) {
         return new StoreMemory(store, 0, () -> 0, 0);
-    }
-
-    /**
-     * Half of what heap and process leave, because the index's free blocks can take as much again.
-     * A heap that may take most of the memory does not get that full.
-     */
-    private static long indexBytesMax(long heapBytes, long memoryBytes) {
-        return (memoryBytes - Math.min(heapBytes, memoryBytes / 2) - PROCESS_BYTES) / 2;
     }
 
     public List<Part> parts() {

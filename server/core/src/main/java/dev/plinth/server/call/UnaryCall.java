@@ -15,7 +15,6 @@ import java.lang.invoke.MethodHandles;
 import java.lang.invoke.VarHandle;
 import java.util.concurrent.Semaphore;
 import java.util.concurrent.TimeUnit;
-import java.util.concurrent.atomic.AtomicLong;
 import org.jspecify.annotations.Nullable;
 
 /** A call with a single response. Any thread may respond; only the first response counts. */
@@ -32,7 +31,8 @@ public final class UnaryCall {
         }
     }
 
-    private static final long ENDED = -1;
+    /** A call that waits for memory asks for this part more, since its response may grow. */
+    private static final int GROWTH_PARTS = 16;
 
     private final ServerCall<?, EncodedResponse> call;
     private final Metadata headers;
@@ -56,8 +56,11 @@ public final class UnaryCall {
 
     private volatile boolean answered;
 
-    /** Memory charged for the response until the call ends; {@link #ENDED} afterwards. */
-    private final AtomicLong charged = new AtomicLong();
+    /** The memory for the response, until the call ends. */
+    private final Reservation responseMemory;
+
+    /** The memory for the request; null unless it comes over a socket and there is a budget. */
+    private @Nullable Reservation requestMemory;
 
     private final MemoryBudget memory;
 
@@ -83,6 +86,7 @@ public final class UnaryCall {
             SlowCalls slowCalls,
             MemoryBudget memory) {
         this.memory = memory;
+        this.responseMemory = new Reservation(memory, Use.READS);
         this.untaken = call.getAttributes().get(UnreadResponses.KEY);
         this.call = call;
         this.headers = headers;
@@ -143,18 +147,34 @@ public final class UnaryCall {
     }
 
     /**
-     * Charges the memory that the response needs until it is sent.
+     * Makes sure that the call holds this much memory for its response, until that is sent.
      *
-     * @throws RefusedException if there is not enough memory
+     * @param retry runs once the call has the memory, if it must wait; must not take long
+     * @return false if the call waits or was refused. Drop all that was read for it
      */
-    public void charge(long bytes) throws RefusedException {
-        if (!memory.isBounded()) {
-            return;
+    public boolean reserve(long bytes, Runnable retry) {
+        if (responseMemory.tryHold(bytes)) {
+            return true;
         }
-        memory.charge(Use.READS, bytes);
-        long before = charged.getAndUpdate(sum -> sum == ENDED ? ENDED : sum + bytes);
-        if (before == ENDED) {
-            memory.release(Use.READS, bytes);
+        long withGrowth = Math.min(bytes + bytes / GROWTH_PARTS, memory.largestBytes());
+        responseMemory.await(Math.max(bytes, withGrowth), retry, this::refuse);
+        return false;
+    }
+
+    /** Gives back the memory that was only needed to build the response. */
+    public void keepOnly(long bytes) {
+        responseMemory.shrinkTo(bytes);
+    }
+
+    void arrivesIn(@Nullable Reservation reserved) {
+        requestMemory = reserved;
+    }
+
+    /** Call this when the request is charged as a log entry. */
+    public void proposed() {
+        Reservation reserved = requestMemory;
+        if (reserved != null) {
+            reserved.close();
         }
     }
 
@@ -178,6 +198,8 @@ public final class UnaryCall {
     public boolean putOff(Runnable rest) {
         UnreadResponses others = untaken;
         isCounted = true;
+        // It may have waited for memory before. Other clients need that now.
+        responseMemory.shrinkTo(0);
         return others != null && others.putOff(this, rest);
     }
 
@@ -207,10 +229,7 @@ public final class UnaryCall {
     /** Call this when the response was sent or no one is waiting for it any more. */
     public void ended() {
         letGo();
-        long held = charged.getAndSet(ENDED);
-        if (held > 0) {
-            memory.release(Use.READS, held);
-        }
+        responseMemory.close();
         signal();
     }
 

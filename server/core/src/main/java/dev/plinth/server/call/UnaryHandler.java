@@ -53,7 +53,7 @@ public final class UnaryHandler<Q>
             response.observedBy(observers);
         }
         if (memory.isBounded()) {
-            ReceivedBytes.onExcess(ReceivedBytes.of(call), response::refuse);
+            response.arrivesIn(ReceivedBytes.reserveFor(ReceivedBytes.of(call), response::refuse));
         }
         // Request two messages, to notice a client that violates the protocol by sending a second
         // one.

@@ -1,5 +1,6 @@
 package dev.plinth.server.call;
 
+import dev.plinth.server.memory.MemoryPlan;
 import io.grpc.Attributes;
 import java.util.Iterator;
 import java.util.LinkedHashMap;
@@ -26,11 +27,6 @@ public final class UnreadResponses {
     static final int COUNTED_BYTES_MIN = 4096;
 
     /**
-     * Calls wait while the unread responses on their connection take an eighth of the heap or more.
-     */
-    private static final int HEAP_PARTS = 8;
-
-    /**
      * How many calls to wake when one ends. With more than one, the number of running calls grows
      * again after the client starts reading.
      */
@@ -43,7 +39,7 @@ public final class UnreadResponses {
     private volatile long bytes;
 
     public UnreadResponses() {
-        this(Runtime.getRuntime().maxMemory() / HEAP_PARTS);
+        this(MemoryPlan.ofProcess().unreadBytes());
     }
 
     UnreadResponses(long bytesMax) {

@@ -7,6 +7,7 @@ package dev.plinth.server.http2;
  * @param pingPauseNanos disconnect clients that send pings more often than this; 0 allows any rate
  * @param silenceNanos how long a client may be silent before the server sends a ping; 0 for ever
  * @param pingResponseNanos how long to wait for the response to that ping; 0 to send none
+ * @param hasNarrowStreams whether a client may send only little of a request until it is expected
  * @param onStreamsMax runs on the event loop when a connection reaches {@code streamsMax}
  */
 public record ConnectionSettings(
@@ -14,10 +15,11 @@ public record ConnectionSettings(
         long pingPauseNanos,
         long silenceNanos,
         long pingResponseNanos,
+        boolean hasNarrowStreams,
         Runnable onStreamsMax) {
     /** For a listener that does not report full connections. */
     public ConnectionSettings(
             int streamsMax, long pingPauseNanos, long silenceNanos, long pingResponseNanos) {
-        this(streamsMax, pingPauseNanos, silenceNanos, pingResponseNanos, () -> {});
+        this(streamsMax, pingPauseNanos, silenceNanos, pingResponseNanos, false, () -> {});
     }
 }

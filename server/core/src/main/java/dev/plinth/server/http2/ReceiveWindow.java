@@ -5,6 +5,12 @@ final class ReceiveWindow {
     /** How much of a request may wait until the server reads it. */
     static final int STREAM_BYTES = 1 << 20;
 
+    /**
+     * The same if requests may have to wait for memory, since each that waits holds this much. It
+     * is the window with which HTTP/2 starts.
+     */
+    static final int NARROW_STREAM_BYTES = 65_535;
+
     /** The same for all requests of a connection. So one that is not read stops no others. */
     static final int CONNECTION_BYTES = 4 << 20;
 
@@ -17,8 +23,10 @@ final class ReceiveWindow {
     private final int size;
     private int open;
 
-    /** Bytes that were consumed since the client was last told. */
+    /** Bytes that were consumed since the client was last told; negative if it was told ahead. */
     private int freed;
+
+    private boolean isHeld;
 
     ReceiveWindow(int size) {
         this.size = size;
@@ -34,12 +42,26 @@ final class ReceiveWindow {
     /** Counts consumed bytes. Returns how many the client should be granted now; mostly 0. */
     int free(int bytes) {
         freed += bytes;
-        if (freed < size / 4) {
+        if (freed < size / 4 || isHeld) {
             return 0;
         }
         int granted = freed;
         open += granted;
         freed = 0;
+        return granted;
+    }
+
+    /** Grants nothing until {@link #expect}. */
+    void hold() {
+        isHeld = true;
+    }
+
+    /** Returns what the client must be granted so that it can send this many bytes at once. */
+    int expect(int bytes) {
+        isHeld = false;
+        int granted = Math.max(0, bytes - open);
+        open += granted;
+        freed -= granted;
         return granted;
     }
 }

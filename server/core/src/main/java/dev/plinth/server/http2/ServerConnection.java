@@ -42,6 +42,7 @@ final class ServerConnection implements Http2FrameReader.Listener {
         ENDED
     }
 
+    final int streamWindowBytes;
     private final ChannelHandlerContext ctx;
     private final int streamsMax;
     private final Runnable onStreamsMax;
@@ -72,6 +73,10 @@ final class ServerConnection implements Http2FrameReader.Listener {
             ChannelHandlerContext ctx, ConnectionSettings settings, RequestHandler requests) {
         Ticker clock = ((AbstractScheduledEventExecutor) ctx.executor()).ticker();
         this.ctx = ctx;
+        this.streamWindowBytes =
+                settings.hasNarrowStreams()
+                        ? ReceiveWindow.NARROW_STREAM_BYTES
+                        : ReceiveWindow.STREAM_BYTES;
         this.streamsMax = settings.streamsMax();
         this.onStreamsMax = settings.onStreamsMax();
         this.requests = requests;
@@ -80,7 +85,7 @@ final class ServerConnection implements Http2FrameReader.Listener {
         this.sender = new Sender(ctx.channel(), out, this::responseEnded, this::park);
         this.floodGuard = new FloodGuard(clock);
         this.keepAlive = new KeepAlive(settings, ctx.executor(), clock, () -> ask(0), this::cut);
-        out.settings(streamsMax, ReceiveWindow.STREAM_BYTES, RequestHead.BYTES_MAX);
+        out.settings(streamsMax, streamWindowBytes, RequestHead.BYTES_MAX);
         out.windowUpdate(0, ReceiveWindow.CONNECTION_BYTES - Http2CodecUtil.DEFAULT_WINDOW_SIZE);
         out.flush();
     }
@@ -259,6 +264,12 @@ final class ServerConnection implements Http2FrameReader.Listener {
             grant(stream.id, stream.receiveWindow.free(bytes));
         }
         free(stream, bytes);
+    }
+
+    void expect(ServerStream stream, int bytes) {
+        if (!stream.isClosed && !stream.hasRequestEnded) {
+            grant(stream.id, stream.receiveWindow.expect(bytes));
+        }
     }
 
     /** Returns a stream's bytes to the connection's window, unless they are parked. */

@@ -37,7 +37,7 @@ public final class ServerStream {
     /** Null until the request's handler has returned it. */
     @Nullable StreamListener listener;
 
-    final ReceiveWindow receiveWindow = new ReceiveWindow(ReceiveWindow.STREAM_BYTES);
+    final ReceiveWindow receiveWindow;
 
     /** Bytes of the body that the listener has received but not consumed. */
     int heldBytes;
@@ -65,6 +65,7 @@ public final class ServerStream {
 
     ServerStream(ServerConnection connection, int id, int extraHeaderBytes, int otherStreams) {
         this.unsent = new SendQueue(otherStreams);
+        this.receiveWindow = new ReceiveWindow(connection.streamWindowBytes);
         this.connection = connection;
         this.id = id;
         this.extraHeaderBytes = extraHeaderBytes;
@@ -149,6 +150,22 @@ public final class ServerStream {
     /** Allows the client to send this many more bytes. Only on the event loop. */
     public void consumed(int bytes) {
         connection.consumed(this, bytes);
+    }
+
+    /**
+     * From now on, consumed bytes make room only for the connection's other streams. Only on the
+     * event loop.
+     */
+    public void holdRequest() {
+        receiveWindow.hold();
+    }
+
+    /**
+     * Allows the client to send this many bytes without waiting, and ends {@link #holdRequest}.
+     * Only on the event loop.
+     */
+    public void expect(int bytes) {
+        connection.expect(this, bytes);
     }
 
     /** Ends the stream at once, and tells its listener. Only on the event loop. */

@@ -92,6 +92,7 @@ public final class ClientListener implements AutoCloseable {
                         countsPings ? Math.max(0, options.keepAliveMinTimeNanos()) : 0,
                         options.keepAliveIntervalNanos(),
                         options.keepAliveTimeoutNanos(),
+                        options.memory().isTight(),
                         streamsMaxWarning(options.concurrentStreamsMax()));
         ServerBootstrap bootstrap =
                 transport

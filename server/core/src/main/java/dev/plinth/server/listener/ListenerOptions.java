@@ -1,6 +1,7 @@
 package dev.plinth.server.listener;
 
 import dev.plinth.server.call.MemoryBudget;
+import dev.plinth.server.memory.MemoryPlan;
 import dev.plinth.server.socket.ConnectionLimit;
 import io.grpc.ServerStreamTracer;
 import java.util.List;
@@ -29,12 +30,6 @@ public record ListenerOptions(
         MemoryBudget memory,
         boolean certificatesNameUsers,
         @Nullable ConnectionLimit connections) {
-    /**
-     * A call costs about 6 KiB, its headers up to 4 KiB, and what its client does not read up to 8
-     * KiB. With this share per stream, one connection cannot fill the heap.
-     */
-    private static final long HEAP_BYTES_PER_STREAM = 32 << 10;
-
     /** etcd's defaults: as many streams as the heap can hold, 5 s, 2 h, 20 s. */
     public static final ListenerOptions DEFAULT =
             new ListenerOptions(
@@ -54,6 +49,6 @@ public record ListenerOptions(
 
     /** The limit that applies if this one is asked for. */
     public static int streamsMax(long wanted) {
-        return (int) Math.min(wanted, Runtime.getRuntime().maxMemory() / HEAP_BYTES_PER_STREAM);
+        return (int) Math.min(wanted, MemoryPlan.ofProcess().streamsMax());
     }
 }

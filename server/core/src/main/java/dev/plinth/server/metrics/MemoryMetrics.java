@@ -5,6 +5,7 @@ import dev.plinth.server.call.StoreMemory;
 import dev.plinth.server.observe.Metrics;
 import java.util.LinkedHashMap;
 import java.util.Map;
+import java.util.function.LongSupplier;
 import java.util.function.ToDoubleFunction;
 
 /** Metrics about the memory that requests and the store use. */
@@ -15,7 +16,12 @@ public final class MemoryMetrics {
         this.metrics = metrics;
     }
 
-    public void register(MemoryBudget budget, StoreMemory stored) {
+    /**
+     * Adds the metrics to the registry.
+     *
+     * @param droppedWrites how many forwarded writes this member has dropped
+     */
+    public void register(MemoryBudget budget, StoreMemory stored, LongSupplier droppedWrites) {
         metrics.gauge(
                 "plinth_memory_budget_bytes",
                 "Memory budget for all requests together; 0 means no limit.",
@@ -25,13 +31,18 @@ public final class MemoryMetrics {
                 "Memory charged to the budget for requests.",
                 "use",
                 () -> perUse(budget::chargedBytes));
+        metrics.gauge(
+                "plinth_memory_waiting_calls",
+                "Calls that wait until others give memory of the budget back.",
+                budget::waitingCalls);
         metrics.gauges(
                 "plinth_memory_refusals",
-                "Requests rejected and events delayed because the memory budget was used up.",
+                "Requests rejected, events delayed and forwarded writes dropped at a limit.",
                 "use",
                 () -> {
                     Map<String, Double> refusals = perUse(budget::refusals);
                     refusals.putAll(perPart(stored, StoreMemory.Part::refusals));
+                    refusals.put("forwarded", (double) droppedWrites.getAsLong());
                     return refusals;
                 });
         metrics.gauges(

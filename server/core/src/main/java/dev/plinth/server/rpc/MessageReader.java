@@ -4,10 +4,12 @@ import dev.plinth.server.http2.ServerStream;
 import io.grpc.ServerStreamTracer;
 import io.grpc.Status;
 import io.netty.buffer.ByteBuf;
+import java.util.concurrent.RejectedExecutionException;
 
 /**
  * Cuts the body of a request into messages, and passes on as many as the method has asked for. The
- * client may send more only for the bytes of those. For the connection's event loop.
+ * client may send more only for the bytes of those, and not while a {@link MessageAdmission} makes
+ * a message wait. For the connection's event loop.
  *
  * <pre>
  *  +----------------+------------+---------+
@@ -15,7 +17,7 @@ import io.netty.buffer.ByteBuf;
  *  +----------------+------------+---------+
  * </pre>
  */
-final class MessageReader {
+final class MessageReader implements Runnable {
     static final int PREFIX_BYTES = 5;
 
     /** Receives the messages. */
@@ -53,6 +55,7 @@ final class MessageReader {
     /** How many bytes of that message the window and the tracers know about. */
     private int countedBytes;
 
+    private boolean isWaiting;
     private boolean isEndPending;
     private boolean isReading;
 
@@ -98,7 +101,7 @@ final class MessageReader {
         } else if (isEndPending && data.size() == 0 && length < 0) {
             isEndPending = false;
             listener.end();
-        } else if (isEndPending && wanted > 0) {
+        } else if (isEndPending && wanted > 0 && !isWaiting) {
             listener.abort(Status.INTERNAL.withDescription("unexpected EOF"));
         }
     }
@@ -117,7 +120,7 @@ final class MessageReader {
             }
         }
         // A tracer may have refused the message.
-        if (arrived < length || !listener.isOpen()) {
+        if (arrived < length || isWaiting || !listener.isOpen()) {
             return false;
         }
         data.expose(length);
@@ -153,9 +156,33 @@ final class MessageReader {
         length = (int) announced;
         for (ServerStreamTracer tracer : tracers) {
             tracer.inboundMessage(number);
+            isWaiting |= tracer instanceof MessageAdmission gate && !gate.admits(length, this);
         }
         number++;
+        if (isWaiting) {
+            stream.holdRequest();
+        } else if (length > data.size()) {
+            stream.expect(length - data.size());
+        }
         return true;
+    }
+
+    /** Lets the message that waits arrive. Any thread. */
+    @Override
+    public void run() {
+        try {
+            stream.channel().eventLoop().execute(this::resume);
+        } catch (RejectedExecutionException _) {
+            // The event loop has stopped, and has closed its connections.
+        }
+    }
+
+    private void resume() {
+        if (listener.isOpen()) {
+            isWaiting = false;
+            stream.expect(length - data.size());
+            read();
+        }
     }
 
     static Status tooLarge(long bytes, int bytesMax) {

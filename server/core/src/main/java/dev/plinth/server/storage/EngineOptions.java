@@ -3,6 +3,7 @@ package dev.plinth.server.storage;
 import dev.plinth.mvcc.backend.Backend;
 import dev.plinth.mvcc.backend.BackendOptions;
 import dev.plinth.pagestore.options.Options;
+import dev.plinth.server.memory.MemoryPlan;
 import dev.plinth.walio.WalOptions;
 import java.util.function.LongSupplier;
 
@@ -26,25 +27,21 @@ public record EngineOptions(
             new EngineOptions(
                     WalOptions.defaults(), Backend.databaseOptions(), BackendOptions.DEFAULT);
 
-    /** From this size of the heap on, a member uses the buffers' full sizes. */
-    private static final long FULL_HEAP_BYTES = 512L << 20;
-
     /**
      * Shrinks the write buffer and the dirty pages between checkpoints in proportion to a small
      * heap. Under large writes, the buffer and its copies would take 100 MiB, and the pages 64 MiB
      * more.
      */
-    public EngineOptions forMemory(long heapBytes, LongSupplier totalBytes) {
-        long share = Math.min(heapBytes, FULL_HEAP_BYTES);
+    public EngineOptions forMemory(MemoryPlan plan, LongSupplier totalBytes) {
         return new EngineOptions(
                 wal,
                 database,
                 new BackendOptions(
                         backend.flushIntervalNanos(),
                         backend.flushOperations(),
-                        backend.flushBytes() * share / FULL_HEAP_BYTES,
+                        plan.bufferBytes(backend.flushBytes()),
                         backend.checkpointIntervalNanos(),
-                        backend.checkpointBytes() * share / FULL_HEAP_BYTES),
+                        plan.bufferBytes(backend.checkpointBytes())),
                 totalBytes);
     }
 }

@@ -13,6 +13,7 @@ import dev.plinth.mvcc.lease.Lessor;
 import dev.plinth.server.call.MemoryBudget;
 import dev.plinth.server.call.StoreMemory;
 import dev.plinth.server.member.RefusedException;
+import dev.plinth.server.memory.MemoryPlan;
 import java.nio.file.Path;
 import java.util.Arrays;
 import org.junit.jupiter.api.AfterEach;
@@ -22,6 +23,7 @@ import org.junit.jupiter.api.io.TempDir;
 
 final class StoreMemoryTest {
     private static final long MEBIBYTE = 1 << 20;
+    private static final MemoryPlan PLAN = new MemoryPlan(48 * MEBIBYTE);
     private static final long LEASE = 7;
     private static final PutRequest PLAIN = PutRequest.getDefaultInstance();
     private static final PutRequest LEASED = PutRequest.newBuilder().setLease(LEASE).build();
@@ -46,7 +48,7 @@ final class StoreMemoryTest {
 
     @Test
     void fullIndexRefusesPutsButNotDeletes() throws RefusedException {
-        StoreMemory memory = StoreMemory.of(around.store, 48 * MEBIBYTE, () -> 128 * MEBIBYTE);
+        StoreMemory memory = StoreMemory.of(around.store, PLAN, () -> 128 * MEBIBYTE);
         for (int i = 0; i < 7; i++) {
             put(i, (int) MEBIBYTE, 0);
         }
@@ -71,7 +73,7 @@ final class StoreMemoryTest {
 
     @Test
     void nodesThatOnlyWaitForAReaderDoNotFillTheIndex() throws RefusedException {
-        StoreMemory memory = StoreMemory.of(around.store, 48 * MEBIBYTE, () -> 128 * MEBIBYTE);
+        StoreMemory memory = StoreMemory.of(around.store, PLAN, () -> 128 * MEBIBYTE);
         try (ReadView _ = around.store.read()) {
             for (int i = 0; around.store.indexMemoryBytes() < 10 * MEBIBYTE; i++) {
                 put(i, 100, 0);
@@ -83,7 +85,8 @@ final class StoreMemoryTest {
 
     @Test
     void fullLeasesRefuseOnlyWhatAddsToThemUntilOneEnds() throws RefusedException {
-        StoreMemory memory = StoreMemory.of(around.store, 30_000, () -> 128 * MEBIBYTE);
+        StoreMemory memory =
+                StoreMemory.of(around.store, new MemoryPlan(30_000), () -> 128 * MEBIBYTE);
         Lessor lessor = around.store.lessor();
         lessor.grant(LEASE, 100, 0);
         for (int again = 0; again < 3; again++) {
@@ -101,24 +104,6 @@ final class StoreMemoryTest {
         lessor.revoke(LEASE, keys -> keys.forEach(key -> lessor.detach(LEASE, key)));
         assertThat(lessor.heapBytes()).isZero();
         memory.checkGrant();
-    }
-
-    @Test
-    void limitsGrowWithTheMemory() {
-        assertThat(indexMebibytes(96, 256)).isEqualTo(16);
-        assertThat(indexMebibytes(1024, 4096)).isEqualTo(1472);
-        assertThat(indexMebibytes(8192, 4096)).as("a heap that cannot fill").isEqualTo(960);
-        assertThat(MemoryBudget.defaultBytes(64 * MEBIBYTE)).isEqualTo(16 * MEBIBYTE);
-        assertThat(MemoryBudget.defaultBytes(128 * MEBIBYTE)).isEqualTo(48 * MEBIBYTE);
-        assertThat(MemoryBudget.defaultBytes(1024 * MEBIBYTE)).isEqualTo(512 * MEBIBYTE);
-    }
-
-    private long indexMebibytes(long heap, long memory) {
-        return StoreMemory.of(around.store, heap * MEBIBYTE, () -> memory * MEBIBYTE)
-                        .parts()
-                        .getFirst()
-                        .limitBytes()
-                / MEBIBYTE;
     }
 
     private void put(int number, int keyBytes, long lease) {

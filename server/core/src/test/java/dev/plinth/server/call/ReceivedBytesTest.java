@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import dev.plinth.server.call.MemoryBudget.Use;
 import dev.plinth.server.error.EtcdError;
 import dev.plinth.server.member.RefusedException;
+import dev.plinth.server.rpc.MessageAdmission;
 import io.grpc.Metadata;
 import io.grpc.ServerStreamTracer;
 import io.grpc.Status;
@@ -19,14 +20,20 @@ class ReceivedBytesTest {
     private final ReceivedBytes factory = new ReceivedBytes(memory);
     private final List<RefusedException> refusals = new ArrayList<>();
 
+    private final List<ServerStreamTracer> admitted = new ArrayList<>();
+
     private ServerStreamTracer call() {
         return factory.newServerStreamTracer("etcdserverpb.KV/Put", new Metadata());
     }
 
-    private ServerStreamTracer refusable() {
+    private ServerStreamTracer unary() {
         ServerStreamTracer call = call();
-        ReceivedBytes.onExcess(call, refusals::add);
+        var _ = ReceivedBytes.reserveFor(call, refusals::add);
         return call;
+    }
+
+    private boolean announce(ServerStreamTracer call, int bytes) {
+        return ((MessageAdmission) call).admits(bytes, () -> admitted.add(call));
     }
 
     private long charged() {
@@ -35,60 +42,57 @@ class ReceivedBytesTest {
 
     @Test
     void smallMessagesAreNotCharged() {
-        ServerStreamTracer call = refusable();
-        for (int i = 0; i < 1000; i++) {
-            call.inboundWireSize(800);
-            call.inboundMessageRead(i, 800, 800);
-        }
+        ServerStreamTracer call = unary();
+        assertThat(announce(call, 800)).isTrue();
+        call.inboundWireSize(800);
         assertThat(charged()).isZero();
-        assertThat(refusals).isEmpty();
     }
 
     @Test
-    void largeRequestIsChargedUntilItIsComplete() {
-        ServerStreamTracer call = refusable();
-        call.inboundWireSize(3000);
-        assertThat(charged()).isEqualTo(3000 + 128 - 1024);
-        call.inboundWireSize(3000);
-        assertThat(charged()).isEqualTo(6000 + 256 - 1024);
-        call.inboundMessageRead(0, 6000, 6000);
-        assertThat(charged()).isZero();
-        call.streamClosed(Status.OK);
-        assertThat(charged()).isZero();
-        assertThat(refusals).isEmpty();
-    }
-
-    @Test
-    void requestOverBudgetIsRefusedAndReleased() {
-        ServerStreamTracer first = refusable();
-        ServerStreamTracer second = refusable();
+    void requestWaitsUntilAnEarlierOneHasEnded() {
+        ServerStreamTracer first = unary();
+        ServerStreamTracer second = unary();
+        assertThat(announce(first, 8000)).isTrue();
         first.inboundWireSize(8000);
+        assertThat(announce(second, 7000)).isFalse();
         second.inboundWireSize(2000);
-        long before = charged();
+        assertThat(charged()).isEqualTo(10_000);
+
+        first.streamClosed(Status.OK);
+        assertThat(admitted).containsExactly(second);
         second.inboundWireSize(5000);
+        assertThat(charged()).isEqualTo(7000);
+        second.streamClosed(Status.OK);
+        assertThat(charged()).isZero();
+        assertThat(refusals).isEmpty();
+    }
+
+    @Test
+    void requestIsRefusedAndReleasedIfTooMuchWaits() {
+        ServerStreamTracer first = unary();
+        ServerStreamTracer second = unary();
+        assertThat(announce(first, 8000)).isTrue();
+        assertThat(announce(second, 9000)).isFalse();
+        second.inboundWireSize(7000);
         assertThat(refusals)
                 .singleElement()
                 .extracting(RefusedException::error)
                 .isEqualTo(EtcdError.MEMORY_BUDGET_EXCEEDED);
-        assertThat(charged()).isEqualTo(8000 + 128 - 1024).isLessThan(before);
         // Data keeps arriving until the sender learns of the refusal.
-        second.inboundWireSize(5000);
-        second.inboundMessageRead(0, 12_000, 12_000);
-        second.streamClosed(Status.RESOURCE_EXHAUSTED);
-        assertThat(refusals).hasSize(1);
+        second.inboundWireSize(2000);
         first.streamClosed(Status.CANCELLED);
         assertThat(charged()).isZero();
+        assertThat(refusals).hasSize(1);
+        assertThat(admitted).isEmpty();
     }
 
     @Test
-    void streamsAreChargedButNotRefused() {
+    void streamsAreChargedButNeverWait() {
         ServerStreamTracer stream = call();
+        assertThat(announce(stream, 3 * BUDGET)).isTrue();
         stream.inboundWireSize(3 * BUDGET);
-        assertThat(charged()).isGreaterThan(BUDGET);
-        assertThat(memory.tryCharge(Use.READS, 1)).isFalse();
+        assertThat(charged()).isEqualTo(3 * BUDGET);
         stream.inboundMessageRead(0, 3 * BUDGET, 3 * BUDGET);
-        assertThat(memory.tryCharge(Use.READS, 1)).isTrue();
-        stream.streamClosed(Status.OK);
         assertThat(charged()).isZero();
     }
 }

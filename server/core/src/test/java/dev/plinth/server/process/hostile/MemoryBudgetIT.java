@@ -44,7 +44,7 @@ import org.junit.jupiter.api.io.TempDir;
 
 /**
  * A server whose heap is smaller than its data gets requests for many times its heap at once. It
- * must refuse some early, answer the others correctly, survive, and release all memory.
+ * must let them wait, refuse early what cannot fit, survive, and release all memory.
  */
 @TestInstance(TestInstance.Lifecycle.PER_CLASS)
 @Timeout(value = 4, unit = TimeUnit.MINUTES)
@@ -132,17 +132,9 @@ class MemoryBudgetIT {
     }
 
     @Test
-    void sortedListsLargerThanMemoryAreRefused() throws Exception {
-        List<ListenableFuture<RangeResponse>> lists = new ArrayList<>();
-        for (int i = 0; i < 20; i++) {
-            lists.add(
-                    keys.range(
-                            all().setSortOrder(RangeRequest.SortOrder.DESCEND)
-                                    .setSortTarget(RangeRequest.SortTarget.VALUE)
-                                    .build()));
-        }
-        assertThat(answered(lists, _ -> true)).isZero();
-        assertThat(metric("plinth_memory_refusals{use=\"read\"}")).isGreaterThanOrEqualTo(20);
+    void sortedListsLargerThanMemoryAreStreamed() throws Exception {
+        RangeRequest sorted = all().setSortTarget(RangeRequest.SortTarget.VALUE).build();
+        assertThat(isWhole(keys.range(sorted).get())).isTrue();
         assertAliveAndEmpty();
     }
 
@@ -164,6 +156,7 @@ class MemoryBudgetIT {
             }
             assertThat(answered(calls, _ -> true)).isZero();
         }
+        assertThat(metric("plinth_memory_refusals{use=\"read\"}")).isGreaterThanOrEqualTo(40);
         assertAliveAndEmpty();
     }
 
@@ -186,7 +179,7 @@ class MemoryBudgetIT {
     }
 
     @Test
-    void survivesManyLargeConcurrentReadsAndWrites() throws Exception {
+    void manyLargeConcurrentReadsAndWritesWaitAndSucceed() throws Exception {
         for (int round = 0; round < 3; round++) {
             List<ListenableFuture<RangeResponse>> reads = new ArrayList<>();
             List<ListenableFuture<PutResponse>> writes = new ArrayList<>();
@@ -194,8 +187,8 @@ class MemoryBudgetIT {
                 reads.add(keys.range(RangeRequest.newBuilder().setKey(key(i)).build()));
                 writes.add(keys.put(put(i)));
             }
-            assertThat(answered(reads, response -> response.getKvsCount() == 1)).isPositive();
-            assertThat(answered(writes, _ -> true)).isPositive();
+            assertThat(answered(reads, response -> response.getKvsCount() == 1)).isEqualTo(KEYS);
+            assertThat(answered(writes, _ -> true)).isEqualTo(KEYS);
         }
         assertAliveAndEmpty();
     }

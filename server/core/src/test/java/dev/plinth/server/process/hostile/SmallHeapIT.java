@@ -69,19 +69,20 @@ class SmallHeapIT {
     }
 
     @Test
-    void listThatCannotFitIsRefusedByDefault() {
+    void transactionThatCannotFitIsRefusedByDefault() {
         ByteString from = ByteString.copyFromUtf8("large/");
         for (int i = 0; i < 72; i++) {
             put(from.concat(ByteString.copyFromUtf8("" + i)), 1 << 20);
         }
-        RangeRequest sorted =
+        RangeRequest.Builder list =
                 RangeRequest.newBuilder()
                         .setKey(from)
-                        .setRangeEnd(ByteString.copyFromUtf8("large0"))
-                        .setSortTarget(RangeRequest.SortTarget.VALUE)
+                        .setRangeEnd(ByteString.copyFromUtf8("large0"));
+        TxnRequest txn =
+                TxnRequest.newBuilder()
+                        .addSuccess(RequestOp.newBuilder().setRequestRange(list))
                         .build();
-        assertThatThrownBy(() -> keys().range(sorted))
-                .hasMessageContaining("memory budget exceeded");
+        assertThatThrownBy(() -> keys().txn(txn)).hasMessageContaining("memory budget exceeded");
     }
 
     @Test

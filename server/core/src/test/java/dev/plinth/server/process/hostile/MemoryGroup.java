@@ -1,0 +1,56 @@
+package dev.plinth.server.process.hostile;
+
+import static org.junit.jupiter.api.Assumptions.abort;
+
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.List;
+
+/** A control group that limits memory, without swap, as a container runtime does. */
+final class MemoryGroup implements AutoCloseable {
+    private static final Path MOUNT = Path.of("/sys/fs/cgroup");
+
+    private final Path group;
+
+    private MemoryGroup(Path group) {
+        this.group = group;
+    }
+
+    /** Skips the test if this user cannot create such a group. */
+    static MemoryGroup of(long bytes) throws IOException {
+        boolean isVersion2 = Files.exists(MOUNT.resolve("cgroup.controllers"));
+        Path parent = isVersion2 ? MOUNT : MOUNT.resolve("memory");
+        if (!Files.isDirectory(parent) || !Files.isWritable(parent)) {
+            return abort("cannot create a control group in " + parent);
+        }
+        MemoryGroup made = new MemoryGroup(Files.createTempDirectory(parent, "plinth-test-"));
+        if (!made.set(isVersion2 ? "memory.max" : "memory.limit_in_bytes", bytes)) {
+            made.close();
+            return abort("no memory controller in " + parent);
+        }
+        // The file is missing if the kernel does not count swap.
+        var _ = isVersion2 ? made.set("memory.swap.max", 0) : made.set("memory.swappiness", 0);
+        return made;
+    }
+
+    private boolean set(String name, long value) throws IOException {
+        boolean exists = Files.exists(group.resolve(name));
+        if (exists) {
+            Files.writeString(group.resolve(name), Long.toString(value));
+        }
+        return exists;
+    }
+
+    /** A wrapper that runs a command in this group. The process keeps its id. */
+    List<String> runner() {
+        String processes = group.resolve("cgroup.procs").toString();
+        return List.of("sh", "-c", "echo $$ >\"$0\" && exec \"$@\"", processes);
+    }
+
+    /** Removes the group. Its processes must have ended. */
+    @Override
+    public void close() throws IOException {
+        Files.delete(group);
+    }
+}
