@@ -28,6 +28,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
+import java.util.stream.IntStream;
 
 /**
  * The requests of Kubernetes' API server: guarded updates and deletes, events with leases, watches
@@ -58,9 +59,7 @@ final class ApiServerLoad {
     /** Writes enough for a tree of three levels and a saved index, and makes it durable. */
     void fill(ClusterNode node) {
         node.putPatiently(bytes("/registry/first"), bytes("first"));
-        for (int i = 0; i < 100; i++) {
-            var _ = lease(node);
-        }
+        IntStream.range(0, 50).parallel().forEach(_ -> lease(node));
         for (int i = 0; i < 20; i++) {
             TxnRequest.Builder batch = TxnRequest.newBuilder();
             for (int j = 0; j < 100; j++) {

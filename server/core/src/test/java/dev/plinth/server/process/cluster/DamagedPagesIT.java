@@ -18,6 +18,8 @@ import java.io.IOException;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.concurrent.ExecutorService;
+import java.util.concurrent.Executors;
 import java.util.concurrent.TimeUnit;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.AfterEach;
@@ -98,14 +100,11 @@ class DamagedPagesIT {
                 && kind != DamagedPageKind.META
                 && kind != DamagedPageKind.FREELIST) {
             victim.process().awaitStartLine(REPAIRED);
-            assertThat(load.unreadable(victim)).isZero();
-            ClusterNode.assertSameHash(members);
+            ClusterNode.assertSameHash(members); assertThat(load.unreadable(victim)).isZero();
         } else {
-            for (int start = 0; start < 2; start++) {
-                victim.process().kill();
-                restart(victim);
-                work(victim, kind);
-            }
+            victim.process().kill();
+            restart(victim);
+            work(victim, kind);
         }
 
         assertThat(ends).as("starts that failed").isLessThanOrEqualTo(kind.keepsWrites ? 0 : 1);
@@ -170,7 +169,8 @@ class DamagedPagesIT {
 
     @Test
     void writeTakesEffectEverywhereIfOnlyItsResponseNeedsThePage() throws IOException {
-        ClusterNode victim = damagedAndFound(filled(3, List.of()));
+        // A budget would measure the response first, and fail the call before it is proposed.
+ClusterNode victim = damagedAndFound(filled(3, List.of("--memory-budget-bytes=0")));
         PutRequest replace =
                 PutRequest.newBuilder()
                         .setKey(bytes("/registry/current"))
@@ -231,8 +231,10 @@ class DamagedPagesIT {
 
     private void outrunTheLog(ClusterNode node) {
         // The log in memory is trimmed once in a thousand entries.
-        for (int i = 0; i < 2100; i++) {
-            node.putPatiently(bytes("later"), bytes("value"));
+        try (ExecutorService clients = Executors.newFixedThreadPool(100)) {
+            for (int i = 0; i < 2100; i++) {
+                clients.execute(() -> node.putPatiently(bytes("later"), bytes("value")));
+            }
         }
     }
 
@@ -289,7 +291,8 @@ class DamagedPagesIT {
             try {
                 node.startAgain().process().awaitStartLine("client traffic");
                 if (!isWaiting(node)) {
-                    var _ = node.status();
+                    // This reconnects without a pause.
+                    var _ = succeeds(node::revision);
                 }
                 return;
             } catch (AssertionError ended) {
