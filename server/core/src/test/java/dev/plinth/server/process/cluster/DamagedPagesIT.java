@@ -100,7 +100,8 @@ class DamagedPagesIT {
                 && kind != DamagedPageKind.META
                 && kind != DamagedPageKind.FREELIST) {
             victim.process().awaitStartLine(REPAIRED);
-            ClusterNode.assertSameHash(members); assertThat(load.unreadable(victim)).isZero();
+            ClusterNode.assertSameHash(members);
+            assertThat(load.unreadable(victim)).isZero();
         } else {
             victim.process().kill();
             restart(victim);
@@ -170,7 +171,7 @@ class DamagedPagesIT {
     @Test
     void writeTakesEffectEverywhereIfOnlyItsResponseNeedsThePage() throws IOException {
         // A budget would measure the response first, and fail the call before it is proposed.
-ClusterNode victim = damagedAndFound(filled(3, List.of("--memory-budget-bytes=0")));
+        ClusterNode victim = damagedAndFound(filled(3, List.of("--memory-budget-bytes=0")));
         PutRequest replace =
                 PutRequest.newBuilder()
                         .setKey(bytes("/registry/current"))
