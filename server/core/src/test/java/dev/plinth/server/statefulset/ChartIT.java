@@ -150,6 +150,7 @@ class ChartIT {
                 pods.process(2).awaitStartLine("the quorum needs this pod");
                 client.awaitWrites();
                 pods.start(0);
+                pods.process(0).awaitReady();
                 pods.awaitEnd(2);
                 assertThat(settle(pods, client)).isEqualTo(members);
 
