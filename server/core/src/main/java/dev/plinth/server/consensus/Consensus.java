@@ -21,6 +21,7 @@ import dev.plinth.server.apply.Waiters;
 import dev.plinth.server.cluster.ClusterView;
 import dev.plinth.server.cluster.MemberVersion;
 import dev.plinth.server.cluster.Membership;
+import dev.plinth.server.consensus.forwarding.ForwardedProposals;
 import dev.plinth.server.consensus.reads.ReadIndexer;
 import dev.plinth.server.error.EtcdError;
 import dev.plinth.server.member.RequestIds;
@@ -239,7 +240,12 @@ public final class Consensus implements AutoCloseable {
         Backlog backlog = new Backlog(node, recovered.entries(), settings.backlogBytesMax());
         forwarded =
                 new ForwardedProposals(
-                        node, backlog, wal::isBehind, inbox::step, settings.waitingBytesMax(), log);
+                        node,
+                        proposal -> !wal.isBehind() && backlog.admitsProposal(proposal),
+                        inbox::step,
+                        settings.waitingBytesMax(),
+                        MessageReceiver.PROPOSAL_WAIT_NANOS_MAX,
+                        log);
         peers =
                 new PeerInput(
                         inbox,

@@ -3,6 +3,7 @@ package dev.plinth.server.consensus;
 import dev.plinth.raft.Message;
 import dev.plinth.raft.MessageType;
 import dev.plinth.raft.RawNode;
+import dev.plinth.server.consensus.forwarding.ForwardedProposals;
 import dev.plinth.walio.io.Clock;
 import java.util.List;
 
@@ -49,7 +50,7 @@ final class PeerInput implements MessageReceiver {
                 Message message = messages.get(i);
                 endedLeader.heard(message);
                 if (message.type() == MessageType.PROP) {
-                    forwarded.add(message, receivedNanos);
+                    forwarded.add(message, Backlog.bytesOf(message.entries()), receivedNanos);
                 } else if (isAccepted(message)) {
                     inbox.step(message);
                 }
@@ -62,7 +63,7 @@ final class PeerInput implements MessageReceiver {
      * How many forwarded entries wait. Much data counts as a full batch. Only for the raft loop.
      */
     int waitingProposals() {
-        return forwarded.waiting();
+        return forwarded.hasFullBatch() ? ProposalPacer.FULL_BATCH_ENTRIES : forwarded.entries();
     }
 
     /** Passes forwarded proposals to raft. Returns their number. Only for the raft loop. */

@@ -6,11 +6,11 @@ import dev.plinth.raft.RaftException;
 import dev.plinth.raft.RawNode;
 import dev.plinth.raft.Role;
 import dev.plinth.server.agent.MpscQueue;
+import dev.plinth.server.consensus.forwarding.ForwardingWindow;
 import dev.plinth.server.error.EtcdError;
 import dev.plinth.server.member.Proposal;
 import dev.plinth.server.member.RefusedException;
 import dev.plinth.walio.io.Clock;
-
 import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.atomic.AtomicLong;

@@ -7,12 +7,11 @@ import dev.plinth.raft.Message;
 import dev.plinth.raft.MessageType;
 import dev.plinth.raft.RaftException;
 import dev.plinth.raft.RawNode;
+import dev.plinth.server.consensus.forwarding.ForwardedProposals;
 import dev.plinth.server.testing.QuietLog;
-
-import org.junit.jupiter.api.Test;
-
 import java.util.ArrayList;
 import java.util.List;
+import org.junit.jupiter.api.Test;
 
 final class ForwardedProposalsTest {
     private static final int ENTRY_BYTES = 100;
@@ -26,16 +25,17 @@ final class ForwardedProposalsTest {
         queue =
                 new ForwardedProposals(
                         leader,
-                        new Backlog(leader, List.of(), 1 << 20),
-                        () -> isLogBehind,
+                        _ -> !isLogBehind,
                         message -> appended.addAll(message.entries()),
                         2 * ENTRY_BYTES,
+                        MessageReceiver.PROPOSAL_WAIT_NANOS_MAX,
                         QuietLog.create());
     }
 
     private void forward(long nanos) {
         List<Entry> entries = List.of(Entry.proposal(new byte[ENTRY_BYTES]));
-        queue.add(Message.of(MessageType.PROP).from(2).entries(entries).build(), nanos);
+        queue.add(
+                Message.of(MessageType.PROP).from(2).entries(entries).build(), ENTRY_BYTES, nanos);
     }
 
     @Test

@@ -7,12 +7,11 @@ import dev.plinth.raft.MemoryStorage;
 import dev.plinth.raft.RaftConfig;
 import dev.plinth.raft.RaftException;
 import dev.plinth.raft.RawNode;
-
-import org.junit.jupiter.api.Test;
-
+import dev.plinth.server.consensus.forwarding.ForwardingWindow;
 import java.util.HashSet;
 import java.util.Random;
 import java.util.Set;
+import org.junit.jupiter.api.Test;
 
 final class ForwardingWindowTest {
     private final Set<Long> waiting = new HashSet<>(Set.of(1L, 2L));

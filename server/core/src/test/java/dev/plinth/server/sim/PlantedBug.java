@@ -179,7 +179,10 @@ enum PlantedBug {
 
     /** The leader drops forwarded writes for which its log has no room yet. */
     FORWARDED_WRITES_DO_NOT_WAIT(
-            in("dev.plinth.server.consensus.ForwardedProposals", "isFull", readAs("bytesMax", 1))),
+            in(
+                    "dev.plinth.server.consensus.forwarding.ForwardedProposals",
+                    "isFull",
+                    readAs("bytesMax", 1))),
 
     /** A compaction deletes revisions that a start needs to bring the saved index up to date. */
     COMPACTION_OVERTAKES_SAVED_INDEX(

@@ -1,8 +1,7 @@
-package dev.plinth.server.consensus;
+package dev.plinth.server.consensus.forwarding;
 
 import dev.plinth.raft.BasicStatus;
 import dev.plinth.raft.Role;
-
 import java.util.ArrayDeque;
 import java.util.Deque;
 import java.util.function.LongPredicate;
@@ -12,7 +11,7 @@ import java.util.function.LongPredicate;
  * member whose clients sent it, which can slow them down. The leader cannot: it would have to stop
  * reading the stream that also brings the follower's confirmations. Only for the raft loop.
  */
-final class ForwardingWindow {
+public final class ForwardingWindow {
     /** Proposals that a broken connection has lost must not hold up others until they time out. */
     private static final long COUNTED_NANOS_MAX = 2_000_000_000L;
 
@@ -27,15 +26,17 @@ final class ForwardingWindow {
     private boolean isFollower;
 
     /**
+     * Creates an empty window.
+     *
      * @param isWaiting whether the request with this id has no result yet
      */
-    ForwardingWindow(LongPredicate isWaiting, long bytesMax) {
+    public ForwardingWindow(LongPredicate isWaiting, long bytesMax) {
         this.isWaiting = isWaiting;
         this.bytesMax = bytesMax;
     }
 
     /** How many bytes this member may propose now; not positive if its proposals must wait. */
-    long room(BasicStatus status, long nowNanos) {
+    public long room(BasicStatus status, long nowNanos) {
         isFollower = status.softState().role() != Role.LEADER;
         // A new leader has none of what the old one got.
         boolean isNewTerm = term != status.hardState().term();
@@ -52,7 +53,7 @@ final class ForwardingWindow {
     }
 
     /** Records what was proposed after {@link #room}. */
-    void proposed(long lastRequestId, long batchBytes, long nowNanos) {
+    public void proposed(long lastRequestId, long batchBytes, long nowNanos) {
         if (isFollower) {
             batches.add(new Batch(lastRequestId, batchBytes, nowNanos));
             bytes += batchBytes;

@@ -1,4 +1,4 @@
-package dev.plinth.server.consensus;
+package dev.plinth.server.consensus.forwarding;
 
 import dev.plinth.raft.Entry;
 import dev.plinth.raft.Message;
@@ -6,18 +6,17 @@ import dev.plinth.raft.MessageType;
 import dev.plinth.raft.RawNode;
 import dev.plinth.raft.Role;
 import dev.plinth.server.observe.Log;
-
 import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.Deque;
 import java.util.List;
 import java.util.concurrent.atomic.AtomicLong;
-import java.util.function.BooleanSupplier;
 import java.util.function.Consumer;
+import java.util.function.Predicate;
 
 /**
  * The proposals of other members that wait to enter the log, in the order of their arrival. Like
- * this member's own, they wait while the {@link Backlog} is full or raft takes none.
+ * this member's own, they wait while the log has no room or raft takes none.
  *
  * <p>raft does not repeat a proposal, and has no message to refuse one. So the client of a dropped
  * one learns nothing until its timeout. Each of them is counted and logged. Followers keep this
@@ -25,7 +24,7 @@ import java.util.function.Consumer;
  *
  * <p>Only the raft loop uses this, except for {@link #dropped}.
  */
-final class ForwardedProposals {
+public final class ForwardedProposals {
     /** So much of forwarded proposals is a full batch. */
     private static final long BATCH_BYTES = 1 << 20;
 
@@ -37,11 +36,11 @@ final class ForwardedProposals {
 
     private static final long WARNING_PAUSE_NANOS = 1_000_000_000L;
 
-    private record Forwarded(Message message, long receivedNanos) {}
+    private record Forwarded(Message message, long bytes, long receivedNanos) {}
 
     private final RawNode node;
-    private final Backlog backlog;
-    private final BooleanSupplier isLogBehind;
+    private final Predicate<Message> fitsIntoLog;
+    private final long waitNanosMax;
     private final Consumer<Message> raft;
     private final long bytesMax;
     private final Log log;
@@ -57,50 +56,58 @@ final class ForwardedProposals {
     private boolean hasWarned;
 
     /**
+     * Creates an empty queue.
+     *
+     * @param fitsIntoLog whether the log has room for a proposal; if so, it is passed on next
      * @param raft passes a message to the node
      * @param bytesMax further proposals are dropped while the waiting ones take this much
      */
-    ForwardedProposals(
+    public ForwardedProposals(
             RawNode node,
-            Backlog backlog,
-            BooleanSupplier isLogBehind,
+            Predicate<Message> fitsIntoLog,
             Consumer<Message> raft,
             long bytesMax,
+            long waitNanosMax,
             Log log) {
         this.node = node;
-        this.backlog = backlog;
-        this.isLogBehind = isLogBehind;
+        this.fitsIntoLog = fitsIntoLog;
+        this.waitNanosMax = waitNanosMax;
         this.raft = raft;
         this.bytesMax = bytesMax;
         this.log = log;
     }
 
-    void add(Message proposal, long receivedNanos) {
+    public void add(Message proposal, long dataBytes, long receivedNanos) {
         if (isFull()) {
             drop(proposal, "too many of them wait; give all members the same memory");
             return;
         }
-        queue.add(new Forwarded(proposal, receivedNanos));
+        queue.add(new Forwarded(proposal, dataBytes, receivedNanos));
         entries += proposal.entries().size();
-        bytes += Backlog.bytesOf(proposal.entries());
+        bytes += dataBytes;
     }
 
     private boolean isFull() {
         return bytes >= bytesMax;
     }
 
-    /** How many entries wait. Much data counts as a full batch. */
-    int waiting() {
-        return bytes < BATCH_BYTES ? entries : ProposalPacer.FULL_BATCH_ENTRIES;
+    /** How many entries wait. */
+    public int entries() {
+        return entries;
+    }
+
+    /** Whether the waiting data is enough for an append. */
+    public boolean hasFullBatch() {
+        return bytes >= BATCH_BYTES;
     }
 
     /** How many entries were dropped so far. Any thread. */
-    long dropped() {
+    public long dropped() {
         return dropped.get();
     }
 
     /** Passes as many proposals to raft as it can take now. Returns their number. */
-    int step(long nowNanos) {
+    public int step(long nowNanos) {
         if (queue.isEmpty()) {
             return 0;
         }
@@ -119,13 +126,13 @@ final class ForwardedProposals {
 
     /** Joins the proposals, so that each follower gets few appends. */
     private void append() {
-        while (!queue.isEmpty() && !isLogBehind.getAsBoolean()) {
+        while (!queue.isEmpty()) {
             long from = queue.element().message().from();
             long bytesBefore = bytes;
             List<Entry> batch = new ArrayList<>();
             while (!queue.isEmpty()
                     && bytesBefore - bytes < BATCH_BYTES
-                    && backlog.admitsProposal(queue.element().message())) {
+                    && fitsIntoLog.test(queue.element().message())) {
                 batch.addAll(take().entries());
             }
             if (batch.isEmpty()) {
@@ -136,7 +143,7 @@ final class ForwardedProposals {
     }
 
     private void dropLate(long nowNanos, boolean isLeader) {
-        long nanosMax = isLeader ? MessageReceiver.PROPOSAL_WAIT_NANOS_MAX : PASS_ON_NANOS_MAX;
+        long nanosMax = isLeader ? waitNanosMax : PASS_ON_NANOS_MAX;
         while (!queue.isEmpty() && nowNanos - queue.element().receivedNanos() >= nanosMax) {
             drop(
                     take(),
@@ -147,10 +154,10 @@ final class ForwardedProposals {
     }
 
     private Message take() {
-        Message first = queue.remove().message();
-        entries -= first.entries().size();
-        bytes -= Backlog.bytesOf(first.entries());
-        return first;
+        Forwarded first = queue.remove();
+        entries -= first.message().entries().size();
+        bytes -= first.bytes();
+        return first.message();
     }
 
     private void drop(Message proposal, String reason) {
@@ -160,7 +167,7 @@ final class ForwardedProposals {
     }
 
     /** Logs the latest drops, at most once a second. */
-    void tick(long nowNanos) {
+    public void tick(long nowNanos) {
         if (unreported > 0 && (!hasWarned || nowNanos - warnedNanos >= WARNING_PAUSE_NANOS)) {
             log.warn(
                     "dropped writes that other members forwarded; their clients will time out",
