@@ -136,7 +136,13 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: "{{ $labels.instance }} keeps failing to write to or delete from the target of its backup"
+          summary: "{{ $labels.instance }} keeps failing to write to, check or delete from the target of its backup; see plinth ctl backup status"
+      - alert: PlinthBackupLosesObjects
+        expr: increase(plinth_backup_losses_total{job="plinth"}[1h]) > 0
+        labels:
+          severity: warning
+        annotations:
+          summary: "{{ $labels.instance }} has found objects of its backup missing or unreadable; run plinth util backup verify"
       - alert: PlinthBackupHasNoMember
         expr: max by (job) (plinth_backup_in_charge{job="plinth"}) == 0
         for: 5m

@@ -102,6 +102,7 @@ class DocumentCommandsIT {
                 List.of(
                         "plinth_backup_lag_seconds",
                         "plinth_backup_failures_total",
+                        "plinth_backup_losses_total",
                         "plinth_backup_in_charge"));
         for (String file : List.of("dashboard.json", "alerts.yml")) {
             Set<String> asked =

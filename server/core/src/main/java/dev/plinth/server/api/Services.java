@@ -51,6 +51,7 @@ import dev.plinth.api.etcdserverpb.StatusRequest;
 import dev.plinth.api.etcdserverpb.TxnRequest;
 import dev.plinth.api.etcdserverpb.WatchGrpc;
 import dev.plinth.api.etcdserverpb.WatchRequest;
+import dev.plinth.server.backup.Backup;
 import dev.plinth.server.call.CallGuard;
 import dev.plinth.server.call.Callers;
 import dev.plinth.server.call.EncodedRequest;
@@ -63,6 +64,7 @@ import dev.plinth.server.call.ServerStreamHandler;
 import dev.plinth.server.call.ServiceContext;
 import dev.plinth.server.call.UnaryHandler;
 import dev.plinth.server.insight.AutopilotService;
+import dev.plinth.server.insight.BackupService;
 import dev.plinth.server.insight.InsightCalls;
 import dev.plinth.server.insight.InsightService;
 import dev.plinth.server.observe.Counter;
@@ -74,6 +76,7 @@ import io.grpc.protobuf.services.HealthStatusManager;
 import java.util.List;
 import java.util.Set;
 import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
 
 /**
  * All services of the client port, for one member.
@@ -113,6 +116,7 @@ public final class Services {
     private final MaintenanceService maintenance;
     private final AuthService auth;
     private final AutopilotService autopilot;
+    private final BackupService backups;
     private final Callers callers;
     private final LeaderWatch leaderWatch;
     private final int messageBytesMax;
@@ -128,12 +132,17 @@ public final class Services {
      *     defragmentation
      */
     public Services(ServiceContext context, boolean stopsOnDefrag) {
-        this(context, stopsOnDefrag, AutopilotService.Source.NONE);
+        this(context, stopsOnDefrag, AutopilotService.Source.NONE, null);
     }
 
-    /** The same for a member that can ask for the state of the autopilots. */
+    /**
+     * The same for a member that can ask for the state of the autopilots, and may have a backup.
+     */
     public Services(
-            ServiceContext context, boolean stopsOnDefrag, AutopilotService.Source autopilots) {
+            ServiceContext context,
+            boolean stopsOnDefrag,
+            AutopilotService.Source autopilots,
+            @Nullable Backup backup) {
         Counter failures =
                 context.measurements()
                         .metrics()
@@ -167,6 +176,7 @@ public final class Services {
                         context, proposer, identities, new ServingState(health, stopsOnDefrag));
         this.auth = new AuthService(context.state(), context.passwords(), proposer, identities);
         this.autopilot = new AutopilotService(context, identities, autopilots);
+        this.backups = new BackupService(context, identities, backup);
         this.leaderWatch = new LeaderWatch(context.state().member());
         this.messageBytesMax = context.limits().messageBytesMax();
         this.own = bind();
@@ -293,6 +303,12 @@ public final class Services {
                         documents,
                         CallGuard.ALSO_ON_LEARNER,
                         autopilot::resume)
+                .unary(
+                        InsightCalls.BACKUP_STATUS,
+                        documents,
+                        CallGuard.ALSO_ON_LEARNER,
+                        backups::status)
+                .unary(InsightCalls.BACKUP_NOW, documents, CallGuard.ALSO_ON_LEARNER, backups::now)
                 .build();
     }
 

@@ -189,6 +189,7 @@ final class Assembly {
         ServiceContext services =
                 core.services(around, engine, cluster, threads, passwords, random);
         AutopilotSetup autopilot = autopilot(services, transport);
+        clients.showBackup(backup.backup());
         clients.showAutopilots(
                 new Overview(consensus.member(), new PeerHttp(peerPort.dialer()), autopilot));
         StatefulPod.Duties duties = duties(consensus.member(), transport, cluster.members());

@@ -97,6 +97,11 @@ final class BackupSetup {
         }
     }
 
+    /** Null if the flags ask for none. */
+    @Nullable Backup backup() {
+        return backup;
+    }
+
     /** The member has applied its own announcement. */
     void announced() {
         if (backup != null) {

@@ -4,6 +4,7 @@ import dev.plinth.server.api.CallExecutors;
 import dev.plinth.server.api.CallMetrics;
 import dev.plinth.server.api.InProcessServices;
 import dev.plinth.server.api.Services;
+import dev.plinth.server.backup.Backup;
 import dev.plinth.server.call.MemoryBudget;
 import dev.plinth.server.call.ServiceContext;
 import dev.plinth.server.concurrency.ConcurrencyServices;
@@ -70,6 +71,7 @@ final class ClientPort implements AutoCloseable {
     private @Nullable InProcessServices internal;
     private volatile @Nullable AutoCloseable tracing;
     private AutopilotService.Source autopilots = AutopilotService.Source.NONE;
+    private @Nullable Backup backup;
     private boolean isClosed;
 
     private ClientPort(
@@ -148,6 +150,11 @@ final class ClientPort implements AutoCloseable {
         autopilots = source;
     }
 
+    /** Call this before {@link #serve}. */
+    synchronized void showBackup(@Nullable Backup own) {
+        backup = own;
+    }
+
     /** Starts the listeners for metrics and health. */
     synchronized void serveMetrics(StatusEndpoints endpoints) throws StartException {
         for (ListenUrl url : config.listeners().metrics()) {
@@ -175,7 +182,11 @@ final class ClientPort implements AutoCloseable {
             return;
         }
         Services services =
-                new Services(context, config.gates().isOn("StopGRPCServiceOnDefrag"), autopilots);
+                new Services(
+                        context,
+                        config.gates().isOn("StopGRPCServiceOnDefrag"),
+                        autopilots,
+                        backup);
         Executor background = context.threads().background();
         int messageBytesMax = (int) config.requests().requestBytesMax() + MESSAGE_OVERHEAD_BYTES;
         CallMetrics calls =

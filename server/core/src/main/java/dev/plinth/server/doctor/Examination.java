@@ -26,6 +26,12 @@ public final class Examination {
                     "backup",
                     "load");
 
+    /** The finding of a member without {@code --backup-url}. */
+    public static final String NO_BACKUP = "no continuous backup";
+
+    /** That of a follower which has the flag. */
+    public static final String BACKUP_BY_LEADER = "the leader makes it";
+
     final Vitals vitals;
     final MetricsPage metrics;
     private final List<Diagnosis> findings = new ArrayList<>();

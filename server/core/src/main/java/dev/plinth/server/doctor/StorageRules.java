@@ -16,6 +16,7 @@ final class StorageRules {
     private static final double REVISIONS_MAX = 100_000;
     private static final double DAY_SECONDS = 86_400;
     private static final double BACKUP_LAG_SECONDS_MAX = 60;
+    private static final double BACKUP_CHECK_SECONDS = 5;
 
     private final Examination exam;
     private final MetricsPage metrics;
@@ -72,7 +73,7 @@ final class StorageRules {
                     Severity.WARNING,
                     "disk",
                     "the audit log cannot be written",
-                    "Make room on its disk. The member's log has the error.");
+                    "Make room on its disk. plinth ctl backup status has the error.");
         }
     }
 
@@ -181,7 +182,7 @@ final class StorageRules {
             exam.found(
                     Severity.NOTE,
                     "backup",
-                    "no continuous backup",
+                    Examination.NO_BACKUP,
                     "Set Plinth's --backup-url, unless you save snapshots in another way.");
             return;
         }
@@ -196,8 +197,24 @@ final class StorageRules {
                     "backup",
                     "the changes of the last " + Amounts.seconds(lag) + " are not backed up",
                     remedy);
+        } else if (isInCharge
+                && metrics.has("plinth_backup_revision")
+                && metrics.value("plinth_backup_revision") == 0) {
+            // A new leader needs a moment for its first check.
+            exam.found(
+                    lag > BACKUP_CHECK_SECONDS ? Severity.WARNING : Severity.NOTE,
+                    "backup",
+                    "the leader has found nothing that it can restore yet",
+                    remedy);
         } else if (!isInCharge && metrics.value("etcd_server_is_leader") > 0) {
             exam.found(Severity.WARNING, "backup", "the leader is not making the backup", remedy);
+        }
+        if (metrics.value("plinth_backup_losses_total") > 0) {
+            exam.found(
+                    Severity.NOTE,
+                    "backup",
+                    "stored objects have been missing or unreadable since the start",
+                    "Check the target and the keys, and run plinth util backup verify.");
         }
         String copy =
                 copied > 0
@@ -207,7 +224,7 @@ final class StorageRules {
                         : "";
         exam.otherwise(
                 "backup",
-                isInCharge ? Amounts.seconds(lag) + " behind" + copy : "the leader makes it",
+                isInCharge ? Amounts.seconds(lag) + " behind" + copy : Examination.BACKUP_BY_LEADER,
                 isInCharge ? lag : -1);
     }
 }

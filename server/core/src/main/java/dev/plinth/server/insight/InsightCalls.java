@@ -36,6 +36,13 @@ public final class InsightCalls {
     public static final MethodDescriptor<StringValue, StringValue> AUTOPILOT_RESUME =
             method("AutopilotResume");
 
+    /** Takes nothing, and returns a {@link BackupReport}. */
+    public static final MethodDescriptor<StringValue, StringValue> BACKUP_STATUS =
+            method("BackupStatus");
+
+    /** Takes a {@link BackupReport.Request}, and returns the same once the leader has begun. */
+    public static final MethodDescriptor<StringValue, StringValue> BACKUP_NOW = method("BackupNow");
+
     private InsightCalls() {}
 
     private static MethodDescriptor<StringValue, StringValue> method(String name) {

@@ -47,6 +47,7 @@ class ExaminationTest {
             plinth_certificate_expiry_days{file="s.crt",subject="CN=\\"s\\"",serial="1"} 300
             plinth_backup_in_charge 1
             plinth_backup_lag_seconds 0.5
+            plinth_backup_revision 7
             """;
 
     /** Examines the healthy member, with some lines replaced or added. */
@@ -108,6 +109,7 @@ class ExaminationTest {
                     etcd_cluster_version{cluster_version="3.6"} 1 | NOTE | it runs 3.7.1, but the cluster works at version 3.6
                     plinth_backup_lag_seconds 600 | WARNING | the changes of the last 10 min are not backed up
                     plinth_backup_in_charge 0 | WARNING | the leader is not making the backup
+                    plinth_backup_revision 0 | NOTE | the leader has found nothing that it can restore yet
                     plinth_backup_in_charge absent | NOTE | no continuous backup
                     etcd_server_proposals_committed_total 5000 | WARNING | 5,000 committed writes wait to be applied
                     process_open_fds 1000 | WARNING | more than 80 % of the file descriptors

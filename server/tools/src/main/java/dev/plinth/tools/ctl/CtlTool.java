@@ -85,6 +85,7 @@ public final class CtlTool {
                 new SnapshotCommand(context).command().inGroup(CLUSTER),
                 maintenance.downgrade().inGroup(CLUSTER),
                 maintenance.upgrade().inGroup(CLUSTER),
+                new BackupCommand(context).command().inGroup(CLUSTER),
                 new AutopilotCommand(context).command().inGroup(CLUSTER),
                 new LockCommand(context).command().inGroup(CONCURRENCY),
                 new ElectCommand(context).command().inGroup(CONCURRENCY),

@@ -7,7 +7,6 @@ import dev.plinth.server.doctor.Diagnosis;
 import dev.plinth.server.doctor.Diagnosis.Severity;
 import dev.plinth.server.doctor.Examination;
 import dev.plinth.server.observe.SafeText;
-
 import java.util.ArrayList;
 import java.util.HashSet;
 import java.util.LinkedHashMap;
@@ -93,6 +92,7 @@ record Findings(Severity level, List<Shared> findings) {
     private static List<Diagnosis> ofCluster(
             List<Member> members, Map<String, Checkup> examined, List<Diagnosis> missing) {
         List<Diagnosis> findings = new ArrayList<>(missing);
+        findings.addAll(BackupFindings.of(members, examined));
         long voters = members.stream().filter(member -> !member.getIsLearner()).count();
         if (voters > 0 && voters % 2 == 0) {
             findings.add(

@@ -159,6 +159,7 @@ class BackupIT {
             member.awaitLine("the backup fails");
             assertThat(ctl(member.endpoint(), "put key meanwhile")).isEqualTo("OK\n");
             assertThat(metric(member.endpoint(), "plinth_backup_failures_total")).isPositive();
+            assertThat(metric(member.endpoint(), "plinth_backup_losses_total")).isZero();
             assertThat(metric(member.endpoint(), "plinth_backup_lag_seconds")).isPositive();
             Files.delete(blocker);
             member.awaitLine(COPIED);

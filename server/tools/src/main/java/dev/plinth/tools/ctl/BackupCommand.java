@@ -1,0 +1,49 @@
+package dev.plinth.tools.ctl;
+
+import dev.plinth.tools.cli.ArgumentCount;
+import dev.plinth.tools.cli.Command;
+import dev.plinth.tools.cli.Flag;
+import dev.plinth.tools.cli.ParsedFlags;
+import dev.plinth.tools.cli.ToolFailure;
+import dev.plinth.tools.insight.BackupControl;
+
+/** Declares {@code backup}. Every start of the tool runs this, so it has no lambdas. */
+final class BackupCommand implements Command.Action {
+    private final CtlContext context;
+
+    BackupCommand(CtlContext context) {
+        this.context = context;
+    }
+
+    Command command() {
+        return new Command("backup <subcommand>", "Shows and hurries the continuous backup")
+                .fullNameOnly()
+                .add(
+                        subcommand("now", "Waits until all writes so far can be restored")
+                                .describe(
+                                        """
+                                        Makes the leader upload all writes so far and check that they can be restored, and waits for that.
+                                        plinth util backup lists, verifies and restores the backup.
+                                        """)
+                                .flags(
+                                        Flag.bool("full", "make a full copy too"),
+                                        Flag.duration(
+                                                "timeout",
+                                                "10m",
+                                                "give up after this time; the leader goes on")),
+                        subcommand("status", "Shows what the leader has checked can be restored")
+                                .describe(
+                                        """
+                                        The exit code is 1 if nothing can be restored, or if a step of the backup keeps failing.
+                                        """));
+    }
+
+    private Command subcommand(String name, String shortText) {
+        return new Command(name, shortText).arguments(ArgumentCount.exactly(0)).does(this);
+    }
+
+    @Override
+    public void run(ParsedFlags flags) throws ToolFailure {
+        new BackupControl(flags, context.console(), context.settings(flags)).run();
+    }
+}
