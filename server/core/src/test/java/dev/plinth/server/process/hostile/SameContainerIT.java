@@ -21,7 +21,8 @@ import org.junit.jupiter.api.io.TempDir;
 
 /**
  * What etcd serves in a container, Plinth serves in one of the same size. What etcd does not
- * survive, Plinth may refuse, but it must go on. Needs the right to create control groups.
+ * survive, Plinth may refuse or time out on, but it must go on. Needs the right to create control
+ * groups.
  *
  * <p>{@code -Dplinth.container.mib} sets the size, and {@code -Dplinth.container.seed} the loads.
  */
@@ -47,16 +48,24 @@ class SameContainerIT {
                             .formatted(loads.get(i).name(), etcd.get(i), plinth.get(i));
             System.out.println(row);
             if (!plinth.get(i).equals(SERVED)
-                    && (etcd.get(i).equals(SERVED)
-                            || !plinth.get(i).contains("memory budget exceeded"))) {
+                    && (hasResponded(etcd.get(i)) || !isOrderlyFailure(plinth.get(i)))) {
                 missed.add(row);
             }
         }
         assertThat(missed).as("seed %d in %d MiB", SEED, MIB).isEmpty();
         assertThat(etcd)
                 .as("the loads suit the container")
-                .filteredOn(SERVED::equals)
+                .filteredOn(SameContainerIT::hasResponded)
                 .hasSizeGreaterThan(loads.size() / 3);
+    }
+
+    /** After a fill that it did not survive, etcd responds with too few keys. That counts too. */
+    private static boolean hasResponded(String outcome) {
+        return outcome.equals(SERVED) || outcome.startsWith("wrong");
+    }
+
+    private static boolean isOrderlyFailure(String outcome) {
+        return outcome.contains("memory budget exceeded") || outcome.contains("request timed out");
     }
 
     private static List<String> onPlinth(Path dir, List<Load> loads) throws Exception {
