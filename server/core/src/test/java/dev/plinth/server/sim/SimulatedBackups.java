@@ -16,6 +16,7 @@ import dev.plinth.server.backup.archive.Target;
 import dev.plinth.server.boot.WholeMember;
 import dev.plinth.server.observe.Metrics;
 import dev.plinth.server.testing.QuietLog;
+import dev.plinth.server.testing.SimulatedLibraries;
 import dev.plinth.walio.io.Clock;
 import java.lang.foreign.MemorySegment;
 import java.nio.file.Path;

@@ -13,6 +13,7 @@ import dev.plinth.tools.cli.ToolFailure;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.Locale;
 
 /** {@code backup restore}: makes a data directory or a snapshot file from a backup. */
 final class BackupRestore {
@@ -66,13 +67,14 @@ final class BackupRestore {
         long highest = source.choice().highestRevision();
         if (bump > 0 && highest - revision >= bump) {
             source.warn(
-                    ("the cluster would start at revision %d, but clients have already seen %d, and would"
+                    String.format(
+                            Locale.ROOT,
+                            "the cluster would start at revision %d, but clients have already seen %d, and would"
                                     + " miss changes. Delete the data directory, and restore all members"
-                                    + " with --bump-revision %d")
-                            .formatted(
-                                    revision + bump,
-                                    highest,
-                                    Math.ceilDiv(highest - revision, bump) * bump + bump));
+                                    + " with --bump-revision %d",
+                            revision + bump,
+                            highest,
+                            Math.ceilDiv(highest - revision, bump) * bump + bump));
         }
     }
 

@@ -13,6 +13,7 @@ import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Locale;
 import java.util.Objects;
 import org.jspecify.annotations.Nullable;
 
@@ -242,8 +243,12 @@ public final class Replay {
                     && label.own().index() > reached.index()
                     && label.own().revision() > reached.revision()) {
                 observer.warn(
-                        "the cluster was restarted after revision %d, and the revisions up to %d may be from before %s too"
-                                .formatted(reached.revision(), label.own().revision(), goal));
+                        String.format(
+                                Locale.ROOT,
+                                "the cluster was restarted after revision %d, and the revisions up to %d may be from before %s too",
+                                reached.revision(),
+                                label.own().revision(),
+                                goal));
             }
         }
     }

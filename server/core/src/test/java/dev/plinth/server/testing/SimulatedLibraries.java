@@ -1,4 +1,4 @@
-package dev.plinth.server.sim;
+package dev.plinth.server.testing;
 
 import dev.plinth.server.backup.archive.KeyFile;
 import dev.plinth.server.backup.archive.Libraries;
@@ -13,9 +13,9 @@ import java.util.List;
  * Stands in for the backup's libraries, whose module depends on this one. It neither compresses nor
  * hides anything: the simulator only needs an object to open with no other key than its own.
  */
-final class SimulatedLibraries implements Libraries {
+public final class SimulatedLibraries implements Libraries {
     /** A file with one key. */
-    KeyFile keyFile(byte id) {
+    public KeyFile keyFile(byte id) {
         return new KeyFile(
                 Path.of("key" + id), List.of(new KeyFile.Key(id, cipher(new byte[] {id}))));
     }
