@@ -54,6 +54,15 @@ class RestoreChoiceTest {
     }
 
     @Test
+    void timeJustAfterTheLastWriteGivesThatWithAWarning() throws IOException {
+        production.put("key", "last");
+        long noted = site.millis + 100;
+        leader.work();
+        assertThat(site.get("", time(noted), "key")).isEqualTo("last");
+        assertThat(site.warnings).singleElement().asString().contains("ends shortly before");
+    }
+
+    @Test
     void historyWithoutACopyIsNotPassedOver() throws IOException {
         production.members.clear();
         for (int i = 0; i < 30; i++) {

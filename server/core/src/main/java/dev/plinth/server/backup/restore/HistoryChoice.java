@@ -119,7 +119,7 @@ public final class HistoryChoice {
         if (offered.stream().allMatch(each -> each.first() == null)) {
             throw new IOException("the backup has no complete copy yet");
         }
-        return goal.equals(Goal.NEWEST) ? newest(offered, warnings) : past(offered, goal);
+        return goal.equals(Goal.NEWEST) ? newest(offered, warnings) : past(offered, goal, warnings);
     }
 
     private Extent newest(List<Extent> offered, Consumer<String> warnings) throws IOException {
@@ -191,18 +191,34 @@ public final class HistoryChoice {
         return extent.last();
     }
 
-    private Extent past(List<Extent> offered, Goal goal) throws IOException {
+    private Extent past(List<Extent> offered, Goal goal, Consumer<String> warnings)
+            throws IOException {
         List<Extent> found = new ArrayList<>();
         for (Extent each : offered) {
             if (each.has(goal) || isUnchangedUntil(each, goal)) {
                 found.add(each);
             }
         }
+        List<Extent> open = open(offered);
+        if (found.isEmpty()) {
+            // Whoever notes the time after a write has a time just after that write's own.
+            for (Extent each : open) {
+                if (each.beginsBefore(goal)
+                        && goal.millis() <= each.last().millis() + Goal.SKEW_MILLIS) {
+                    found.add(each);
+                    warnings.accept(
+                            "the backup ends shortly before "
+                                    + goal
+                                    + ", with "
+                                    + each.last()
+                                    + "; it lacks any change in between");
+                }
+            }
+        }
         if (found.isEmpty()) {
             throw lacks(offered, goal);
         }
         Extent chosen = found.getLast();
-        List<Extent> open = open(offered);
         List<Extent> rivals = new ArrayList<>();
         for (Extent other : offered) {
             // A cluster whose own backup ends too early must not get the state of another one.
