@@ -132,14 +132,22 @@ final class Expiry {
             lastSigns.merge(catalog.history(segment).name(), endMillis(segment), Math::max);
         }
         long forgottenMillis = Math.min(cutMillis, nowMillis - FOREIGN_MILLIS);
-        return catalog.segments().stream()
-                .filter(segment ->
-                        past.contains(segment)
-                                || segment.label() == null
-                                || lastSigns.getOrDefault(
-                                                catalog.history(segment).name(), nowMillis)
-                                        < forgottenMillis)
-                .toList();
+        List<Segment> managed = new ArrayList<>();
+        Set<Segment> shared = new HashSet<>();
+        for (Segment segment : catalog.segments()) {
+            History history = catalog.history(segment);
+            if (past.contains(segment)
+                    || segment.label() == null
+                    || lastSigns.getOrDefault(history.name(), nowMillis) < forgottenMillis) {
+                managed.add(segment);
+            } else if (endMillis(segment) >= forgottenMillis) {
+                // Its cluster may still run, and needs what it wrote before its restarts.
+                history.stretches().forEach(stretch -> shared.add(stretch.segment()));
+            }
+        }
+        shared.remove(own);
+        managed.removeAll(shared);
+        return managed;
     }
 
     private boolean isPast(Segment earlier, Segment later) throws IOException {

@@ -99,7 +99,8 @@ final class BackupCheck {
         } catch (IOException _) {
             return;
         }
-        if (newest.last().revision() < revision && warnings.isEmpty()) {
+        if (newest.last().revision() < revision
+                && warnings.stream().noneMatch(warning -> warning.contains("clocks"))) {
             throw new Violation("backup", claim + ", but a restore silently takes " + newest);
         }
     }

@@ -148,6 +148,25 @@ class BackupCostTest {
         assertThat(site.histories()).hasSize(1);
     }
 
+    /** A restore with the old names and URLs gives the old cluster ID. */
+    @Test
+    void drillWithTheSameIdLeavesWhatProductionWroteBeforeItsRestart() throws IOException {
+        Member first = cluster.startLeader();
+        cluster.put("key", "before the restart");
+        first.work();
+        Member leader = cluster.restart(first);
+        leader.workFor(20 * MINUTE);
+        List<String> production = site.target.names("");
+        site.schedule = schedule(1000, 10 * MINUTE, 0, 1, 1024);
+        Member drill = site.new Cluster().startLeader();
+        for (int i = 0; i < 15; i++) {
+            leader.workFor(MINUTE);
+            drill.work();
+        }
+
+        assertThat(site.target.objects.keySet()).containsAll(production);
+    }
+
     @Test
     void clockThatJumpsAheadForAWhileExpiresNothing() {
         site.schedule = schedule(1000, 10 * MINUTE, 72 * HOUR, 1, 1024);

@@ -98,6 +98,50 @@ class RestoreChoiceTest {
                 .hasMessageContaining("--history");
     }
 
+    /** A restore resets the index, so the old data directories are far ahead of the new cluster. */
+    @Test
+    void clusterFromBeforeARestoreThatRanAgainIsNotTakenForTheNewest() throws IOException {
+        production.members.clear();
+        Member restored = startOther("c1", "restored");
+        for (int i = 0; i < 20; i++) {
+            production.commit(_ -> {});
+        }
+        production.startLeader();
+        restored.workFor(3 * MINUTE);
+
+        assertThatThrownBy(() -> site.get("", Goal.NEWEST, "key"))
+                .hasMessageContaining("--history");
+    }
+
+    @Test
+    void lastUploadOfADeposedLeaderBeforeAGapNeedsNoChoice() throws IOException {
+        production.put("key", "uploaded late");
+        production.members.clear();
+        for (int i = 0; i < 30; i++) {
+            production.put("key", "x".repeat(1000));
+        }
+        production.put("key", "newest");
+        production.startLeader();
+        site.millis += MINUTE;
+        leader.leads = false;
+        leader.work();
+
+        assertThat(site.get("", revision(3), "key")).isEqualTo("uploaded late");
+        assertThat(site.get("", Goal.NEWEST, "key")).isEqualTo("newest");
+    }
+
+    @Test
+    void clusterThatHasStartedEmptyIsRestoredWithAWarning() throws IOException {
+        production.members.clear();
+        site.new Cluster().startLeader();
+
+        assertThat(site.get("", Goal.NEWEST, "key")).isEmpty();
+        assertThat(site.warnings)
+                .singleElement()
+                .asString()
+                .contains("has started empty", "--history", site.histories().getFirst());
+    }
+
     @Test
     void restoredClusterIsTheNewestWhateverItsClockSays() throws IOException {
         site.jumpMillis = -24 * HOUR;

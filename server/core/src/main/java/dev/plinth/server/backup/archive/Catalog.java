@@ -92,8 +92,20 @@ public final class Catalog {
         return label != null
                 && seen != null
                 && earlier.mayBeOf(label.cluster())
-                // The second case is a deposed leader's last upload before a gap.
-                && (earlier.endIndex() <= seen || earlier.endIndex() < label.start().index());
+                && (earlier.endIndex() <= seen || endsBeforeGap(earlier, label));
+    }
+
+    /**
+     * Whether a segment has only grown by a deposed leader's last upload before a new history. A
+     * lower index alone proves nothing: a restored cluster counts from the start again.
+     */
+    private static boolean endsBeforeGap(Segment earlier, Label later) throws IOException {
+        Moment end = earlier.end();
+        return end != null
+                && later.parent() == null
+                && end.index() < later.start().index()
+                && end.revision() <= later.start().revision()
+                && end.millis() < later.start().millis() + Moment.SKEW_MILLIS;
     }
 
     /** Whether a segment's history has the last entry of another segment, and so all of its log. */

@@ -17,6 +17,9 @@ import java.util.Locale;
  *     members
  */
 public record Moment(long index, int checksum, long revision, long millis) {
+    /** How far the clocks of members may differ without making times ambiguous. */
+    public static final long SKEW_MILLIS = 5000;
+
     /** Matches {@link #toName}. */
     static final String NAME = "(0\\d{18}-[0-9a-f]{8}-\\d{1,19}-\\d{1,15})";
 

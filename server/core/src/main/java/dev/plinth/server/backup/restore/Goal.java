@@ -13,8 +13,7 @@ public record Goal(long revision, long millis) {
     /** In place of a limit. */
     public static final long ANY = Long.MAX_VALUE;
 
-    /** How far the clocks of members may differ without making times ambiguous. */
-    static final long SKEW_MILLIS = 5000;
+    static final long SKEW_MILLIS = Moment.SKEW_MILLIS;
 
     /** The newest state. */
     public static final Goal NEWEST = new Goal(ANY, ANY);

@@ -111,7 +111,7 @@ public final class HistoryChoice {
      * Chooses a history.
      *
      * @param name the user's choice; empty if there is none
-     * @param warnings is told if the choice rests on clocks
+     * @param warnings is told if the choice rests on clocks, or may not be what the user wants
      * @throws IOException with the histories that there are
      */
     public Extent choose(String name, Goal goal, Consumer<String> warnings) throws IOException {
@@ -139,6 +139,12 @@ public final class HistoryChoice {
             throw new IOException(
                     "the newest state cannot be restored, because its history has no complete copy."
                             + " Choose an older one with --history:"
+                            + lines(offered));
+        }
+        if (offered.stream().anyMatch(each -> each.last().revision() > last.last().revision())) {
+            warnings.accept(
+                    "the newest history ends at a lower revision than an earlier one, so the cluster was"
+                            + " restored or has started empty. To take another one, use --history:"
                             + lines(offered));
         }
         return last;
