@@ -4,7 +4,6 @@ import dev.plinth.client.EtcdException;
 import dev.plinth.client.Lease;
 import dev.plinth.lab.torture.history.ChangeLog;
 import dev.plinth.lab.torture.traffic.Itinerary.Stop;
-
 import java.time.Duration;
 import java.util.Locale;
 
@@ -31,7 +30,7 @@ public final class HandoverTraffic implements Traffic {
             return followEvent(caller);
         }
         try {
-            followLease(caller);
+            followLease(caller, Use.values()[caller.random().nextInt(Use.values().length)]);
             return true;
         } catch (EtcdException _) {
             caller.failed();
@@ -50,14 +49,14 @@ public final class HandoverTraffic implements Traffic {
         return caller.get("handover").isPresent();
     }
 
-    private void followLease(RecordingClient caller) {
+    /** Grants and revokes a lease at one member, and asks another one after each step. */
+    void followLease(RecordingClient caller, Use use) {
         Stop granter = caller.stop();
         Stop other = caller.otherThan(granter.member());
         long firstTerm = term(other);
         long sent = caller.now();
         Lease lease = granter.client().leases().grant(TTL);
         caller.moveTo(other);
-        Use use = Use.values()[caller.random().nextInt(Use.values().length)];
         if (!finds(caller, use, lease)) {
             boolean isEarly = caller.now() < sent + lease.ttl().toNanos();
             if (isEarly && (use == Use.PUT || isOneTerm(firstTerm, granter, other))) {
@@ -73,7 +72,8 @@ public final class HandoverTraffic implements Traffic {
         }
     }
 
-    private enum Use {
+    /** The call that needs the new lease. */
+    enum Use {
         RENEWAL,
         TIME_TO_LIVE,
         PUT
