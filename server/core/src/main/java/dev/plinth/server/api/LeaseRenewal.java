@@ -61,14 +61,10 @@ final class LeaseRenewal {
                 new Barrier() {
                     @Override
                     public void passed() {
-                        long index =
-                                lessor.exists(id)
-                                        ? member.revocationIndex(id)
-                                        : member.visibleIndex();
-                        if (index == 0) {
-                            attempt(id, result);
+                        if (EarlyCommits.isInDoubt(id, member, lessor)) {
+                            renewOnceApplied(id, member.visibleIndex(), result);
                         } else {
-                            renewOnceApplied(id, index, result);
+                            attempt(id, result);
                         }
                     }
 

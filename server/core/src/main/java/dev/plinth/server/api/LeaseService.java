@@ -93,7 +93,7 @@ final class LeaseService {
             return;
         }
         member.awaitApplied(
-                member.visibleIndex(),
+                EarlyCommits.indexForTimeToLive(request.getID(), request.getKeys(), member, lessor),
                 LeaseRenewal.APPLIED_WAIT_NANOS,
                 new CallBarrier(
                         call,

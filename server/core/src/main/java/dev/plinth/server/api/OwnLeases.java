@@ -69,7 +69,7 @@ public final class OwnLeases implements LeaseCalls {
     public CompletionStage<LeaseTimeToLive> timeToLive(long id, boolean withKeys) {
         CompletableFuture<LeaseTimeToLive> result = new CompletableFuture<>();
         member.awaitApplied(
-                member.visibleIndex(),
+                EarlyCommits.indexForTimeToLive(id, withKeys, member, lessor),
                 LeaseRenewal.APPLIED_WAIT_NANOS,
                 new Barrier() {
                     @Override

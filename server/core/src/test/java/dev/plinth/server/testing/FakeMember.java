@@ -7,6 +7,7 @@ import dev.plinth.server.member.Proposal;
 import dev.plinth.server.member.RequestIds;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.function.LongConsumer;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -30,6 +31,15 @@ public final class FakeMember implements LocalMember {
 
     /** Applies the entries that this member lacks, before a read barrier passes. */
     public volatile Runnable catchUp = () -> {};
+
+    /** Gets the index of each wait for an entry, before the wait passes. */
+    public volatile LongConsumer onAwait = _ -> {};
+
+    /** How many entries a follower may have committed before this member. */
+    public volatile long followersAhead;
+
+    /** The entry that is about to revoke any lease; 0 if there is none. */
+    public volatile long revocation;
 
     public volatile @Nullable String clusterVersion = "3.7.0";
     public volatile List<ClusterMember> members = List.of(member(1, false));
@@ -73,6 +83,16 @@ public final class FakeMember implements LocalMember {
     @Override
     public long committedIndex() {
         return 4;
+    }
+
+    @Override
+    public long visibleIndex() {
+        return committedIndex() + followersAhead;
+    }
+
+    @Override
+    public long revocationIndex(long lease) {
+        return revocation;
     }
 
     @Override
@@ -127,6 +147,7 @@ public final class FakeMember implements LocalMember {
 
     @Override
     public void awaitApplied(long index, long timeoutNanos, Barrier barrier) {
+        onAwait.accept(index);
         if (isBehind) {
             late.add(barrier);
         } else {
