@@ -2,7 +2,7 @@
  * A model of commits, reads, elections and changes of membership with RaftConfig.oneRoundTrip, for Spin.
  * docs/internals/round-trips.md has the rules, and the script "check" beside this file runs it.
  *
- * The model allows everything that the code can do, and more, in few states:
+ * The model allows more than the code does, in few states:
  *
  * - What a member has said stays in a variable. Others may act on it, or on an earlier value, at any later time
  *   or never. That covers lost, late, repeated and reordered messages, and members without the shortcuts.
@@ -10,6 +10,13 @@
  *   it pause. A leader may be ahead of its own disk, and loses those entries when it steps down.
  * - An election is one step, because a member that has voted takes no more entries from the old leader.
  * - Only changes of membership are applied, at any time after their commit.
+ *
+ * It leaves out two things that the code can do:
+ *
+ * - A follower commits an entry before its own sync, because a majority of others has it. Reads and elections
+ *   only depend on that majority, not on who has counted it.
+ * - A follower reports less for a read than it has just acknowledged to the leader. Other followers only count
+ *   what it reports, and every read covers the leader's commit index.
  *
  * MEMBERS                   how many there are. Those that are no voters are learners
  * VOTERS                    the first voters, one bit for each. Member 0 leads term 1
