@@ -16,13 +16,11 @@ import dev.plinth.mvcc.usage.PrefixLevels;
 import dev.plinth.mvcc.usage.Usage;
 import dev.plinth.mvcc.watch.PreviousPairs;
 import dev.plinth.mvcc.watch.WatchHub;
-
-import org.jspecify.annotations.Nullable;
-
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Locale;
 import java.util.concurrent.CompletionStage;
+import org.jspecify.annotations.Nullable;
 
 /**
  * etcd's multi-version key-value store, on top of a {@link Backend}.

@@ -5,7 +5,6 @@ import dev.plinth.mvcc.codec.KeyValueEncoder;
 import dev.plinth.mvcc.codec.KeyValueView;
 import dev.plinth.mvcc.index.KeyState;
 import dev.plinth.pagestore.UsedPages;
-
 import java.lang.foreign.MemorySegment;
 import java.util.Arrays;
 import java.util.Comparator;

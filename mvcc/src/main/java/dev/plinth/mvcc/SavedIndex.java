@@ -7,15 +7,13 @@ import dev.plinth.mvcc.index.PieceLoader;
 import dev.plinth.mvcc.index.PieceWriter;
 import dev.plinth.mvcc.lease.Lessor;
 import dev.plinth.walio.io.SideFile;
-
-import org.jspecify.annotations.Nullable;
-
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
 import java.util.Map;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Keeps the key index and the leases' keys in {@code db.index.N}, so that a start only reads the

@@ -5,11 +5,9 @@ import dev.plinth.pagestore.file.ScanWindow;
 import dev.plinth.pagestore.tree.BucketTree;
 import dev.plinth.pagestore.tree.IntactKeys;
 import dev.plinth.pagestore.tree.TreeCursor;
-
-import org.jspecify.annotations.Nullable;
-
 import java.lang.foreign.MemorySegment;
 import java.lang.foreign.ValueLayout;
+import org.jspecify.annotations.Nullable;
 
 /**
  * A position in a bucket that moves in key order. Belongs to one thread. Moving it allocates

@@ -10,9 +10,6 @@ import dev.plinth.pagestore.options.Options;
 import dev.plinth.pagestore.tree.TreeCounters;
 import dev.plinth.walio.io.Disk;
 import dev.plinth.walio.io.SideFile;
-
-import org.jspecify.annotations.Nullable;
-
 import java.io.IOException;
 import java.lang.foreign.Arena;
 import java.lang.foreign.MemorySegment;
@@ -22,6 +19,7 @@ import java.util.concurrent.atomic.LongAdder;
 import java.util.function.Consumer;
 import java.util.function.Function;
 import java.util.function.LongSupplier;
+import org.jspecify.annotations.Nullable;
 
 /**
  * An open database. Any thread.

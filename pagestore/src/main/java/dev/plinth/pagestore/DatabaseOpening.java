@@ -5,11 +5,9 @@ import dev.plinth.pagestore.file.PageFile;
 import dev.plinth.pagestore.format.Meta;
 import dev.plinth.pagestore.options.Options;
 import dev.plinth.walio.io.Disk;
-
-import org.jspecify.annotations.Nullable;
-
 import java.io.IOException;
 import java.nio.file.Path;
+import org.jspecify.annotations.Nullable;
 
 /** Finds the newest state in a file, checks it, and makes it durable before anyone relies on it. */
 final class DatabaseOpening {

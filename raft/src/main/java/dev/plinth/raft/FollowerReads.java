@@ -5,13 +5,11 @@ import dev.plinth.raft.quorum.JointConfig;
 import dev.plinth.raft.quorum.Majority;
 import dev.plinth.raft.quorum.Vote;
 import dev.plinth.raft.quorum.VoteResult;
-
-import org.jspecify.annotations.Nullable;
-
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Reads that a follower or learner confirms itself, in one round trip.

@@ -1,7 +1,6 @@
 package dev.plinth.raft;
 
 import dev.plinth.raft.encoding.U64;
-
 import java.util.List;
 
 /** How a follower handles messages, including the leader's entries and snapshots. */

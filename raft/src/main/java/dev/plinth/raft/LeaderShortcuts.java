@@ -4,7 +4,6 @@ import dev.plinth.raft.encoding.U64;
 import dev.plinth.raft.quorum.IdSet;
 import dev.plinth.raft.quorum.JointConfig;
 import dev.plinth.raft.quorum.Majority;
-
 import java.util.ArrayDeque;
 import java.util.Deque;
 

@@ -4,12 +4,10 @@ import dev.plinth.raft.encoding.Quoted;
 import dev.plinth.raft.encoding.U64;
 import dev.plinth.raft.quorum.IdSet;
 import dev.plinth.raft.quorum.JointConfig;
-
-import org.jspecify.annotations.Nullable;
-
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
+import org.jspecify.annotations.Nullable;
 
 /** How a leader handles messages: proposals, replication, reads and leader transfers. */
 final class LeaderSteps {

@@ -2,11 +2,9 @@ package dev.plinth.raft;
 
 import dev.plinth.raft.encoding.U64;
 import dev.plinth.raft.quorum.IdSet;
-
-import org.jspecify.annotations.Nullable;
-
 import java.util.ArrayList;
 import java.util.List;
+import org.jspecify.annotations.Nullable;
 
 /**
  * The state of a node and everything that does not depend on its role: terms, votes, role changes,

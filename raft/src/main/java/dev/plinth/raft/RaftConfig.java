@@ -1,8 +1,7 @@
 package dev.plinth.raft;
 
-import org.jspecify.annotations.Nullable;
-
 import java.util.random.RandomGenerator;
+import org.jspecify.annotations.Nullable;
 
 /**
  * The settings of a node. Time is in ticks and sizes are in bytes, with {@link #NO_LIMIT} for

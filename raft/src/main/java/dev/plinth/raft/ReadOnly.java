@@ -2,7 +2,6 @@ package dev.plinth.raft;
 
 import dev.plinth.raft.encoding.U64;
 import dev.plinth.raft.quorum.JointConfig;
-
 import java.util.ArrayList;
 import java.util.List;
 import java.util.function.LongUnaryOperator;

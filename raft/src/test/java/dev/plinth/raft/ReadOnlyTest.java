@@ -4,7 +4,6 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.plinth.raft.quorum.IdSet;
 import dev.plinth.raft.quorum.JointConfig;
-
 import org.junit.jupiter.api.Test;
 
 class ReadOnlyTest {

@@ -4,11 +4,10 @@ import static dev.plinth.mvcc.index.IndexMemory.BYTE;
 import static dev.plinth.mvcc.index.IndexMemory.INT;
 import static dev.plinth.mvcc.index.IndexMemory.LONG;
 
-import org.jspecify.annotations.Nullable;
-
 import java.lang.foreign.Arena;
 import java.lang.foreign.MemorySegment;
 import java.util.Arrays;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Fills an index with the revisions of a database. They arrive in order of revision, so the loader

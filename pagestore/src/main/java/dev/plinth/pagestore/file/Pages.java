@@ -2,7 +2,6 @@ package dev.plinth.pagestore.file;
 
 import dev.plinth.pagestore.error.DatabaseException;
 import dev.plinth.pagestore.format.PageHeader;
-
 import java.lang.foreign.MemorySegment;
 import java.nio.file.Path;
 import java.util.function.Consumer;

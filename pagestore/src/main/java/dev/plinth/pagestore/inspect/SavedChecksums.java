@@ -6,7 +6,6 @@ import dev.plinth.pagestore.options.LockWait;
 import dev.plinth.pagestore.options.Options;
 import dev.plinth.walio.io.Clock;
 import dev.plinth.walio.io.Disk;
-
 import java.io.IOException;
 import java.nio.file.Path;
 import java.util.ArrayList;

@@ -6,11 +6,9 @@ import dev.plinth.pagestore.format.BranchPage;
 import dev.plinth.pagestore.format.Bytes;
 import dev.plinth.pagestore.format.LeafPage;
 import dev.plinth.pagestore.format.PageHeader;
-
-import org.jspecify.annotations.Nullable;
-
 import java.lang.foreign.MemorySegment;
 import java.util.Arrays;
+import org.jspecify.annotations.Nullable;
 
 /** Finds where a scan of a committed tree can continue after a damaged page. */
 public final class IntactKeys {

@@ -1,7 +1,6 @@
 package dev.plinth.pagestore.tree;
 
 import dev.plinth.pagestore.error.DatabaseException;
-
 import java.util.List;
 
 /**

@@ -2,7 +2,6 @@ package dev.plinth.raft.sim;
 
 import dev.plinth.raft.RaftConfig;
 import dev.plinth.raft.WireForm;
-
 import java.util.SplittableRandom;
 
 /**

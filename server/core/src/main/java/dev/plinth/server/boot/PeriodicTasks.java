@@ -30,12 +30,10 @@ import dev.plinth.walio.io.Clock;
 import dev.plinth.walio.io.Disk;
 import dev.plinth.walio.io.Errno;
 import dev.plinth.walio.io.PosixException;
-
-import org.jspecify.annotations.Nullable;
-
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.util.concurrent.TimeUnit;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Tasks that a member runs periodically, on one thread: it publishes its name and client URLs,

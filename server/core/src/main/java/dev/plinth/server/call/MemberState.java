@@ -7,7 +7,6 @@ import dev.plinth.server.apply.AlarmStore;
 import dev.plinth.server.apply.BackendQuota;
 import dev.plinth.server.auth.AuthStore;
 import dev.plinth.server.member.LocalMember;
-
 import java.util.function.Supplier;
 
 /**

@@ -1,7 +1,5 @@
 package dev.plinth.server.config;
 
-import org.jspecify.annotations.Nullable;
-
 import java.math.BigInteger;
 import java.net.InetAddress;
 import java.nio.file.Path;
@@ -13,6 +11,7 @@ import java.util.Locale;
 import java.util.Map;
 import java.util.OptionalLong;
 import java.util.Set;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Converts the values of flags to a {@link ServerConfig} and rejects invalid combinations. The

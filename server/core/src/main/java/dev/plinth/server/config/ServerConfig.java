@@ -1,10 +1,9 @@
 package dev.plinth.server.config;
 
-import org.jspecify.annotations.Nullable;
-
 import java.nio.file.Path;
 import java.util.List;
 import java.util.OptionalLong;
+import org.jspecify.annotations.Nullable;
 
 /**
  * All settings of a member, determined once from the flags, the environment and the config file.

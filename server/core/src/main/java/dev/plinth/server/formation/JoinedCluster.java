@@ -10,9 +10,6 @@ import dev.plinth.server.peer.RemoteCluster.Described;
 import dev.plinth.server.peer.RemoteCluster.MemberVersions;
 import dev.plinth.server.peer.http.PeerUrl;
 import dev.plinth.server.storage.WalMetadata;
-
-import org.jspecify.annotations.Nullable;
-
 import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.HashMap;
@@ -20,6 +17,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.TreeSet;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Joins an existing cluster that already lists this member. It asks the others for the list of

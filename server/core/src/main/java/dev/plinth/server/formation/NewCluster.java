@@ -12,7 +12,6 @@ import dev.plinth.server.member.StartException;
 import dev.plinth.server.peer.RemoteCluster;
 import dev.plinth.server.peer.http.PeerUrl;
 import dev.plinth.server.storage.WalMetadata;
-
 import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.List;

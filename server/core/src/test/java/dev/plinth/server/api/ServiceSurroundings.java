@@ -2,7 +2,6 @@ package dev.plinth.server.api;
 
 import com.google.protobuf.InvalidProtocolBufferException;
 import com.google.protobuf.MessageLite;
-
 import dev.plinth.api.etcdserverpb.AuthEnableRequest;
 import dev.plinth.api.etcdserverpb.AuthRoleAddRequest;
 import dev.plinth.api.etcdserverpb.AuthUserAddRequest;
@@ -44,9 +43,7 @@ import dev.plinth.server.observe.Metrics;
 import dev.plinth.server.testing.FakeMember;
 import dev.plinth.server.testing.QuietLog;
 import dev.plinth.walio.io.LinuxDisk;
-
 import io.grpc.Metadata;
-
 import java.nio.file.Path;
 import java.security.SecureRandom;
 import java.util.Random;

@@ -5,9 +5,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import dev.plinth.server.error.EtcdError;
 import dev.plinth.server.testing.FakeMember;
-
 import io.grpc.Metadata;
-
 import org.junit.jupiter.api.Test;
 
 final class CallGuardTest {

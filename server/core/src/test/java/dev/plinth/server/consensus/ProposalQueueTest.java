@@ -11,11 +11,9 @@ import dev.plinth.raft.RawNode;
 import dev.plinth.raft.Ready;
 import dev.plinth.server.error.EtcdError;
 import dev.plinth.server.member.RefusedException;
-
-import org.junit.jupiter.api.Test;
-
 import java.util.List;
 import java.util.Random;
+import org.junit.jupiter.api.Test;
 
 final class ProposalQueueTest {
     private static final int ENTRY_BYTES = 600;

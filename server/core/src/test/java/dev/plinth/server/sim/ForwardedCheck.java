@@ -8,7 +8,6 @@ import dev.plinth.raft.MessageType;
 import dev.plinth.server.boot.WholeMember;
 import dev.plinth.server.consensus.ConsensusMember;
 import dev.plinth.server.consensus.MessageReceiver;
-
 import java.util.ArrayDeque;
 import java.util.Deque;
 import java.util.List;

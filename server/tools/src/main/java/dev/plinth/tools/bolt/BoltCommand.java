@@ -12,7 +12,6 @@ import dev.plinth.tools.cli.GoText;
 import dev.plinth.tools.cli.ToolCommand;
 import dev.plinth.walio.io.Disk;
 import dev.plinth.walio.io.FileStatus;
-
 import java.io.IOException;
 import java.io.PrintStream;
 import java.nio.file.Path;

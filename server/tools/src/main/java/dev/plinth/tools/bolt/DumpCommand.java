@@ -5,7 +5,6 @@ import dev.plinth.pagestore.inspect.RawPages;
 import dev.plinth.tools.cli.ArgumentCount;
 import dev.plinth.tools.cli.Command;
 import dev.plinth.tools.cli.CommandFailure;
-
 import java.nio.file.Path;
 import java.util.Arrays;
 import java.util.List;

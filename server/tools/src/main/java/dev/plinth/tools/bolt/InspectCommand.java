@@ -6,7 +6,6 @@ import dev.plinth.tools.cli.ArgumentCount;
 import dev.plinth.tools.cli.Command;
 import dev.plinth.tools.cli.CommandFailure;
 import dev.plinth.tools.cli.GoText;
-
 import java.util.List;
 
 /** {@code inspect}: prints the tree of buckets as JSON. */

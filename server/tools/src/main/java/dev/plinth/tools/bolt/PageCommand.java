@@ -7,7 +7,6 @@ import dev.plinth.tools.cli.ArgumentCount;
 import dev.plinth.tools.cli.Command;
 import dev.plinth.tools.cli.CommandFailure;
 import dev.plinth.tools.cli.Flag;
-
 import java.nio.file.Path;
 import java.util.List;
 import java.util.Locale;

@@ -9,7 +9,6 @@ import dev.plinth.tools.cli.Command;
 import dev.plinth.tools.cli.CommandFailure;
 import dev.plinth.tools.cli.Flag;
 import dev.plinth.tools.cli.GoNumbers;
-
 import java.nio.file.Path;
 import java.util.List;
 import java.util.Locale;

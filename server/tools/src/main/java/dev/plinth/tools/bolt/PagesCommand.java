@@ -5,7 +5,6 @@ import dev.plinth.pagestore.inspect.InspectedFile;
 import dev.plinth.tools.cli.ArgumentCount;
 import dev.plinth.tools.cli.Command;
 import dev.plinth.tools.cli.CommandFailure;
-
 import java.util.Locale;
 
 /** {@code pages}: prints a table of all pages. */

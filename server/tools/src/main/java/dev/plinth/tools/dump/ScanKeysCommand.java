@@ -1,7 +1,6 @@
 package dev.plinth.tools.dump;
 
 import com.google.protobuf.InvalidProtocolBufferException;
-
 import dev.plinth.pagestore.error.DatabaseException;
 import dev.plinth.pagestore.inspect.RawPages;
 import dev.plinth.pagestore.inspect.RawRun;
@@ -10,7 +9,6 @@ import dev.plinth.tools.cli.Command;
 import dev.plinth.tools.cli.CommandFailure;
 import dev.plinth.tools.cli.GoNumbers;
 import dev.plinth.tools.dump.BucketDecoder.RevisionBytes;
-
 import java.io.IOException;
 
 /**

@@ -5,7 +5,6 @@ import dev.plinth.pagestore.error.DatabaseException;
 import dev.plinth.pagestore.options.Options;
 import dev.plinth.tools.cli.ToolFailure;
 import dev.plinth.walio.io.Disk;
-
 import java.io.IOException;
 import java.nio.file.AccessDeniedException;
 import java.nio.file.Files;

@@ -13,7 +13,6 @@ import dev.plinth.tools.cli.ParsedFlags;
 import dev.plinth.tools.cli.ToolFailure;
 import dev.plinth.walio.LogState;
 import dev.plinth.walio.Replay;
-
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;

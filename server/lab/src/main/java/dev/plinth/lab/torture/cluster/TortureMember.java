@@ -10,9 +10,6 @@ import dev.plinth.lab.conditions.Conditions;
 import dev.plinth.lab.conditions.ResourceLimits;
 import dev.plinth.tools.cluster.Folders;
 import dev.plinth.tools.cluster.MemberProcess;
-
-import org.jspecify.annotations.Nullable;
-
 import java.io.IOException;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -20,6 +17,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.locks.ReentrantLock;
 import java.util.function.Consumer;
+import org.jspecify.annotations.Nullable;
 
 /**
  * A member process, and the faults that can be injected into it. Whoever injects a fault holds

@@ -1,13 +1,12 @@
 package dev.plinth.lab.torture.history;
 
-import org.jspecify.annotations.Nullable;
-
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Locale;
 import java.util.Map;
 import java.util.function.BooleanSupplier;
+import org.jspecify.annotations.Nullable;
 
 /**
  * The history of the store as watchers reported it: which keys each revision changed. Every member

@@ -2,9 +2,6 @@ package dev.plinth.lab.torture.history;
 
 import dev.plinth.lab.torture.history.Operation.Change;
 import dev.plinth.lab.torture.history.Operation.Outcome;
-
-import org.jspecify.annotations.Nullable;
-
 import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.Comparator;
@@ -15,6 +12,7 @@ import java.util.Locale;
 import java.util.Map;
 import java.util.NavigableMap;
 import java.util.TreeMap;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Checks whether a history is strictly serializable: whether the calls could have run one at a

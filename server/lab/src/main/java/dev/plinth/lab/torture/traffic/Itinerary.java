@@ -1,7 +1,6 @@
 package dev.plinth.lab.torture.traffic;
 
 import dev.plinth.client.PlinthClient;
-
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;

@@ -3,7 +3,6 @@ package dev.plinth.lab.torture.traffic;
 import dev.plinth.client.EtcdException;
 import dev.plinth.client.Lease;
 import dev.plinth.lab.torture.history.LeaseLedger;
-
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;

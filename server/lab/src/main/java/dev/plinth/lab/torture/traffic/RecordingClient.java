@@ -19,7 +19,6 @@ import dev.plinth.lab.torture.history.Observation;
 import dev.plinth.lab.torture.history.Operation;
 import dev.plinth.lab.torture.history.Operation.Change;
 import dev.plinth.lab.torture.history.Operation.Outcome;
-
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Locale;

@@ -4,12 +4,10 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.plinth.lab.torture.history.Operation.Change;
 import dev.plinth.lab.torture.history.Operation.Outcome;
-
-import org.junit.jupiter.api.Test;
-
 import java.util.ArrayList;
 import java.util.List;
 import java.util.TreeMap;
+import org.junit.jupiter.api.Test;
 
 /** Checks possible and impossible histories of a store. */
 class StoreCheckTest {
