@@ -20,6 +20,12 @@ final class MemoryCheck {
     /** Sixteen times the size at which the buffer is written to the file. */
     private static final double BUFFERED_BYTES_MAX = 16 * MEBIBYTE;
 
+    /**
+     * The parts of the budget overlap: large requests and large responses may each take all of it,
+     * the first bytes of waiting requests two thirds, and what waits for slow clients a quarter.
+     */
+    private static final int BUDGETS_CHARGED_MAX = 3;
+
     /** A member frees memory a little after it could, and one sample is not taken in an instant. */
     private static final int SAMPLES_IN_A_ROW = 8;
 
@@ -66,7 +72,11 @@ final class MemoryCheck {
                 SAMPLES_IN_A_ROW);
         double budget = value(metrics, "plinth_memory_budget_bytes");
         if (budget > 0) {
-            compare(metrics, "plinth_memory_charged_bytes", budget, SAMPLES_IN_A_ROW);
+            compare(
+                    metrics,
+                    "plinth_memory_charged_bytes",
+                    BUDGETS_CHARGED_MAX * budget,
+                    SAMPLES_IN_A_ROW);
         }
     }
 

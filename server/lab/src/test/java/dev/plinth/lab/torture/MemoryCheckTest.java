@@ -55,7 +55,13 @@ class MemoryCheckTest {
     void indexBufferAndBudgetHaveLimitsToo() {
         samples(1, "plinth_mvcc_index_memory_bytes", 65, 0);
         samples(8, "plinth_disk_backend_buffered_bytes", 17, 0);
-        samples(8, "plinth_memory_charged_bytes", 11, 0);
+        samples(8, "plinth_memory_charged_bytes", 31, 0);
         assertThat(found).hasSize(3);
+    }
+
+    @Test
+    void largeCallsMayTogetherExceedTheBudget() {
+        samples(20, "plinth_memory_charged_bytes", 20, 0);
+        assertThat(found).isEmpty();
     }
 }
