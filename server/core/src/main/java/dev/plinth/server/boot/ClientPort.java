@@ -209,7 +209,7 @@ final class ClientPort implements AutoCloseable {
                 new HttpGateway(
                         inProcess.channel(),
                         new StatusEndpoints(context.state(), metrics, watchdog),
-                        httpOptions(messageBytesMax),
+                        httpOptions(messageBytesMax, context.memory()),
                         context.state().auth()::isEnabled,
                         sites(context),
                         background);
@@ -342,14 +342,15 @@ final class ClientPort implements AutoCloseable {
         }
     }
 
-    private HttpOptions httpOptions(int messageBytesMax) {
+    private HttpOptions httpOptions(int messageBytesMax, MemoryBudget memory) {
         FlagValues flags = config.flags();
         return new HttpOptions(
                 flags.bool("enable-grpc-gateway"),
                 Set.copyOf(flags.words("cors")),
                 Set.copyOf(flags.words("host-whitelist")),
                 flags.bool("client-cert-auth"),
-                messageBytesMax);
+                messageBytesMax,
+                memory);
     }
 
     /** Like in etcd, 0 means no limit. */

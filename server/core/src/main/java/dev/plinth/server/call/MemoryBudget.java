@@ -5,8 +5,11 @@ import dev.plinth.server.member.RefusedException;
 import dev.plinth.server.memory.MemoryPlan;
 import dev.plinth.server.memory.MemoryPool;
 import java.util.EnumMap;
+import java.util.List;
 import java.util.Map;
 import java.util.Objects;
+import java.util.Set;
+import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.LongSupplier;
 
@@ -61,6 +64,7 @@ public final class MemoryBudget {
     private final LongSupplier leaseBytes;
     private final MemoryPool incoming = new MemoryPool(this::incomingBytes, this::largestBytes);
     private final MemoryPool outgoing = new MemoryPool(this::outgoingBytes, this::largestBytes);
+    private final Set<ArrivingRequest> arriving = ConcurrentHashMap.newKeySet();
     private final AtomicLong backlog = new AtomicLong();
     private final AtomicLong watchers = new AtomicLong();
     private final AtomicLong unreserved = new AtomicLong();
@@ -182,15 +186,23 @@ public final class MemoryBudget {
                 "memory budget exceeded: " + use.label() + " of " + bytes + " bytes, " + why);
     }
 
-    /** Call this once a second, so that no call waits for ever. */
+    /** The requests that have their memory, and whose clients have not sent all of them yet. */
+    Set<ArrivingRequest> arriving() {
+        return arriving;
+    }
+
+    /** Call this once a second, so that no call waits for ever. One thread at a time. */
     public void secondPassed() {
+        for (ArrivingRequest request : List.copyOf(arriving)) {
+            request.secondPassed(incoming.waiting() > 0);
+        }
         incoming.secondPassed();
         outgoing.secondPassed();
     }
 
     /**
-     * Charges a log entry. It is in memory already, so waiting would save nothing. Requests over
-     * gRPC have waited before they arrived, and stay far below this limit.
+     * Charges a log entry. It is in memory already, so waiting would save nothing. Requests have
+     * waited before they arrived, and stay far below this limit.
      *
      * @throws RefusedException if writes alone would exceed the budget
      */

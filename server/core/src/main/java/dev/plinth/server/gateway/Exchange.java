@@ -21,6 +21,14 @@ interface Exchange {
         return true;
     }
 
+    /**
+     * Whether it has no room because it waits for memory. It then still takes what the client has
+     * sent already.
+     */
+    default boolean awaitsMemory() {
+        return false;
+    }
+
     /** Whether the body is a stream of requests, between which the client may pause. */
     default boolean takesStream() {
         return false;

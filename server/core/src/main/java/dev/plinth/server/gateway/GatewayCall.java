@@ -56,6 +56,9 @@ final class GatewayCall implements Exchange {
     private final boolean manyRequests;
     private final boolean manyResponses;
     private final ConnectionRoom room;
+    private final BodyMemory body;
+    private final BodyMemory.Outcome afterWait =
+            new BodyMemory.Outcome(this::admitted, this::refused);
     private @Nullable ClientCall<Message, InputStream> call;
     private @Nullable String document;
     private byte @Nullable [] response;
@@ -72,6 +75,9 @@ final class GatewayCall implements Exchange {
     /** The end of the call, if it arrived while a response was being written. */
     private @Nullable Status statusBehind;
 
+    /** Whether the body ended while the request waited for memory. */
+    private boolean isEndBehind;
+
     private boolean over;
 
     GatewayCall(
@@ -83,7 +89,9 @@ final class GatewayCall implements Exchange {
             HttpResponder responder,
             Executor loop,
             Executor background,
-            int messageBytesMax) {
+            int messageBytesMax,
+            BodyMemory body) {
+        this.body = body;
         this.channel = channel;
         this.method =
                 method.toBuilder(method.getRequestMarshaller(), JsonResponses.Encoded.AS_IT_IS)
@@ -122,6 +130,7 @@ final class GatewayCall implements Exchange {
             if (manyRequests) {
                 splitter.feed(bytes);
             } else {
+                body.received(bytes.readableBytes(), afterWait);
                 splitter.feedFirst(bytes);
             }
         } catch (JsonSyntaxException e) {
@@ -142,7 +151,24 @@ final class GatewayCall implements Exchange {
     @Override
     public boolean hasRoom() {
         ClientCall<Message, InputStream> present = call;
-        return !manyRequests || over || present == null || present.isReady();
+        return manyRequests ? over || present == null || present.isReady() : !awaitsMemory();
+    }
+
+    @Override
+    public boolean awaitsMemory() {
+        return body.isWaiting();
+    }
+
+    private void admitted() {
+        if (isEndBehind) {
+            end();
+        }
+        responder.readOn();
+    }
+
+    private void refused(Status status) {
+        fail(status);
+        responder.readOn();
     }
 
     private void malformed(JsonSyntaxException e) {
@@ -170,6 +196,11 @@ final class GatewayCall implements Exchange {
         if (over) {
             return;
         }
+        isEndBehind = body.isWaiting();
+        if (isEndBehind) {
+            return;
+        }
+        body.arrived();
         try {
             if (document == null) {
                 splitter.end();
@@ -179,7 +210,9 @@ final class GatewayCall implements Exchange {
             return;
         }
         if (!manyRequests) {
-            send(document == null ? "{}" : document);
+            String text = document == null ? "{}" : document;
+            document = "";
+            send(text);
         }
         if (!over) {
             started().halfClose();
@@ -242,6 +275,7 @@ final class GatewayCall implements Exchange {
 
     private void stop() {
         over = true;
+        body.release();
         room.end();
     }
 
@@ -357,6 +391,7 @@ final class GatewayCall implements Exchange {
     }
 
     private void begin(Status status) {
+        body.release();
         if (!begun) {
             begun = true;
             responder.header("Grpc-Metadata-Content-Type", "application/grpc");
@@ -365,6 +400,7 @@ final class GatewayCall implements Exchange {
     }
 
     private void closed(Status status) {
+        body.release();
         if (over) {
             return;
         }

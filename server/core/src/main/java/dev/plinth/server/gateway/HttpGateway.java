@@ -21,6 +21,7 @@ import io.netty.handler.codec.http.HttpHeaderNames;
 import io.netty.handler.codec.http.HttpMethod;
 import io.netty.handler.codec.http.HttpRequest;
 import io.netty.handler.codec.http.HttpResponseStatus;
+import io.netty.handler.codec.http.HttpUtil;
 import io.netty.handler.codec.http.QueryStringDecoder;
 import java.io.IOException;
 import java.util.List;
@@ -185,7 +186,12 @@ public final class HttpGateway implements DispatchedHttp {
                 response,
                 loop,
                 background,
-                options.messageBytesMax());
+                options.messageBytesMax(),
+                new BodyMemory(
+                        options.memory(),
+                        loop,
+                        HttpUtil.getContentLength(request, -1L),
+                        GatewayCall.documentBytesMax(options.messageBytesMax())));
     }
 
     private static Descriptor responseOf(MethodDescriptor<?, ?> method) {

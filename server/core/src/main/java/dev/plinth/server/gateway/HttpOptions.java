@@ -1,5 +1,6 @@
 package dev.plinth.server.gateway;
 
+import dev.plinth.server.call.MemoryBudget;
 import java.util.Set;
 
 /**
@@ -10,13 +11,15 @@ import java.util.Set;
  * @param hostWhitelist host names accepted in requests without TLS; empty or {@code *} for all
  * @param certificatesNameUsers whether a client's certificate identifies its user
  * @param messageBytesMax maximum message size that a service accepts
+ * @param memory the budget that requests wait for
  */
 public record HttpOptions(
         boolean gatewayEnabled,
         Set<String> corsOrigins,
         Set<String> hostWhitelist,
         boolean certificatesNameUsers,
-        int messageBytesMax) {
+        int messageBytesMax,
+        MemoryBudget memory) {
     public HttpOptions {
         corsOrigins = Set.copyOf(corsOrigins);
         hostWhitelist = Set.copyOf(hostWhitelist);

@@ -59,6 +59,9 @@ final class SharedStream implements HttpResponder, StreamListener {
     /** True while {@link #drain} runs, because the exchange may call it again from there. */
     private boolean isDraining;
 
+    /** True while the client may send no more, because the exchange waits for memory. */
+    private boolean isHeld;
+
     private boolean hasBodyEnded;
 
     /** Whether the exchange was told that the body has ended. */
@@ -154,7 +157,9 @@ final class SharedStream implements HttpResponder, StreamListener {
             return;
         }
         isDraining = true;
-        while (!ahead.isEmpty() && isWritable() && exchange.hasRoom()) {
+        while (!ahead.isEmpty()
+                && isWritable()
+                && (exchange.hasRoom() || exchange.awaitsMemory())) {
             ByteBuf part = ahead.remove();
             int length = part.readableBytes();
             try {
@@ -162,8 +167,10 @@ final class SharedStream implements HttpResponder, StreamListener {
             } finally {
                 part.release();
             }
+            followWait();
             stream.consumed(length);
         }
+        followWait();
         isDraining = false;
         if (hasBodyEnded && !hasToldEnd && !isClosed && ahead.isEmpty()) {
             hasToldEnd = true;
@@ -172,9 +179,29 @@ final class SharedStream implements HttpResponder, StreamListener {
         awaitBody();
     }
 
+    /**
+     * A request that waits for memory closes only its own window. If it kept a part of the
+     * connection's, the requests that it waits for might never arrive.
+     */
+    private void followWait() {
+        if (isHeld == exchange.awaitsMemory()) {
+            return;
+        }
+        isHeld = !isHeld;
+        if (isHeld) {
+            stream.holdRequest();
+        } else {
+            stream.expect(PART_BYTES_MAX);
+        }
+    }
+
     /** Limits how long the client may pause within the body. */
     private void awaitBody() {
-        if (!hasBodyEnded && !isClosed && bodyDeadline == null && !exchange.takesStream()) {
+        if (!hasBodyEnded
+                && !isClosed
+                && !isHeld
+                && bodyDeadline == null
+                && !exchange.takesStream()) {
             bodyDeadline =
                     loop.schedule(this::reset, HttpConnection.BODY_PAUSE_SECONDS, TimeUnit.SECONDS);
         }

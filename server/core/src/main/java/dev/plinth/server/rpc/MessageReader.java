@@ -156,7 +156,9 @@ final class MessageReader implements Runnable {
         length = (int) announced;
         for (ServerStreamTracer tracer : tracers) {
             tracer.inboundMessage(number);
-            isWaiting |= tracer instanceof MessageAdmission gate && !gate.admits(length, this);
+            isWaiting |=
+                    tracer instanceof MessageAdmission gate
+                            && !gate.admits(length, length <= data.size(), this);
         }
         number++;
         if (isWaiting) {

@@ -61,7 +61,13 @@ abstract class OpenClientPort {
                         inProcess.channel(),
                         new StatusEndpoints(
                                 around.context.state(), new Metrics(), () -> diskComplaint),
-                        new HttpOptions(true, Set.of("*"), Set.of("*"), false, messageBytesMax),
+                        new HttpOptions(
+                                true,
+                                Set.of("*"),
+                                Set.of("*"),
+                                false,
+                                messageBytesMax,
+                                around.context.memory()),
                         () -> false,
                         List.of(
                                 new DebugEndpoints(member, true, List.of("etcd"), background),

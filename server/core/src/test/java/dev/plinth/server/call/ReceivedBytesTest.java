@@ -33,7 +33,7 @@ class ReceivedBytesTest {
     }
 
     private boolean announce(ServerStreamTracer call, int bytes) {
-        return ((MessageAdmission) call).admits(bytes, () -> admitted.add(call));
+        return ((MessageAdmission) call).admits(bytes, false, () -> admitted.add(call));
     }
 
     private long charged() {
@@ -83,6 +83,41 @@ class ReceivedBytesTest {
         first.streamClosed(Status.CANCELLED);
         assertThat(charged()).isZero();
         assertThat(refusals).hasSize(1);
+        assertThat(admitted).isEmpty();
+    }
+
+    @Test
+    void requestThatStopsArrivingGivesItsMemoryToThoseThatWait() {
+        ServerStreamTracer frozen = unary();
+        ServerStreamTracer second = unary();
+        assertThat(announce(frozen, 8000)).isTrue();
+        frozen.inboundWireSize(1000);
+        assertThat(announce(second, 7000)).isFalse();
+        memory.secondPassed();
+        assertThat(admitted).isEmpty();
+        memory.secondPassed();
+        assertThat(admitted).containsExactly(second);
+        assertThat(charged()).isEqualTo(1000 + 7000);
+
+        frozen.inboundWireSize(2000);
+        assertThat(charged()).isEqualTo(3000 + 7000);
+        frozen.streamClosed(Status.OK);
+        second.streamClosed(Status.OK);
+        assertThat(charged()).isZero();
+        assertThat(refusals).isEmpty();
+        assertThat(memory.arriving()).isEmpty();
+    }
+
+    @Test
+    void requestThatHasArrivedKeepsItsMemory() {
+        ServerStreamTracer first = unary();
+        assertThat(announce(first, 8000)).isTrue();
+        first.inboundWireSize(8000);
+        first.inboundMessageRead(0, 8000, 8000);
+        assertThat(announce(unary(), 7000)).isFalse();
+        for (int second = 0; second < 5; second++) {
+            memory.secondPassed();
+        }
         assertThat(admitted).isEmpty();
     }
 

@@ -6,6 +6,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import com.google.protobuf.Message;
 import dev.plinth.api.etcdserverpb.WatchGrpc;
 import dev.plinth.api.etcdserverpb.WatchResponse;
+import dev.plinth.server.call.MemoryBudget;
 import dev.plinth.server.gateway.json.JsonResponses;
 import dev.plinth.server.gateway.json.JsonShape;
 import io.grpc.CallOptions;
@@ -38,7 +39,9 @@ final class GatewayCallTest {
                         response,
                         Runnable::run,
                         Runnable::run,
-                        MESSAGE_BYTES_MAX);
+                        MESSAGE_BYTES_MAX,
+                        new BodyMemory(
+                                MemoryBudget.unbounded(), Runnable::run, -1, MESSAGE_BYTES_MAX));
         call.content(Unpooled.copiedBuffer("{\"create_request\":{\"key\":\"aw==\"}}", UTF_8));
         assertThat(services.sent).isEqualTo(1);
         assertThat(services.cancelled).isFalse();

@@ -1,5 +1,6 @@
 package dev.plinth.server.process.hostile;
 
+import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.google.common.util.concurrent.ListenableFuture;
@@ -24,11 +25,20 @@ import io.grpc.ManagedChannel;
 import io.grpc.Metadata;
 import io.grpc.Status;
 import io.grpc.netty.NettyChannelBuilder;
+import java.io.ByteArrayInputStream;
+import java.net.Socket;
+import java.net.URI;
+import java.net.http.HttpClient;
+import java.net.http.HttpRequest;
+import java.net.http.HttpRequest.BodyPublishers;
+import java.net.http.HttpResponse;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.Arrays;
+import java.util.Base64;
 import java.util.List;
 import java.util.Map;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.TimeUnit;
@@ -189,6 +199,61 @@ class MemoryBudgetIT {
             }
             assertThat(answered(reads, response -> response.getKvsCount() == 1)).isEqualTo(KEYS);
             assertThat(answered(writes, _ -> true)).isEqualTo(KEYS);
+        }
+        assertAliveAndEmpty();
+    }
+
+    private static byte[] json(PutRequest put) {
+        Base64.Encoder base64 = Base64.getEncoder();
+        return "{\"key\":\"%s\",\"value\":\"%s\"}"
+                .formatted(
+                        base64.encodeToString(put.getKey().toByteArray()),
+                        base64.encodeToString(put.getValue().toByteArray()))
+                .getBytes(UTF_8);
+    }
+
+    @Test
+    void burstThroughTheGatewayWaitsAndSucceeds() throws Exception {
+        byte[] body = json(put(7));
+        HttpRequest.Builder post =
+                HttpRequest.newBuilder(URI.create("http://" + plinth.endpoint() + "/v3/kv/put"));
+        List<CompletableFuture<HttpResponse<String>>> calls = new ArrayList<>();
+        try (HttpClient http =
+                HttpClient.newBuilder().version(HttpClient.Version.HTTP_1_1).build()) {
+            for (int i = 0; i < 100; i++) {
+                // A body from a stream has no length.
+                post.POST(
+                        i % 2 == 0
+                                ? BodyPublishers.ofByteArray(body)
+                                : BodyPublishers.ofInputStream(
+                                        () -> new ByteArrayInputStream(body)));
+                calls.add(http.sendAsync(post.build(), HttpResponse.BodyHandlers.ofString()));
+            }
+            for (CompletableFuture<HttpResponse<String>> call : calls) {
+                assertThat(call.get().body()).contains("\"revision\"");
+            }
+        }
+        assertAliveAndEmpty();
+    }
+
+    @Test
+    void clientsThatFreezeWithinTheirRequestsStopNoOthers() throws Exception {
+        String start = "POST /v3/kv/put HTTP/1.1\r\nHost: m\r\nContent-Length: 1200000\r\n\r\n{";
+        URI address = URI.create("http://" + plinth.endpoint());
+        List<Socket> frozen = new ArrayList<>();
+        try {
+            for (int i = 0; i < 4; i++) {
+                frozen.add(new Socket(address.getHost(), address.getPort()));
+                frozen.getLast().getOutputStream().write(start.getBytes(UTF_8));
+            }
+            while (metric("plinth_memory_charged_bytes{use=\"request\"}") == 0) {
+                // Each poll is a call, until the server has seen a request.
+            }
+            assertThat(answered(List.of(keys.put(put(7))), _ -> true)).isOne();
+        } finally {
+            for (Socket socket : frozen) {
+                socket.close();
+            }
         }
         assertAliveAndEmpty();
     }

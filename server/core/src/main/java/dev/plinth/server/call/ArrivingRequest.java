@@ -1,0 +1,167 @@
+package dev.plinth.server.call;
+
+import dev.plinth.server.call.MemoryBudget.Use;
+import dev.plinth.server.member.RefusedException;
+import dev.plinth.server.rpc.MessageAdmission;
+import io.grpc.ServerStreamTracer;
+import io.grpc.Status;
+import java.util.concurrent.atomic.AtomicLong;
+import java.util.function.Consumer;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * The memory for the request of one call, from its announcement on.
+ *
+ * <p>A client can freeze or vanish after it got the memory, and its connection may then stay open
+ * for hours. So a request that stops arriving gives its memory to those that wait. It can still be
+ * completed, and is charged only for what has arrived.
+ *
+ * <p>The request arrives on an event loop; other threads read it, grant memory and take it back.
+ */
+public final class ArrivingRequest extends ServerStreamTracer implements MessageAdmission {
+    /** Messages up to this size cost nothing. */
+    public static final int SMALL_BYTES = 1024;
+
+    /** A request has stopped if, in so many seconds in a row, less than this arrived in each. */
+    private static final int STOPPED_SECONDS = 2;
+
+    private static final int PROGRESS_BYTES_MIN = 4096;
+
+    private static final long ENDED = -1;
+
+    private final MemoryBudget memory;
+    private final Reservation reserved;
+
+    /** The received bytes that {@link #reserved} does not cover. */
+    private final AtomicLong unreserved = new AtomicLong();
+
+    private volatile @Nullable Consumer<RefusedException> refusal;
+    private volatile boolean isCovered;
+    private volatile boolean isWatched;
+    private volatile int length;
+
+    /** Only the event loop writes it. */
+    private volatile long arrivedBytes;
+
+    // Only for the thread that counts the seconds.
+    private long arrivedBytesBefore;
+    private int stoppedSeconds;
+
+    public ArrivingRequest(MemoryBudget memory) {
+        this.memory = memory;
+        this.reserved = new Reservation(memory, Use.REQUESTS);
+    }
+
+    /**
+     * Lets the request wait for memory. Otherwise, it neither waits nor is refused.
+     *
+     * @param refusal ends the call; any thread may run it
+     * @return the memory for the request, which ends with the call at the latest
+     */
+    public Reservation mayWait(Consumer<RefusedException> refusal) {
+        this.refusal = refusal;
+        return reserved;
+    }
+
+    @Override
+    public boolean admits(int messageBytes, boolean hasArrived, Runnable admitted) {
+        Consumer<RefusedException> refuse = refusal;
+        length = messageBytes;
+        isCovered = messageBytes <= SMALL_BYTES;
+        if (isCovered || refuse == null) {
+            return true;
+        }
+        if (reserved.tryHold(messageBytes)) {
+            cover(hasArrived);
+            return true;
+        }
+        reserved.await(
+                messageBytes,
+                () -> {
+                    cover(hasArrived);
+                    release(0);
+                    admitted.run();
+                },
+                refuse);
+        return false;
+    }
+
+    private void cover(boolean hasArrived) {
+        isCovered = true;
+        if (!hasArrived) {
+            isWatched = true;
+            memory.arriving().add(this);
+            if (unreserved.get() == ENDED) {
+                unwatch();
+            }
+        }
+    }
+
+    private void unwatch() {
+        if (isWatched) {
+            memory.arriving().remove(this);
+        }
+    }
+
+    @Override
+    @SuppressWarnings("NonAtomicVolatileUpdate") // one writer
+    public void inboundWireSize(long bytes) {
+        arrivedBytes += bytes;
+        if (!isCovered) {
+            chargeUnreserved(bytes);
+        }
+    }
+
+    private void chargeUnreserved(long bytes) {
+        boolean fits = memory.chargeUnreserved(bytes);
+        Consumer<RefusedException> refuse = refusal;
+        if (unreserved.getAndUpdate(now -> now == ENDED ? ENDED : now + bytes) == ENDED) {
+            var _ = memory.chargeUnreserved(-bytes);
+        } else if (!fits && refuse != null) {
+            end();
+            refuse.accept(memory.refusal(Use.REQUESTS, length, "but too many wait already"));
+        }
+    }
+
+    /** Called once a second while the request has its memory and is not complete. */
+    void secondPassed(boolean othersWait) {
+        long arrived = arrivedBytes;
+        stoppedSeconds = arrived - arrivedBytesBefore < PROGRESS_BYTES_MIN ? stoppedSeconds + 1 : 0;
+        arrivedBytesBefore = arrived;
+        if (othersWait && stoppedSeconds >= STOPPED_SECONDS && memory.arriving().remove(this)) {
+            isCovered = false;
+            reserved.close();
+            chargeUnreserved(arrived);
+        }
+    }
+
+    /** Call this when the request is complete, if its bytes stay in memory until its end. */
+    public void arrived() {
+        unwatch();
+    }
+
+    @Override
+    public void inboundMessageRead(int number, long wireBytes, long bytes) {
+        arrived();
+        release(0);
+    }
+
+    @Override
+    public void streamClosed(Status status) {
+        end();
+    }
+
+    /** Gives everything back, and stops waiting. */
+    public void end() {
+        reserved.close();
+        release(ENDED);
+        unwatch();
+    }
+
+    private void release(long next) {
+        long held = unreserved.getAndUpdate(now -> now == ENDED ? ENDED : next);
+        if (held > 0) {
+            var _ = memory.chargeUnreserved(-held);
+        }
+    }
+}
