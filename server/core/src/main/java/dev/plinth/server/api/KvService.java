@@ -6,6 +6,7 @@ import dev.plinth.api.etcdserverpb.InternalRaftRequest;
 import dev.plinth.api.etcdserverpb.PutRequest;
 import dev.plinth.api.etcdserverpb.RangeRequest;
 import dev.plinth.api.etcdserverpb.TxnRequest;
+import dev.plinth.api.etcdserverpb.TxnResponse;
 import dev.plinth.mvcc.KeyValueStore;
 import dev.plinth.mvcc.ReadView;
 import dev.plinth.mvcc.backend.Backend;
@@ -23,6 +24,7 @@ import dev.plinth.server.auth.RequestRights;
 import dev.plinth.server.call.Callers;
 import dev.plinth.server.call.EncodedRequest;
 import dev.plinth.server.call.MemoryBudget;
+import dev.plinth.server.call.PacedRange;
 import dev.plinth.server.call.ProposedTxn;
 import dev.plinth.server.call.ServiceContext;
 import dev.plinth.server.call.UnaryCall;
@@ -54,6 +56,9 @@ final class KvService {
      * loop.
      */
     private static final int SHORT_TXN_OPERATIONS = 1024;
+
+    /** A transaction that only reads is built in memory if it takes at most this part of the budget. */
+    private static final int WHOLE_TXN_BUDGET_PARTS = 4;
 
     private final LocalMember member;
     private final KeyValueStore store;
@@ -259,23 +264,57 @@ final class KvService {
         long startNanos = nanoClock.getAsLong();
         try (ReadView view = store.read()) {
             Runnable retry = () -> start(false, call, () -> readTxn(request, call));
-            if (memory.isBounded() && !call.reserve(sizes.response(request, view), retry)) {
-                return;
+            long bytes = memory.isBounded() ? sizes.response(request, view) : 0;
+            if (bytes > memory.limitBytes() / WHOLE_TXN_BUDGET_PARTS) {
+                readLongTxn(request, caller, call, view, retry);
+            } else if (call.reserve(bytes, retry)) {
+                ApplyResult.Done done = executor.read(request, view);
+                auth.checkUnchanged(caller);
+                recordRead(request, call, startNanos, done.body().size());
+                call.respond(done.revision(), done.body());
+                call.keepOnly(done.body().size());
             }
-            ApplyResult.Done done = executor.read(request, view);
-            auth.checkUnchanged(caller);
-            long doneNanos = nanoClock.getAsLong();
-            call.read(startNanos, doneNanos);
-            recorder.read(
-                    "txn",
-                    request,
-                    request.getSuccessCount(),
-                    done.body().size(),
-                    doneNanos - startNanos,
-                    /* isSuccess= */ true);
-            call.respond(done.revision(), done.body());
-            call.keepOnly(done.body().size());
         }
+    }
+
+    private void readLongTxn(
+            TxnRequest request, Caller caller, UnaryCall call, ReadView view, Runnable retry)
+            throws RefusedException {
+        long startNanos = nanoClock.getAsLong();
+        TxnRequest outline = PacedTxn.outline(request);
+        long pieceBytes =
+                Math.min(
+                        PacedRange.pieceBytes(context.limits().requestBytesMax()),
+                        memory.limitBytes() / WHOLE_TXN_BUDGET_PARTS);
+        long heldBytes = sizes.response(outline, view) + pieceBytes;
+        if (!call.reserve(heldBytes, retry)) {
+            return;
+        }
+        TxnResponse outlined = executor.response(outline, view);
+        auth.checkUnchanged(caller);
+        long revision = view.revision();
+        PacedTxn body = PacedTxn.of(context, request, outlined, view, call::awaitRoom);
+        if (body == null) {
+            retry.run();
+        } else if (call.refusesSize(revision, body.bytes())) {
+            body.close();
+        } else {
+            call.holds(Math.clamp(heldBytes, 0, Integer.MAX_VALUE));
+            recordRead(request, call, startNanos, body.size());
+            context.threads().background().execute(() -> call.respond(revision, body));
+        }
+    }
+
+    private void recordRead(TxnRequest request, UnaryCall call, long startNanos, int bytes) {
+        long doneNanos = nanoClock.getAsLong();
+        call.read(startNanos, doneNanos);
+        recorder.read(
+                "txn",
+                request,
+                request.getSuccessCount(),
+                bytes,
+                doneNanos - startNanos,
+                /* isSuccess= */ true);
     }
 
     /** A step of a call that can fail: a read, or all that a write does before its proposal. */

@@ -110,6 +110,11 @@ public final class TxnExecutor {
      *     future
      */
     public ApplyResult.Done read(TxnRequest request, ReadView view) throws RefusedException {
+        return new ApplyResult.Done(view.revision(), ResponseBody.of(response(request, view)));
+    }
+
+    /** The same, as a message without a header. */
+    public TxnResponse response(TxnRequest request, ReadView view) throws RefusedException {
         TxnPath path = TxnPath.choose(request, view);
         check(request, view, path);
         boolean succeeded = path.take();
@@ -119,7 +124,7 @@ public final class TxnExecutor {
             response.addResponses(ResponseOp.newBuilder().setResponseRange(range));
         }
         metrics.readTxn(request, path);
-        return new ApplyResult.Done(view.revision(), ResponseBody.of(response.build()));
+        return response.build();
     }
 
     /**

@@ -121,8 +121,8 @@ public final class EncodedResponse implements EncodableMessage {
     int writeTo(OutputStream stream, int bufferBytes, Pace pace) throws IOException {
         CodedOutputStream out = CodedOutputStream.newInstance(stream, bufferBytes);
         writeHeader(out);
-        if (body instanceof PacedRange range) {
-            range.writeTo(out, pace);
+        if (body instanceof Pace.Body paced) {
+            paced.writeTo(out, pace);
         } else {
             body.writeTo(out);
         }
@@ -132,13 +132,13 @@ public final class EncodedResponse implements EncodableMessage {
 
     /** Whether the body is read from the store while it is being written. */
     boolean isPaced() {
-        return body instanceof PacedRange;
+        return body instanceof Pace.Body;
     }
 
     @Override
     public void release() {
-        if (body instanceof PacedRange range) {
-            range.close();
+        if (body instanceof Pace.Body paced) {
+            paced.close();
         }
     }
 

@@ -13,7 +13,6 @@ import dev.plinth.server.apply.RangeQueries;
 import dev.plinth.server.apply.RangeSize;
 import dev.plinth.server.call.MemoryBudget.Use;
 import dev.plinth.server.key.KeyBytes;
-import dev.plinth.server.member.DirectBody;
 import dev.plinth.server.member.ResponseBody;
 import java.io.IOException;
 import java.io.InterruptedIOException;
@@ -39,7 +38,7 @@ import org.jspecify.annotations.Nullable;
  * in several parts. A response that is not in key order also keeps its keys, and reads one pair at
  * a time.
  */
-public final class PacedRange implements DirectBody, AutoCloseable {
+public final class PacedRange implements Pace.Body {
     /** Shorter responses are built in memory, except for the gateway. */
     private static final int BODY_BYTES_MIN = 1 << 20;
 
@@ -141,12 +140,9 @@ public final class PacedRange implements DirectBody, AutoCloseable {
         write(out, direct, pace, PIECE_BYTES);
     }
 
-    /**
-     * Writes the response to a client of the gateway, at that client's speed. The call may have
-     * ended already, and its memory charge has then ended too. So this method charges the memory
-     * again.
-     */
-    void writeTo(CodedOutputStream out, Pace receiver) throws IOException {
+    /** The call may have ended already, and its charge with it. So this charges the memory again. */
+    @Override
+    public void writeTo(CodedOutputStream out, Pace receiver) throws IOException {
         int bytes = pieceBytes(found.size().largestPairBytes());
         memory.chargeBacklog(Use.READS, bytes);
         try {
@@ -156,7 +152,6 @@ public final class PacedRange implements DirectBody, AutoCloseable {
         }
     }
 
-    /** Releases the revision, even if nothing was written. */
     @Override
     public void close() {
         held.close();

@@ -149,24 +149,68 @@ class MemoryBudgetIT {
     }
 
     @Test
-    void transactionsReadingMoreThanMemoryAreRefused() throws Exception {
+    void writesThatReturnMoreThanMemoryAreRefused() throws Exception {
         TxnRequest both =
                 TxnRequest.newBuilder()
                         .addSuccess(RequestOp.newBuilder().setRequestRange(all()))
                         .addSuccess(RequestOp.newBuilder().setRequestPut(put(0)))
                         .build();
-        TxnRequest reading =
-                TxnRequest.newBuilder()
-                        .addSuccess(RequestOp.newBuilder().setRequestRange(all()))
-                        .build();
-        for (TxnRequest request : List.of(both, reading)) {
-            List<ListenableFuture<TxnResponse>> calls = new ArrayList<>();
-            for (int i = 0; i < 20; i++) {
-                calls.add(keys.txn(request));
-            }
-            assertThat(answered(calls, _ -> true)).isZero();
+        List<ListenableFuture<TxnResponse>> calls = new ArrayList<>();
+        for (int i = 0; i < 20; i++) {
+            calls.add(keys.txn(both));
         }
-        assertThat(metric("plinth_memory_refusals{use=\"read\"}")).isGreaterThanOrEqualTo(40);
+        assertThat(answered(calls, _ -> true)).isZero();
+        assertThat(metric("plinth_memory_refusals{use=\"read\"}")).isGreaterThanOrEqualTo(20);
+        assertAliveAndEmpty();
+    }
+
+    @Test
+    void transactionsThatOnlyReadAreStreamed() throws Exception {
+        List<RangeRequest.Builder> ranges =
+                List.of(
+                        all().setLimit(30),
+                        RangeRequest.newBuilder().setKey(key(3)),
+                        RangeRequest.newBuilder().setKey(END),
+                        all().setKeysOnly(true),
+                        all().setCountOnly(true),
+                        all().setRevision(4),
+                        all().setMinCreateRevision(KEYS),
+                        all().setMinCreateRevision(2 * KEYS),
+                        all().setSortOrder(RangeRequest.SortOrder.DESCEND).setLimit(2));
+        TxnRequest.Builder txn = TxnRequest.newBuilder();
+        ranges.forEach(range -> txn.addFailureBuilder().setRequestRange(range));
+        txn.addCompareBuilder().setKey(END).setVersion(1);
+
+        TxnResponse response = keys.txn(txn.build()).get();
+        assertThat(response.getSucceeded()).isFalse();
+        assertThat(response.getResponsesCount()).isEqualTo(ranges.size());
+        for (int i = 0; i < ranges.size(); i++) {
+            RangeResponse part = response.getResponses(i).getResponseRange();
+            RangeResponse alone = keys.range(ranges.get(i).build()).get();
+            assertThat(part.getHeader().getRevision()).isEqualTo(alone.getHeader().getRevision());
+            // A failure must not print the values.
+            assertThat(part.toBuilder().setHeader(alone.getHeader()).build().equals(alone))
+                    .as("range %d", i)
+                    .isTrue();
+        }
+        assertAliveAndEmpty();
+    }
+
+    @Test
+    void longTransactionsAreStreamedThroughTheGateway() throws Exception {
+        String range = "{\"requestRange\":{\"key\":\"ay8=\",\"range_end\":\"azA=\",\"limit\":10}}";
+        HttpRequest post =
+                HttpRequest.newBuilder(URI.create("http://" + plinth.endpoint() + "/v3/kv/txn"))
+                        .POST(BodyPublishers.ofString("{\"success\":[%s,%s]}".formatted(range, range)))
+                        .build();
+        try (HttpClient http =
+                HttpClient.newBuilder().version(HttpClient.Version.HTTP_1_1).build()) {
+            String body = http.send(post, HttpResponse.BodyHandlers.ofString()).body();
+            assertThat(body.replaceAll("\"value\":\"[^\"]*\"", "#"))
+                    .contains("\"succeeded\":true")
+                    .matches("([^#]*#){20}[^#]*")
+                    .endsWith("\"more\":true,\"count\":\"160\"}}]}");
+        }
         assertAliveAndEmpty();
     }
 
