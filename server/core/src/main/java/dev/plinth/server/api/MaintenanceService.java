@@ -166,6 +166,10 @@ final class MaintenanceService {
         if (member.leaderId() == 0) {
             response.addErrors(EtcdError.NO_LEADER.text());
         }
+        if (member.damage() != null) {
+            // The log has the details. They may name keys that this caller must not see.
+            response.addErrors("etcdserver: plinth: a damaged page stops this member's writes");
+        }
         for (AlarmMember alarm : alarms.active()) {
             response.addErrors(text(alarm));
         }

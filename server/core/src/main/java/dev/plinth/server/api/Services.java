@@ -75,6 +75,7 @@ import io.grpc.ServerServiceDefinition;
 import io.grpc.protobuf.services.HealthStatusManager;
 import java.util.List;
 import java.util.Set;
+import java.util.concurrent.TimeUnit;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
@@ -171,9 +172,8 @@ public final class Services {
         this.kv = new KvService(context, proposer, space, identities);
         this.lease = new LeaseService(context, proposer, space, identities);
         this.cluster = new ClusterService(context.state(), context.cluster().members(), identities);
-        this.maintenance =
-                new MaintenanceService(
-                        context, proposer, identities, new ServingState(health, stopsOnDefrag));
+        ServingState serving = new ServingState(health, stopsOnDefrag);
+        this.maintenance = new MaintenanceService(context, proposer, identities, serving);
         this.auth = new AuthService(context.state(), context.passwords(), proposer, identities);
         this.autopilot = new AutopilotService(context, identities, autopilots);
         this.backups = new BackupService(context, identities, backup);
@@ -181,6 +181,11 @@ public final class Services {
         this.messageBytesMax = context.limits().messageBytesMax();
         this.own = bind();
         leaderWatch.start(context.threads().timer(), context.limits().electionTimeoutNanos());
+        var _ =
+                context.threads()
+                        .timer()
+                        .scheduleWithFixedDelay(
+                                () -> serving.look(context.state().member()), 1, 1, TimeUnit.SECONDS);
     }
 
     /** Whether a method may run on an event loop. */

@@ -17,7 +17,12 @@ import dev.plinth.server.harness.Http;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.util.ArrayList;
+import java.util.Iterator;
 import java.util.List;
+import io.grpc.health.v1.HealthCheckRequest;
+import io.grpc.health.v1.HealthCheckResponse;
+import io.grpc.health.v1.HealthGrpc;
+import dev.plinth.api.etcdserverpb.StatusRequest;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
 import java.util.concurrent.TimeUnit;
@@ -204,6 +209,18 @@ class DamagedPagesIT {
         assertThat(victim.isLeader()).isFalse();
         assertThatThrownBy(() -> victim.keys().range(get("decided")))
                 .hasMessageContaining("UNAVAILABLE");
+        assertThat(
+                        MaintenanceGrpc.newBlockingStub(victim.channel())
+                                .status(StatusRequest.getDefaultInstance())
+                                .getErrorsList())
+                .anyMatch(error -> error.contains("damaged page"));
+        Iterator<HealthCheckResponse> health =
+                HealthGrpc.newBlockingStub(victim.channel())
+                        .withDeadlineAfter(30, TimeUnit.SECONDS)
+                        .watch(HealthCheckRequest.getDefaultInstance());
+        while (health.next().getStatus() != HealthCheckResponse.ServingStatus.NOT_SERVING) {
+            // The member looks once a second.
+        }
 
         victim.process().kill();
         outrunTheLog(other);
