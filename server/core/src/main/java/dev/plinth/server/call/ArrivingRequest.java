@@ -107,20 +107,21 @@ public final class ArrivingRequest extends ServerStreamTracer implements Message
     @SuppressWarnings("NonAtomicVolatileUpdate") // one writer
     public void inboundWireSize(long bytes) {
         arrivedBytes += bytes;
-        if (!isCovered) {
-            chargeUnreserved(bytes);
-        }
-    }
-
-    private void chargeUnreserved(long bytes) {
-        boolean fits = memory.chargeUnreserved(bytes);
         Consumer<RefusedException> refuse = refusal;
-        if (unreserved.getAndUpdate(now -> now == ENDED ? ENDED : now + bytes) == ENDED) {
-            var _ = memory.chargeUnreserved(-bytes);
-        } else if (!fits && refuse != null) {
+        if (!isCovered && !chargeUnreserved(bytes) && refuse != null) {
             end();
             refuse.accept(memory.refusal(Use.REQUESTS, length, "but too many wait already"));
         }
+    }
+
+    /** Returns false if the call goes on, and there are too many such bytes. */
+    private boolean chargeUnreserved(long bytes) {
+        boolean fits = memory.chargeUnreserved(bytes);
+        if (unreserved.getAndUpdate(now -> now == ENDED ? ENDED : now + bytes) == ENDED) {
+            var _ = memory.chargeUnreserved(-bytes);
+            return true;
+        }
+        return fits;
     }
 
     /** Called once a second while the request has its memory and is not complete. */
@@ -128,10 +129,11 @@ public final class ArrivingRequest extends ServerStreamTracer implements Message
         long arrived = arrivedBytes;
         stoppedSeconds = arrived - arrivedBytesBefore < PROGRESS_BYTES_MIN ? stoppedSeconds + 1 : 0;
         arrivedBytesBefore = arrived;
-        if (othersWait && stoppedSeconds >= STOPPED_SECONDS && memory.arriving().remove(this)) {
+        if (othersWait && stoppedSeconds >= STOPPED_SECONDS && memory.fitsUnreserved(arrived) && memory.arriving().remove(this)) {
             isCovered = false;
             reserved.close();
-            chargeUnreserved(arrived);
+            // This thread must not refuse the request, which may be carried out just now.
+            var _ = chargeUnreserved(arrived);
         }
     }
 

@@ -257,7 +257,13 @@ public final class MemoryBudget {
      */
     boolean chargeUnreserved(long bytes) {
         count(Use.REQUESTS, bytes);
-        return unreserved.addAndGet(bytes) <= limitBytes - limitBytes / INCOMING_PARTS;
+        unreserved.addAndGet(bytes);
+        return fitsUnreserved(0);
+    }
+
+    /** Whether so many more such bytes would stay within their limit. */
+    boolean fitsUnreserved(long bytes) {
+        return unreserved.get() + bytes <= limitBytes - limitBytes / INCOMING_PARTS;
     }
 
     /**

@@ -27,6 +27,7 @@ final class BodyMemory {
     private @Nullable ArrivingRequest request;
     private long receivedBytes;
     private boolean isWaiting;
+    private volatile boolean isRefused;
 
     /**
      * @param declaredBytes the length of the body according to its headers; -1 if they do not tell
@@ -61,9 +62,10 @@ final class BodyMemory {
         } else if (receivedBytes > freeBytes) {
             ArrivingRequest begun = new ArrivingRequest(memory);
             request = begun;
-            var _ =
-                    begun.mayWait(reason ->
-                            endWait(() -> outcome.refused().accept(ErrorMapping.status(reason))));
+            var _ = begun.mayWait(reason -> {
+                isRefused = true;
+                endWait(() -> outcome.refused().accept(ErrorMapping.status(reason)));
+            });
             isWaiting =
                     !begun.admits(
                             chargeBytes,
@@ -84,8 +86,9 @@ final class BodyMemory {
         }
     }
 
+    /** A refused request waits for its error, so that it cannot be carried out before. */
     boolean isWaiting() {
-        return isWaiting;
+        return isWaiting || isRefused;
     }
 
     /** Call this when the body is complete and does not wait. */
@@ -97,7 +100,6 @@ final class BodyMemory {
 
     /** Gives the memory back, or stops waiting for it. */
     void release() {
-        isWaiting = false;
         if (request != null) {
             request.end();
         }

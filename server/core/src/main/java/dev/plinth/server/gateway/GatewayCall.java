@@ -156,7 +156,7 @@ final class GatewayCall implements Exchange {
 
     @Override
     public boolean awaitsMemory() {
-        return body.isWaiting();
+        return !over && body.isWaiting();
     }
 
     private void admitted() {

@@ -33,6 +33,7 @@ final class SharedStreamTest {
         final StringBuilder body = new StringBuilder();
         final List<String> events = new ArrayList<>();
         boolean hasRoom = true;
+        boolean awaitsMemory;
         Runnable onContent = () -> {};
 
         Recorder(HttpResponder response) {
@@ -52,7 +53,12 @@ final class SharedStreamTest {
 
         @Override
         public boolean hasRoom() {
-            return hasRoom;
+            return hasRoom && !awaitsMemory;
+        }
+
+        @Override
+        public boolean awaitsMemory() {
+            return awaitsMemory;
         }
 
         @Override
@@ -157,6 +163,20 @@ final class SharedStreamTest {
         exchange.response.readOn();
         assertThat(client.exchange()).containsExactly("WINDOW 1 262144");
         assertThat(exchange.body).hasSize(256 << 10);
+    }
+
+    @Test
+    void requestThatWaitsForMemoryClosesOnlyItsOwnWindow() {
+        Recorder exchange = open(request("POST"));
+        exchange.onContent = () -> exchange.awaitsMemory = true;
+        assertThat(client.data(1, new byte[1 << 20], false).exchange())
+                .containsExactly("WINDOW 0 1048576");
+        exchange.onContent = () -> {};
+        exchange.awaitsMemory = false;
+        exchange.response.readOn();
+        assertThat(client.exchange()).containsExactly("WINDOW 1 16384");
+        assertThat(client.data(1, new byte[16 << 10], false).exchange())
+                .containsExactly("WINDOW 1 1048576");
     }
 
     @Test
