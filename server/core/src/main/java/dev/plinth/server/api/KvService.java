@@ -57,7 +57,9 @@ final class KvService {
      */
     private static final int SHORT_TXN_OPERATIONS = 1024;
 
-    /** A transaction that only reads is built in memory if it takes at most this part of the budget. */
+    /**
+     * A transaction that only reads is built in memory if it takes at most this part of the budget.
+     */
     private static final int WHOLE_TXN_BUDGET_PARTS = 4;
 
     private final LocalMember member;

@@ -185,7 +185,10 @@ public final class Services {
                 context.threads()
                         .timer()
                         .scheduleWithFixedDelay(
-                                () -> serving.look(context.state().member()), 1, 1, TimeUnit.SECONDS);
+                                () -> serving.look(context.state().member()),
+                                1,
+                                1,
+                                TimeUnit.SECONDS);
     }
 
     /** Whether a method may run on an event loop. */

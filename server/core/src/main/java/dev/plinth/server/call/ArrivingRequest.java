@@ -129,7 +129,10 @@ public final class ArrivingRequest extends ServerStreamTracer implements Message
         long arrived = arrivedBytes;
         stoppedSeconds = arrived - arrivedBytesBefore < PROGRESS_BYTES_MIN ? stoppedSeconds + 1 : 0;
         arrivedBytesBefore = arrived;
-        if (othersWait && stoppedSeconds >= STOPPED_SECONDS && memory.fitsUnreserved(arrived) && memory.arriving().remove(this)) {
+        if (othersWait
+                && stoppedSeconds >= STOPPED_SECONDS
+                && memory.fitsUnreserved(arrived)
+                && memory.arriving().remove(this)) {
             isCovered = false;
             reserved.close();
             // This thread must not refuse the request, which may be carried out just now.

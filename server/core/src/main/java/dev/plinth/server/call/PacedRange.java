@@ -140,7 +140,9 @@ public final class PacedRange implements Pace.Body {
         write(out, direct, pace, PIECE_BYTES);
     }
 
-    /** The call may have ended already, and its charge with it. So this charges the memory again. */
+    /**
+     * The call may have ended already, and its charge with it. So this charges the memory again.
+     */
     @Override
     public void writeTo(CodedOutputStream out, Pace receiver) throws IOException {
         int bytes = pieceBytes(found.size().largestPairBytes());

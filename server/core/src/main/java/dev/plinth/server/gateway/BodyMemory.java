@@ -62,10 +62,11 @@ final class BodyMemory {
         } else if (receivedBytes > freeBytes) {
             ArrivingRequest begun = new ArrivingRequest(memory);
             request = begun;
-            var _ = begun.mayWait(reason -> {
-                isRefused = true;
-                endWait(() -> outcome.refused().accept(ErrorMapping.status(reason)));
-            });
+            var _ =
+                    begun.mayWait(reason -> {
+                        isRefused = true;
+                        endWait(() -> outcome.refused().accept(ErrorMapping.status(reason)));
+                    });
             isWaiting =
                     !begun.admits(
                             chargeBytes,

@@ -201,7 +201,9 @@ class MemoryBudgetIT {
         String range = "{\"requestRange\":{\"key\":\"ay8=\",\"range_end\":\"azA=\",\"limit\":10}}";
         HttpRequest post =
                 HttpRequest.newBuilder(URI.create("http://" + plinth.endpoint() + "/v3/kv/txn"))
-                        .POST(BodyPublishers.ofString("{\"success\":[%s,%s]}".formatted(range, range)))
+                        .POST(
+                                BodyPublishers.ofString(
+                                        "{\"success\":[%s,%s]}".formatted(range, range)))
                         .build();
         try (HttpClient http =
                 HttpClient.newBuilder().version(HttpClient.Version.HTTP_1_1).build()) {

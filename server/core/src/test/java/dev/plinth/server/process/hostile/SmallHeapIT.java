@@ -81,7 +81,9 @@ class SmallHeapIT {
         TxnRequest txn =
                 TxnRequest.newBuilder()
                         .addSuccess(RequestOp.newBuilder().setRequestRange(list))
-                        .addSuccess(RequestOp.newBuilder().setRequestPut(PutRequest.newBuilder().setKey(KEY)))
+                        .addSuccess(
+                                RequestOp.newBuilder()
+                                        .setRequestPut(PutRequest.newBuilder().setKey(KEY)))
                         .build();
         assertThatThrownBy(() -> keys().txn(txn)).hasMessageContaining("memory budget exceeded");
     }
