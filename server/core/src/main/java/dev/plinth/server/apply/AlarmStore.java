@@ -21,7 +21,7 @@ import org.jspecify.annotations.Nullable;
  *
  * <p>The pause of the autopilot is kept here too. Its entry deactivates an alarm of a type that
  * does not exist, which etcd and earlier releases apply without any effect. It is stored in bucket
- * {@code cluster}, which a restore empties, and no list of alarms shows it.
+ * {@code cluster}, from which a restore deletes it, and no list of alarms shows it.
  */
 public final class AlarmStore {
     private static final byte[] NO_VALUE = {};
@@ -62,6 +62,11 @@ public final class AlarmStore {
         } catch (InvalidProtocolBufferException e) {
             throw new IllegalStateException("bucket alarm holds a key that is no alarm", e);
         }
+    }
+
+    /** The key of a pause in bucket {@code cluster}. */
+    public static byte[] pauseKey() {
+        return PAUSE_KEY.clone();
     }
 
     /** The request that pauses the autopilots of all members. */

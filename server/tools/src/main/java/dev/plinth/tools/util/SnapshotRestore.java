@@ -9,6 +9,7 @@ import dev.plinth.pagestore.Database;
 import dev.plinth.pagestore.WriteTransaction;
 import dev.plinth.pagestore.error.DatabaseException;
 import dev.plinth.pagestore.options.Options;
+import dev.plinth.server.apply.AlarmStore;
 import dev.plinth.server.cluster.ConfStateJson;
 import dev.plinth.server.cluster.MemberIds;
 import dev.plinth.server.cluster.MemberJson;
@@ -20,7 +21,6 @@ import dev.plinth.tools.cli.Command;
 import dev.plinth.tools.cli.Flag;
 import dev.plinth.tools.cli.ParsedFlags;
 import dev.plinth.tools.cli.ToolFailure;
-
 import java.io.IOException;
 import java.lang.foreign.MemorySegment;
 import java.lang.foreign.ValueLayout;
@@ -186,6 +186,7 @@ final class SnapshotRestore {
             opened.update(change -> {
                 rewrite(change, cluster, flags.number("bump-revision"));
                 lowerVersion(change, compat);
+                endPause(change);
             });
         } catch (DatabaseException e) {
             throw ToolFailure.error(String.valueOf(e.getMessage()));
@@ -267,6 +268,14 @@ final class SnapshotRestore {
             clear(change, SchemaBucket.CLUSTER);
             change.createBucketIfMissing(SchemaBucket.META.nameBytes())
                     .delete(MetaKeys.storageVersion());
+        }
+    }
+
+    /** A pause of the autopilot was meant for work on the old cluster. */
+    private static void endPause(WriteTransaction change) {
+        Bucket cluster = change.root().bucket(SchemaBucket.CLUSTER.nameBytes());
+        if (cluster != null) {
+            cluster.delete(AlarmStore.pauseKey());
         }
     }
 

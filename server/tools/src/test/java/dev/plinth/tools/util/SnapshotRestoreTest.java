@@ -6,6 +6,7 @@ import dev.plinth.mvcc.backend.SchemaBucket;
 import dev.plinth.mvcc.codec.RevisionKey;
 import dev.plinth.pagestore.Database;
 import dev.plinth.pagestore.options.Options;
+import dev.plinth.server.apply.AlarmStore;
 import dev.plinth.tools.cli.ToolFailure;
 import dev.plinth.tools.text.Console;
 import dev.plinth.walio.Replay;
@@ -24,6 +25,7 @@ import java.security.MessageDigest;
 import java.util.Arrays;
 import java.util.HexFormat;
 import java.util.List;
+import java.util.Objects;
 import java.util.zip.GZIPOutputStream;
 import java.util.zip.ZipEntry;
 import java.util.zip.ZipOutputStream;
@@ -112,6 +114,33 @@ class SnapshotRestoreTest {
         assertThat(restore("packed --data-dir=other --wal-dir=log")).isNotZero();
         assertThat(folder.resolve("data/member/snap/db")).isRegularFile();
         assertThat(folder.resolve("log")).isDirectoryContaining("glob:**.wal");
+    }
+
+    @Test
+    void restoredClusterHasNoPauseOfTheAutopilot() throws IOException {
+        byte[] cluster = SchemaBucket.CLUSTER.nameBytes();
+        try (Database paused =
+                Database.open(new LinuxDisk(), folder.resolve("paused.db"), Options.defaults())) {
+            paused.update(change -> {
+                change.createBucket(SchemaBucket.KEY.nameBytes());
+                change.createBucket(cluster).put(AlarmStore.pauseKey(), new byte[1]);
+            });
+        }
+
+        assertThat(restore("paused.db --data-dir=data --skip-hash-check"))
+                .as(this::errors)
+                .isZero();
+        try (Database restored =
+                Database.open(
+                        new LinuxDisk(),
+                        folder.resolve("data/member/snap/db"),
+                        Options.defaults())) {
+            boolean isPaused =
+                    restored.view(read ->
+                            Objects.requireNonNull(read.bucket(cluster)).get(AlarmStore.pauseKey())
+                                    != null);
+            assertThat(isPaused).isFalse();
+        }
     }
 
     @Test
