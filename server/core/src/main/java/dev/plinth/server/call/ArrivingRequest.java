@@ -5,8 +5,10 @@ import dev.plinth.server.member.RefusedException;
 import dev.plinth.server.rpc.MessageAdmission;
 import io.grpc.ServerStreamTracer;
 import io.grpc.Status;
+import java.util.Objects;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.Consumer;
+import java.util.function.LongSupplier;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -22,7 +24,10 @@ public final class ArrivingRequest extends ServerStreamTracer implements Message
     /** Messages up to this size cost nothing. */
     public static final int SMALL_BYTES = 1024;
 
-    /** A request has stopped if, in so many seconds in a row, less than this arrived in each. */
+    /**
+     * A request has stopped if its connection brought little in so many seconds in a row. Its own
+     * bytes would not tell, because a busy client lets its streams take turns.
+     */
     private static final int STOPPED_SECONDS = 2;
 
     private static final int PROGRESS_BYTES_MIN = 4096;
@@ -37,14 +42,14 @@ public final class ArrivingRequest extends ServerStreamTracer implements Message
 
     private volatile @Nullable Consumer<RefusedException> refusal;
     private volatile boolean isCovered;
-    private volatile boolean isWatched;
+    private volatile @Nullable LongSupplier progress;
     private volatile int length;
 
     /** Only the event loop writes it. */
     private volatile long arrivedBytes;
 
     // Only for the thread that counts the seconds.
-    private long arrivedBytesBefore;
+    private long progressBefore = -1;
     private int stoppedSeconds;
 
     public ArrivingRequest(MemoryBudget memory) {
@@ -64,7 +69,8 @@ public final class ArrivingRequest extends ServerStreamTracer implements Message
     }
 
     @Override
-    public boolean admits(int messageBytes, boolean hasArrived, Runnable admitted) {
+    public boolean admits(
+            int messageBytes, @Nullable LongSupplier connectionBytes, Runnable admitted) {
         Consumer<RefusedException> refuse = refusal;
         length = messageBytes;
         isCovered = messageBytes <= SMALL_BYTES;
@@ -72,13 +78,13 @@ public final class ArrivingRequest extends ServerStreamTracer implements Message
             return true;
         }
         if (reserved.tryHold(messageBytes)) {
-            cover(hasArrived);
+            cover(connectionBytes);
             return true;
         }
         reserved.await(
                 messageBytes,
                 () -> {
-                    cover(hasArrived);
+                    cover(connectionBytes);
                     release(0);
                     admitted.run();
                 },
@@ -86,10 +92,10 @@ public final class ArrivingRequest extends ServerStreamTracer implements Message
         return false;
     }
 
-    private void cover(boolean hasArrived) {
+    private void cover(@Nullable LongSupplier connectionBytes) {
         isCovered = true;
-        if (!hasArrived) {
-            isWatched = true;
+        if (connectionBytes != null) {
+            progress = connectionBytes;
             memory.arriving().add(this);
             if (unreserved.get() == ENDED) {
                 unwatch();
@@ -98,7 +104,7 @@ public final class ArrivingRequest extends ServerStreamTracer implements Message
     }
 
     private void unwatch() {
-        if (isWatched) {
+        if (progress != null) {
             memory.arriving().remove(this);
         }
     }
@@ -127,8 +133,10 @@ public final class ArrivingRequest extends ServerStreamTracer implements Message
     /** Called once a second while the request has its memory and is not complete. */
     void secondPassed(boolean othersWait) {
         long arrived = arrivedBytes;
-        stoppedSeconds = arrived - arrivedBytesBefore < PROGRESS_BYTES_MIN ? stoppedSeconds + 1 : 0;
-        arrivedBytesBefore = arrived;
+        long now = Objects.requireNonNull(progress).getAsLong();
+        boolean hasMoved = progressBefore >= 0 && now - progressBefore >= PROGRESS_BYTES_MIN;
+        stoppedSeconds = hasMoved ? 0 : stoppedSeconds + 1;
+        progressBefore = now;
         if (othersWait
                 && stoppedSeconds >= STOPPED_SECONDS
                 && memory.fitsUnreserved(arrived)

@@ -7,6 +7,7 @@ import io.grpc.Status;
 import java.util.concurrent.Executor;
 import java.util.concurrent.RejectedExecutionException;
 import java.util.function.Consumer;
+import java.util.function.LongSupplier;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -25,7 +26,7 @@ final class BodyMemory {
     private final long freeBytes;
     private final int chargeBytes;
     private @Nullable ArrivingRequest request;
-    private long receivedBytes;
+    private volatile long receivedBytes;
     private boolean isWaiting;
     private volatile boolean isRefused;
 
@@ -54,24 +55,26 @@ final class BodyMemory {
     /** What the call does when it has waited. Runs on the event loop, never within another call. */
     record Outcome(Runnable admitted, Consumer<Status> refused) {}
 
-    /** Counts a part of the body. */
-    void received(int bytes, Outcome outcome) {
+    /**
+     * Counts a part of the body.
+     *
+     * @param connectionBytes see {@link HttpResponder#connectionBytes}
+     */
+    @SuppressWarnings("NonAtomicVolatileUpdate") // one writer
+    void received(int bytes, @Nullable LongSupplier connectionBytes, Outcome outcome) {
         receivedBytes += bytes;
         if (request != null) {
             request.inboundWireSize(bytes);
         } else if (receivedBytes > freeBytes) {
             ArrivingRequest begun = new ArrivingRequest(memory);
             request = begun;
+            LongSupplier progress = connectionBytes == null ? () -> receivedBytes : connectionBytes;
             var _ =
                     begun.mayWait(reason -> {
                         isRefused = true;
                         endWait(() -> outcome.refused().accept(ErrorMapping.status(reason)));
                     });
-            isWaiting =
-                    !begun.admits(
-                            chargeBytes,
-                            /* hasArrived= */ false,
-                            () -> endWait(outcome.admitted()));
+            isWaiting = !begun.admits(chargeBytes, progress, () -> endWait(outcome.admitted()));
             begun.inboundWireSize(receivedBytes);
         }
     }

@@ -130,7 +130,7 @@ final class GatewayCall implements Exchange {
             if (manyRequests) {
                 splitter.feed(bytes);
             } else {
-                body.received(bytes.readableBytes(), afterWait);
+                body.received(bytes.readableBytes(), responder.connectionBytes(), afterWait);
                 splitter.feedFirst(bytes);
             }
         } catch (JsonSyntaxException e) {

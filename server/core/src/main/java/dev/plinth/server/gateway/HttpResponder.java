@@ -2,6 +2,7 @@ package dev.plinth.server.gateway;
 
 import io.netty.handler.codec.http.HttpResponseStatus;
 import java.net.SocketAddress;
+import java.util.function.LongSupplier;
 import org.jspecify.annotations.Nullable;
 
 /** The response to an HTTP request: either a single {@link #respond}, or a stream. Any thread. */
@@ -33,6 +34,11 @@ public interface HttpResponder {
 
     /** Call this when the exchange accepts more of the body again. */
     void readOn();
+
+    /** Counts the bytes of all requests on the connection; null if it has one at a time. */
+    default @Nullable LongSupplier connectionBytes() {
+        return null;
+    }
 
     /** Adds a header to the response. Call this before the response begins. */
     void header(String name, String value);

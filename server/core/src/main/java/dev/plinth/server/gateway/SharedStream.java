@@ -27,6 +27,7 @@ import java.net.SocketAddress;
 import java.util.ArrayDeque;
 import java.util.concurrent.Future;
 import java.util.concurrent.TimeUnit;
+import java.util.function.LongSupplier;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -295,6 +296,11 @@ final class SharedStream implements HttpResponder, StreamListener {
     @Override
     public @Nullable SocketAddress client() {
         return stream.channel().remoteAddress();
+    }
+
+    @Override
+    public LongSupplier connectionBytes() {
+        return stream.connectionBytes();
     }
 
     @Override

@@ -20,6 +20,8 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicLong;
+import java.util.function.LongSupplier;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -43,6 +45,8 @@ final class ServerConnection implements Http2FrameReader.Listener {
     }
 
     final int streamWindowBytes;
+    private final AtomicLong dataBytes = new AtomicLong();
+    final LongSupplier receivedBytes = dataBytes::get;
     private final ChannelHandlerContext ctx;
     private final int streamsMax;
     private final Runnable onStreamsMax;
@@ -191,6 +195,7 @@ final class ServerConnection implements Http2FrameReader.Listener {
             throws Http2Exception {
         ServerStream stream = find(streamId);
         checkWindow(window.take(windowBytes));
+        dataBytes.lazySet(dataBytes.getPlain() + windowBytes);
         if (!bytes.isReadable() && !endsStream) {
             useless();
         }

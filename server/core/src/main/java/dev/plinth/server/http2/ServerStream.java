@@ -5,6 +5,7 @@ import static io.netty.handler.codec.http2.Http2CodecUtil.FRAME_HEADER_LENGTH;
 import io.netty.buffer.ByteBuf;
 import io.netty.channel.Channel;
 import io.netty.handler.codec.http2.Http2Error;
+import java.util.function.LongSupplier;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -166,6 +167,11 @@ public final class ServerStream {
      */
     public void expect(int bytes) {
         connection.expect(this, bytes);
+    }
+
+    /** Counts the bytes of all requests on this stream's connection. Any thread may read it. */
+    public LongSupplier connectionBytes() {
+        return connection.receivedBytes;
     }
 
     /** Ends the stream at once, and tells its listener. Only on the event loop. */

@@ -5,6 +5,7 @@ import io.grpc.ServerStreamTracer;
 import io.grpc.Status;
 import io.netty.buffer.ByteBuf;
 import java.util.concurrent.RejectedExecutionException;
+import java.util.function.LongSupplier;
 
 /**
  * Cuts the body of a request into messages, and passes on as many as the method has asked for. The
@@ -154,11 +155,11 @@ final class MessageReader implements Runnable {
         }
         isCompressed = format == 1;
         length = (int) announced;
+        LongSupplier progress = length <= data.size() ? null : stream.connectionBytes();
         for (ServerStreamTracer tracer : tracers) {
             tracer.inboundMessage(number);
             isWaiting |=
-                    tracer instanceof MessageAdmission gate
-                            && !gate.admits(length, length <= data.size(), this);
+                    tracer instanceof MessageAdmission gate && !gate.admits(length, progress, this);
         }
         number++;
         if (isWaiting) {

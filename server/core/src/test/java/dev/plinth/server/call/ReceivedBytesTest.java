@@ -22,6 +22,8 @@ class ReceivedBytesTest {
 
     private final List<ServerStreamTracer> admitted = new ArrayList<>();
 
+    private long connectionBytes;
+
     private ServerStreamTracer call() {
         return factory.newServerStreamTracer("etcdserverpb.KV/Put", new Metadata());
     }
@@ -33,7 +35,8 @@ class ReceivedBytesTest {
     }
 
     private boolean announce(ServerStreamTracer call, int bytes) {
-        return ((MessageAdmission) call).admits(bytes, false, () -> admitted.add(call));
+        return ((MessageAdmission) call)
+                .admits(bytes, () -> connectionBytes, () -> admitted.add(call));
     }
 
     private long charged() {
@@ -106,6 +109,17 @@ class ReceivedBytesTest {
         assertThat(charged()).isZero();
         assertThat(refusals).isEmpty();
         assertThat(memory.arriving()).isEmpty();
+    }
+
+    @Test
+    void requestKeepsItsMemoryWhileItsClientSendsOnOtherStreams() {
+        assertThat(announce(unary(), 8000)).isTrue();
+        assertThat(announce(unary(), 7000)).isFalse();
+        for (int second = 0; second < 5; second++) {
+            connectionBytes += 16 << 10;
+            memory.secondPassed();
+        }
+        assertThat(admitted).isEmpty();
     }
 
     @Test
