@@ -41,6 +41,8 @@ final class SharedStream implements HttpResponder, StreamListener {
     /** The exchange gets the body in parts of at most this size, so that it can stop in between. */
     private static final int PART_BYTES_MAX = 16 << 10;
 
+    private static final int EXPECTED_BYTES_MAX = 2 << 20;
+
     private final ServerStream stream;
     private final EventLoop loop;
     private final HttpHeaders headers = new DefaultHttpHeaders();
@@ -62,6 +64,9 @@ final class SharedStream implements HttpResponder, StreamListener {
 
     /** True while the client may send no more, because the exchange waits for memory. */
     private boolean isHeld;
+
+    /** Whether the client was allowed to send the rest of the body. */
+    private boolean isExpected;
 
     private boolean hasBodyEnded;
 
@@ -171,7 +176,9 @@ final class SharedStream implements HttpResponder, StreamListener {
             followWait();
             stream.consumed(length);
         }
-        followWait();
+        if (isHeld) {
+            followWait();
+        }
         isDraining = false;
         if (hasBodyEnded && !hasToldEnd && !isClosed && ahead.isEmpty()) {
             hasToldEnd = true;
@@ -185,14 +192,15 @@ final class SharedStream implements HttpResponder, StreamListener {
      * connection's, the requests that it waits for might never arrive.
      */
     private void followWait() {
-        if (isHeld == exchange.awaitsMemory()) {
-            return;
-        }
-        isHeld = !isHeld;
+        boolean wasHeld = isHeld;
+        isHeld = exchange.awaitsMemory();
+        long missingBytes = declaredBytes - receivedBytes;
         if (isHeld) {
             stream.holdRequest();
-        } else {
-            stream.expect(PART_BYTES_MAX);
+        } else if (wasHeld || (missingBytes > 0 && !isExpected && !exchange.takesStream())) {
+            // Through a narrow window, a long body would take many round trips.
+            isExpected = true;
+            stream.expect(Math.clamp(missingBytes, PART_BYTES_MAX, EXPECTED_BYTES_MAX));
         }
     }
 

@@ -180,6 +180,13 @@ final class SharedStreamTest {
     }
 
     @Test
+    void bodyThatNeedNotWaitMayBeSentAtOnce() {
+        var _ = open(request("POST").add("content-length", Integer.toString(2 << 20)));
+        assertThat(client.data(1, new byte[1], false).exchange())
+                .containsExactly("WINDOW 1 1048576");
+    }
+
+    @Test
     void waitingBytesDoNotKeepTheirReadsInMemory() {
         open(request("POST")).hasRoom = false;
         for (int i = 0; i < 100; i++) {
