@@ -15,6 +15,7 @@ import dev.plinth.server.harness.ServerProcess;
 import dev.plinth.server.kubernetes.ApiServer;
 import dev.plinth.server.kubernetes.ControlPlaneMembers;
 import dev.plinth.server.testing.TestAuthority;
+import dev.plinth.walio.peers.Launcher;
 import dev.plinth.walio.peers.Peers;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -289,7 +290,15 @@ class ChartIT {
     }
 
     private void restoreBackup(Release release, Pods pods) throws IOException {
-        pods.process(2).awaitStartLine("finished a full copy");
+        // After the recovery, the leader may go on with the history, and then makes no copy.
+        CommandRun.of(
+                        Launcher.program().toString(),
+                        "ctl",
+                        "--endpoints=" + pods.address(2) + ":2379",
+                        "--command-timeout=30s",
+                        "backup",
+                        "now")
+                .succeeded();
         release.run(UPGRADE + "--set replicaCount=0").succeeded();
         pods.follow();
         pods.loseVolume(0);

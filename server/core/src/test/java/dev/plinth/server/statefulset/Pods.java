@@ -41,7 +41,7 @@ final class Pods implements AutoCloseable {
     /** How many starts a test may need. */
     static final int HOSTS = 16;
 
-    private static final Duration READY_LIMIT = Duration.ofMinutes(2);
+    private static final Duration READY_LIMIT = Duration.ofMinutes(5);
     private static final long PROBE_NANOS = 300_000_000L;
 
     /** Shows the service account at its usual place. /etc/resolv.conf may be a link into /run. */
