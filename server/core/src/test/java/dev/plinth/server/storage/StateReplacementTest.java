@@ -106,7 +106,9 @@ final class StateReplacementTest {
                                     Bytes.EMPTY,
                                     new SnapshotMetadata(
                                             ConfState.of(List.of(1L), List.of()), INDEX, TERM)));
-            assertThat(disk.openFileCount()).isEqualTo(2);
+            assertThat(disk.openFileCount())
+                    .as("both databases, and the old checksums")
+                    .isEqualTo(3);
             disk.faults().fail(CallKind.WRITE, 1, Errno.EIO);
             background.remove().run();
             assertThat(log.text()).containsOnlyOnce("cannot close the replaced database yet");
