@@ -41,6 +41,8 @@
 
     <netty.version>4.2.22.Final</netty.version>
     <protobuf.version>4.37.1</protobuf.version>
+    <!-- The code from protoc 4.37 has warnings that fail the linter. Older code works with protobuf.version. -->
+    <protobuf.generator.version>4.36.2</protobuf.generator.version>
     <grpc.version>1.86.0</grpc.version>
     <!-- The newest code generator of gRPC that can be downloaded for Linux. Its code works with grpc.version. -->
     <grpc.generator.version>1.83.1</grpc.generator.version>
