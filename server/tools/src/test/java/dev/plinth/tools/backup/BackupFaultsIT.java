@@ -126,9 +126,9 @@ class BackupFaultsIT {
         try (ServerProcess production = start("production")) {
             production.awaitLine(COPIED);
             backUp(production, "production");
-            tool("restore", "--data-dir=" + dir.resolve("drill")).succeeded();
+            tool("restore", "--data-dir=" + dir.resolve("drill"), "--initial-cluster-token=drill")
+                    .succeeded();
             backUpAndStop("drill", "drill");
-            backUp(production, "later");
         }
         CommandRun run = tool("get", "key");
         assertThat(run.stdout()).doesNotContain("drill");
@@ -157,6 +157,7 @@ class BackupFaultsIT {
         }
         try (ServerProcess member = start("m1")) {
             backUp(member, "after");
+            assertThat(metric(member.endpoint(), "plinth_backup_histories_total")).isZero();
             member.stop();
         }
         assertThat(tool("get", "--to-revision=2", "key").stdout()).isEqualTo("key\nnot-uploaded\n");
