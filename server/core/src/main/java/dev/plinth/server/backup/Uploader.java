@@ -46,9 +46,10 @@ final class Uploader {
 
     /** The member has applied its own announcement. Any thread. */
     void announced() {
-        // Without an end, a snapshot came later, and the entries after it are later still.
+        // The journal's end is not enough. A member whose attributes have not changed gets here
+        // once it has applied the term's empty entry, which the journal leaves out.
         Journal.Place end = journal.awaitEnd();
-        ownFromIndex = end == null ? journal.appliedIndex() : end.moment().index();
+        ownFromIndex = Math.max(journal.appliedIndex(), end == null ? 0 : end.moment().index());
     }
 
     /** Does one step, if one is due. Returns whether it did. */

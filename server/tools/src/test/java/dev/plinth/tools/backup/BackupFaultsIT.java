@@ -163,6 +163,19 @@ class BackupFaultsIT {
         assertThat(tool("get", "--to-revision=2", "key").stdout()).isEqualTo("key\nnot-uploaded\n");
     }
 
+    /** A copy of the data directory may run too, and must not write to the same folder. */
+    @Test
+    void eachRestartWritesToItsOwnFolder() throws IOException {
+        backUpAndStop("m1", "first");
+        for (int restarts = 1; restarts <= 4; restarts++) {
+            try (ServerProcess member = start("m1")) {
+                backUp(member, "again");
+                member.stop();
+            }
+            assertThat(folders()).hasSize(1 + restarts);
+        }
+    }
+
     @Test
     void smallMemberLeadsBesideThreeDaysOfPieces() throws IOException {
         backUpAndStop("m1", "old");
