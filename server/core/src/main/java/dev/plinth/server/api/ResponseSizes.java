@@ -34,8 +34,11 @@ final class ResponseSizes {
     /** The objects of a decoded pair, without its bytes. */
     private static final int DECODED_BYTES = 112;
 
-    /** What a deletion holds per key until it is applied, beside the key's bytes. */
-    private static final int DELETED_BYTES = 56;
+    /**
+     * What a deletion needs per key, beside the key's bytes. Only a quarter is on the heap. The
+     * rest is for its native memory, which counts in a container too.
+     */
+    private static final int DELETED_BYTES = 256;
 
     /** The objects of a watch event. It has its key three times: plain, encoded and as sent. */
     private static final int EVENT_BYTES = 80;

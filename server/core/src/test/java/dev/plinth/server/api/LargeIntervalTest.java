@@ -88,8 +88,9 @@ final class LargeIntervalTest {
     void deleteIsChargedForEventsOnlyIfItIsWatched() {
         var delete = DeleteRangeRequest.newBuilder().setKey(FROM).setRangeEnd(END).build();
         long plain = new ResponseSizes(_ -> false).response(delete, view);
-        assertThat(plain).isBetween(KEYS * 50L, KEYS * 100L);
-        assertThat(new ResponseSizes(_ -> true).response(delete, view)).isGreaterThan(2 * plain);
+        assertThat(plain).isBetween(KEYS * 250L, KEYS * 300L);
+        assertThat(new ResponseSizes(_ -> true).response(delete, view))
+                .isGreaterThan(plain + KEYS * 80L);
     }
 
     @ParameterizedTest
