@@ -1,5 +1,8 @@
 package dev.plinth.server.interop;
 
+import dev.plinth.api.etcdserverpb.TxnRequest;
+import dev.plinth.server.harness.Http;
+import java.util.regex.Pattern;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.google.protobuf.Message;
@@ -32,6 +35,10 @@ class DifferentialIT {
 
     private static final int EVENTS_EVERY = 100;
 
+    /** If a transaction has several of these faults, 3.5 finds another one first than 3.7. */
+    private static final Pattern FAULT_OF_OPERATION =
+            Pattern.compile("[A-Z_]+ .*(lease not found|key not found|required revision .*)");
+
     @TempDir Path dir;
 
     @Test
@@ -54,6 +61,7 @@ class DifferentialIT {
                 assertThat(tested.answer(request, RandomAuthOperations.NOBODY))
                         .isEqualTo(reference.answer(request, RandomAuthOperations.NOBODY));
             }
+            boolean isOld = Http.get(etcd, "/version").contains("\"etcdserver\":\"3.5.");
             SplittableRandom random = new SplittableRandom(SEED);
             RandomOperations operations = new RandomOperations(random.split());
             RandomAuthOperations auth = new RandomAuthOperations(random.split());
@@ -68,9 +76,16 @@ class DifferentialIT {
                 }
                 Future<String> expected = beside.submit(() -> reference.answer(request, caller));
                 String where = "operation %d of seed %d by \"%s\"".formatted(i, SEED, caller);
-                assertThat(tested.answer(request, caller))
-                        .as(() -> where + ": " + named(request))
-                        .isEqualTo(expected.get());
+                String response = tested.answer(request, caller);
+                if (isOld
+                        && request instanceof TxnRequest
+                        && FAULT_OF_OPERATION.matcher(expected.get()).matches()) {
+                    assertThat(response).as(where).matches(FAULT_OF_OPERATION);
+                } else {
+                    assertThat(response)
+                            .as(() -> where + ": " + named(request))
+                            .isEqualTo(expected.get());
+                }
                 operations.revisionIs(reference.revision());
                 if (i % EVENTS_EVERY == 0) {
                     compareEvents(reference, tested);

@@ -158,6 +158,7 @@ public final class TxnExecutor {
             metrics.refusedTxn(path);
             throw e;
         }
+        path.rewind();
         return path;
     }
 
@@ -166,38 +167,24 @@ public final class TxnExecutor {
         check(request, view, TxnPath.choose(request, view));
     }
 
-    /** Like etcd, checks all puts in the whole tree before any range. */
+    /**
+     * Checks the operations in their order. etcd 3.5 checks all puts first, which changes only the
+     * error of a transaction with several faults, and never the state.
+     */
     private void check(TxnRequest request, ReadView view, TxnPath path) throws RefusedException {
-        checkPuts(request, view, path);
-        path.rewind();
-        checkRanges(request, view, path);
-        path.rewind();
-    }
-
-    private void checkPuts(TxnRequest request, ReadView view, TxnPath path)
-            throws RefusedException {
         for (RequestOp op : TxnPath.branch(request, path.take())) {
             switch (op.getRequestCase()) {
                 case REQUEST_PUT -> {
                     PutRequest put = op.getRequestPut();
+                    checkLease(put);
                     if (needsPair(put) || put.getPrevKv()) {
                         path.lookedUp();
                     }
-                    checkPutOfTxn(put, view);
+                    checkPair(put, view);
                 }
-                case REQUEST_TXN -> checkPuts(op.getRequestTxn(), view, path);
-                case REQUEST_RANGE, REQUEST_DELETE_RANGE, REQUEST_NOT_SET -> {}
-            }
-        }
-    }
-
-    private static void checkRanges(TxnRequest request, ReadView view, TxnPath path)
-            throws RefusedException {
-        for (RequestOp op : TxnPath.branch(request, path.take())) {
-            switch (op.getRequestCase()) {
                 case REQUEST_RANGE -> checkRevision(op.getRequestRange().getRevision(), view);
-                case REQUEST_TXN -> checkRanges(op.getRequestTxn(), view, path);
-                case REQUEST_PUT, REQUEST_DELETE_RANGE, REQUEST_NOT_SET -> {}
+                case REQUEST_TXN -> check(op.getRequestTxn(), view, path);
+                case REQUEST_DELETE_RANGE, REQUEST_NOT_SET -> {}
             }
         }
     }
@@ -230,15 +217,6 @@ public final class TxnExecutor {
                 && view.range(RangeQuery.ofKey(request.getKey().toByteArray())).size() == 0) {
             throw RefusedException.of(EtcdError.KEY_NOT_FOUND);
         }
-    }
-
-    /**
-     * In a transaction, the existing pair is checked first; in a separate put, the lease is checked
-     * first.
-     */
-    private void checkPutOfTxn(PutRequest request, ReadView view) throws RefusedException {
-        checkPair(request, view);
-        checkLease(request);
     }
 
     private TxnResponse.Builder execute(

@@ -1,5 +1,8 @@
 package dev.plinth.server.state.apply;
 
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+import dev.plinth.server.error.EtcdError;
+import dev.plinth.server.state.result.RefusedException;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.google.protobuf.TextFormat;
@@ -143,5 +146,32 @@ class OperationMetricsTest {
         assertThat(counts()).isEqualTo("0 0 1 0");
         operations.revoke(2);
         assertThat(counts()).isEqualTo("0 0 3 1");
+    }
+
+    /** These results are those of etcd 3.7. Version 3.5 checks all puts first. */
+    @ParameterizedTest
+    @CsvSource({
+        "$future $lease, FUTURE_REVISION, 0",
+        "$lease $future, LEASE_NOT_FOUND, 0",
+        "$future $missing, FUTURE_REVISION, 0",
+        "$missing $future, KEY_NOT_FOUND, 1",
+        "nested { $future end $lease, FUTURE_REVISION, 0",
+        "nested { P end nested { $missing end $lease, KEY_NOT_FOUND, 1",
+        "success { request_put { key: 'x' ignore_value: true lease: 7 } }, LEASE_NOT_FOUND, 0",
+    })
+    void refusedTxnStopsAtItsFirstFault(String request, EtcdError expected, long ranges)
+            throws Exception {
+        TxnRequest txn =
+                txn(
+                        request.replace("$future", "success { request_range { key: 'a' revision: 99 } }")
+                                .replace("$lease", "success { request_put { key: 'b' lease: 7 } }")
+                                .replace("$missing", "success { request_put { key: 'c' ignore_value: true } }"));
+        try (WriteView view = store.write()) {
+            assertThatThrownBy(() -> executor.write(txn, view, true))
+                    .isInstanceOfSatisfying(
+                            RefusedException.class, e -> assertThat(e.error()).isEqualTo(expected));
+            view.end();
+        }
+        assertThat(counts()).isEqualTo(ranges + " 0 0 0");
     }
 }
