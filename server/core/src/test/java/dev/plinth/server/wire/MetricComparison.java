@@ -58,13 +58,10 @@ final class MetricComparison {
                     "etcd_server_(request|range)_duration.*|etcd_mvcc_(range|txn)_total.*"
                             + "|.*(watch_send_loop|debugging_mvcc_range_total).*|grpc_server_handled.*(Canceled|Unavailable).*LeaseKeepAlive.*");
 
-    /**
-     * Series of versions, of a member's own proposals at its start, and of a call that grpc-java
-     * lacks.
-     */
+    /** Series of versions, and of a member's own proposals at its start. */
     private static final Pattern NOT_EXPECTED =
             Pattern.compile(
-                    ".*_version\\{.*|.*=\"(Cluster\\w+Set|unknown|List)\".*|.*etcd_debugging_store_.*"
+                    ".*_version\\{.*|.*=\"(Cluster\\w+Set|unknown)\".*|.*etcd_debugging_store_.*"
                             + "|.*(version=\"v2\"|debugging_mvcc_range_total).*");
 
     private static final List<String> OTHER_CALLS =
@@ -243,10 +240,6 @@ final class MetricComparison {
     }
 
     private double slack(String series, double expected) {
-        if (series.matches("etcd_mvcc_(range|txn)_total")) {
-            // A refused transaction has read more or less, because etcd checks it in another order.
-            return 1 + expected / 25;
-        }
         // The responses of 3.5 have a few other fields.
         return pair.isOld() && series.endsWith("sent_bytes_total") ? expected / 100 : 0;
     }
@@ -259,7 +252,12 @@ final class MetricComparison {
                     && !OWN.matcher(line).matches()
                     && !ACCIDENTS.matcher(line).matches()
                     && !(pair.isOld() && SINCE_3_6.matcher(line).matches())) {
-                values.put(line.substring(0, blank), Double.valueOf(line.substring(blank + 1)));
+                String series = line.substring(0, blank);
+                if (pair.isOld() && series.contains("\"Txn\"")) {
+                    // Of several faults in a transaction, 3.5 finds another one first.
+                    series = series.replaceFirst("NotFound|OutOfRange", "InvalidArgument");
+                }
+                values.merge(series, Double.valueOf(line.substring(blank + 1)), Double::sum);
             }
         }
         return values;

@@ -67,7 +67,6 @@ import io.grpc.MethodDescriptor;
 import io.grpc.ServerCallHandler;
 import io.grpc.ServerInterceptors;
 import io.grpc.ServerServiceDefinition;
-import io.grpc.protobuf.services.HealthStatusManager;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
@@ -117,9 +116,7 @@ public final class Services {
     private final LeaderWatch leaderWatch;
     private final int messageBytesMax;
     private final List<ServerServiceDefinition> own;
-
-    /** Reports "serving" from the start, because the port only opens when the member is ready. */
-    private final HealthStatusManager health = new HealthStatusManager();
+    private final ServingState serving;
 
     /**
      * Creates the services, and starts monitoring streams that require a leader.
@@ -168,7 +165,7 @@ public final class Services {
         this.kv = new KvService(context, proposer, space, identities);
         this.lease = new LeaseService(context, proposer, space, identities);
         this.cluster = new ClusterService(context.state(), context.cluster().members(), identities);
-        ServingState serving = new ServingState(health, stopsOnDefrag);
+        this.serving = new ServingState(stopsOnDefrag);
         this.maintenance = new MaintenanceService(context, proposer, identities, serving);
         this.auth = new AuthService(context.state(), context.passwords(), proposer, identities);
         this.insightCalls = insightCalls;
@@ -198,7 +195,7 @@ public final class Services {
 
     /** The services for sockets. These include gRPC's health service, which has no JSON form. */
     public List<ServerServiceDefinition> definitions() {
-        return Stream.concat(own.stream(), Stream.of(health.getHealthService().bindService()))
+        return Stream.concat(own.stream(), Stream.of(serving.service()))
                 .toList();
     }
 

@@ -1,5 +1,11 @@
 package dev.plinth.server.clients.api;
 
+import com.google.protobuf.Empty;
+import io.grpc.CallOptions;
+import io.grpc.protobuf.ProtoUtils;
+import io.grpc.stub.ClientCalls;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.grpc.ManagedChannel;
@@ -9,41 +15,46 @@ import io.grpc.health.v1.HealthCheckResponse.ServingStatus;
 import io.grpc.health.v1.HealthGrpc;
 import io.grpc.inprocess.InProcessChannelBuilder;
 import io.grpc.inprocess.InProcessServerBuilder;
-import io.grpc.protobuf.services.HealthStatusManager;
-import org.junit.jupiter.api.Test;
 
 class ServingStateTest {
-    private final HealthStatusManager health = new HealthStatusManager();
-
-    @Test
-    void stopGrpcServiceOnDefragReportsNotServing() throws Exception {
+    @ParameterizedTest
+    @CsvSource({"true, NOT_SERVING", "false, SERVING"})
+    void stopGrpcServiceOnDefragReportsNotServing(boolean stops, ServingStatus duringDefrag)
+            throws Exception {
+        ServingState state = new ServingState(stops);
+        String name = InProcessServerBuilder.generateName();
         Server server =
-                InProcessServerBuilder.forName("serving-state")
+                InProcessServerBuilder.forName(name)
                         .directExecutor()
-                        .addService(health.getHealthService())
+                        .addService(state.service())
                         .build()
                         .start();
-        ManagedChannel channel =
-                InProcessChannelBuilder.forName("serving-state").directExecutor().build();
+        ManagedChannel channel = InProcessChannelBuilder.forName(name).directExecutor().build();
         try {
-            ServingState told = new ServingState(health, true);
-            told.defragBegun();
-            told.defragBegun();
-            told.defragEnded();
-            assertThat(status(channel)).isEqualTo(ServingStatus.NOT_SERVING);
-            told.defragEnded();
-            assertThat(status(channel)).isEqualTo(ServingStatus.SERVING);
-            new ServingState(health, false).defragBegun();
-            assertThat(status(channel)).isEqualTo(ServingStatus.SERVING);
+            state.defragBegun();
+            state.defragBegun();
+            state.defragEnded();
+            assertStatus(channel, duringDefrag);
+            state.defragEnded();
+            assertStatus(channel, ServingStatus.SERVING);
         } finally {
             channel.shutdownNow();
             server.shutdownNow();
         }
     }
 
-    private static ServingStatus status(ManagedChannel channel) {
-        return HealthGrpc.newBlockingStub(channel)
-                .check(HealthCheckRequest.getDefaultInstance())
-                .getStatus();
+    private static void assertStatus(ManagedChannel channel, ServingStatus expected) {
+        HealthCheckRequest all = HealthCheckRequest.getDefaultInstance();
+        assertThat(HealthGrpc.newBlockingStub(channel).check(all).getStatus()).isEqualTo(expected);
+        var unknown = ProtoUtils.marshaller(Empty.getDefaultInstance());
+        var list =
+                HealthGrpc.getCheckMethod().toBuilder(unknown, unknown)
+                        .setFullMethodName("grpc.health.v1.Health/List")
+                        .build();
+        Empty response =
+                ClientCalls.blockingUnaryCall(
+                        channel, list, CallOptions.DEFAULT, Empty.getDefaultInstance());
+        // statuses { value { status: ... } }
+        assertThat(response.toByteArray()).containsExactly(0x0a, 4, 0x12, 2, 0x08, expected.getNumber());
     }
 }
