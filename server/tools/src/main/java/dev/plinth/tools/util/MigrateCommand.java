@@ -1,5 +1,7 @@
 package dev.plinth.tools.util;
 
+import dev.plinth.tools.cli.CommandFailure;
+import dev.plinth.tools.cli.GoNumbers;
 import dev.plinth.mvcc.backend.Backend;
 import dev.plinth.mvcc.backend.MetaKeys;
 import dev.plinth.mvcc.backend.SchemaBucket;
@@ -55,7 +57,7 @@ final class MigrateCommand {
         try (Backend backend = context.openBackend(file, flags)) {
             Optional<StorageVersion> present = StorageVersion.detect(backend);
             if (present.isPresent() && present.get().equals(target)) {
-                context.log().info("storage version up-to-date", STORAGE_VERSION, target);
+                context.log().info("storage version up-to-date", STORAGE_VERSION, minor(target));
                 return;
             }
             try (WorkProgress progress = WorkProgress.counting(context.console(), "migrate")) {
@@ -64,7 +66,7 @@ final class MigrateCommand {
                         target,
                         EntryVersions.newest(
                                 context.disk(), data.resolve("member").resolve("wal"), progress));
-                context.log().info("updated storage version", "new-storage-version", target + ".0");
+                context.log().info("updated storage version", "new-storage-version", target);
             } catch (StorageVersion.MigrationException e) {
                 if (!flags.isOn("force")) {
                     throw ToolFailure.error(String.valueOf(e.getMessage()));
@@ -89,8 +91,8 @@ final class MigrateCommand {
         }
         StorageVersion target;
         try {
-            target = new StorageVersion(Integer.parseInt(parts[0]), Integer.parseInt(parts[1]));
-        } catch (NumberFormatException e) {
+            target = new StorageVersion(number(parts[0]), number(parts[1]));
+        } catch (CommandFailure e) {
             throw ToolFailure.arguments("failed to parse target version: " + e.getMessage());
         }
         if (target.compareTo(StorageVersion.V3_5) < 0) {
@@ -99,6 +101,14 @@ final class MigrateCommand {
                             .formatted(GoText.quote(text)));
         }
         return target;
+    }
+
+    private static int number(String text) throws CommandFailure {
+        return Math.clamp(GoNumbers.parseInt(text, 10), 0, Integer.MAX_VALUE);
+    }
+
+    private static String minor(StorageVersion version) {
+        return version.major() + "." + version.minor();
     }
 
     /** Sets or clears the storage version without checking the current one. */
@@ -113,7 +123,7 @@ final class MigrateCommand {
                         SchemaBucket.META,
                         MetaKeys.storageVersion(),
                         target.toString().getBytes(StandardCharsets.US_ASCII));
-                context.log().warn("forcefully set storage version", STORAGE_VERSION, target);
+                context.log().warn("forcefully set storage version", STORAGE_VERSION, minor(target));
             }
         } finally {
             backend.endMaintenance();
