@@ -342,4 +342,31 @@ class RunningFlagsTest {
                         "{\"key\":\"%s\",\"value\":\"%s\"}".formatted(key, base64(value)))
                 .statusCode();
     }
+
+    @Test
+    void smallSnapshotCountIsExactAndALateMemberGetsASnapshot() throws Exception {
+        try (Running server = start("a", "--snapshot-count=10", "--snapshot-catchup-entries=10")) {
+            for (int i = 0; i < 30; i++) {
+                post(server, "/v3/kv/put", "{\"key\":\"YQ==\"}");
+            }
+            String peer = "http://127.0.0.1:" + LoopbackPorts.free();
+            post(
+                    server,
+                    "/v3/cluster/member/add",
+                    "{\"peerURLs\":[\"%s\"],\"isLearner\":true}".formatted(peer));
+            try (Stream<Path> files = Files.list(dir.resolve("a/member/snap"))) {
+                assertThat(files.map(file -> file.toString().replaceFirst(".*-0*", "")))
+                        .contains("b.snap", "16.snap", "21.snap");
+            }
+            try (Running _ =
+                    start(
+                            "b",
+                            "--listen-peer-urls=" + peer,
+                            "--initial-advertise-peer-urls=" + peer,
+                            "--initial-cluster=a=%s,b=%s".formatted(server.peerUrl(), peer),
+                            "--initial-cluster-state=existing")) {
+                assertThat(log.toString(UTF_8)).contains("received and saved database snapshot");
+            }
+        }
+    }
 }

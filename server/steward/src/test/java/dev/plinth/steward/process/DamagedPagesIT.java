@@ -44,7 +44,7 @@ class DamagedPagesIT {
     private static final String STOPS_WRITING = "this member takes no more writes";
     private static final String REPAIRED = "the repaired member has its vote again";
     private static final List<String> SHORT_LOG =
-            List.of("--snapshot-count=10", "--snapshot-catchup-entries=10");
+            List.of("--snapshot-count=25", "--snapshot-catchup-entries=10");
     private static final int ATTEMPTS_MAX = 6;
 
     /** It needs the value on every member. */

@@ -315,7 +315,8 @@ public record MemberCore(
                                     raft.catchUpBytes() > 0
                                             ? raft.catchUpBytes()
                                             : Math.min(
-                                                    plan.logBytes(), SnapshotKeeper.SPARE_BYTES))),
+                                                    plan.logBytes(), SnapshotKeeper.SPARE_BYTES),
+ raft.snapshotCount() <= engine.opener().options().exactSnapshotCountMax())),
                     new Consensus.Recovered(
                             found.snapshotIndex(),
                             found.snapshotTerm(),

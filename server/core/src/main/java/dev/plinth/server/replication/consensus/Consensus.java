@@ -403,7 +403,7 @@ public final class Consensus implements AutoCloseable {
                     public void batchApplied(long appliedIndex) {
                         snapshots.trim(appliedIndex, raft.confirmedIndex());
                         hooks.batchApplied();
-                        snapshots.saveIfLowered(appliedIndex);
+                        snapshots.saveIfUrgent(appliedIndex);
                     }
                 });
     }

@@ -27,6 +27,9 @@ import org.jspecify.annotations.Nullable;
  * the log from the newest snapshot on, and refuses to start if it finds a higher version than its
  * own there.
  *
+ * <p>Checkpoints are seconds apart. If the settings ask for it, a snapshot that is due forces one,
+ * and the log in memory is trimmed as often.
+ *
  * <p>Any thread that completes a checkpoint calls {@link #checkpointed}. {@link SnapshotOrder}
  * keeps the files in order, and {@link WalWriter} the marks. The apply loop calls the other
  * methods.
@@ -68,18 +71,15 @@ public final class SnapshotKeeper {
      *     {@value #SLACK_SHARE}th
      * @param spareBytes how much of them to keep although no follower is known to lack them. A
      *     member needs those if it becomes the leader
+     * @param isExact whether a snapshot follows as soon as it is due
      */
     public record Settings(
             long localId,
             long snapshotCount,
             long catchUpEntries,
             long catchUpBytes,
-            long spareBytes) {
-        /** Keeps entries up to the limits, whether a follower lacks them or not. */
-        public Settings(long localId, long snapshotCount, long catchUpEntries, long catchUpBytes) {
-            this(localId, snapshotCount, catchUpEntries, catchUpBytes, catchUpBytes);
-        }
-    }
+            long spareBytes,
+            boolean isExact) {}
 
     private final Settings settings;
     private final TieredStorage tiers;
@@ -176,12 +176,11 @@ public final class SnapshotKeeper {
         isLowered = true;
     }
 
-    /**
-     * Takes the snapshot that a lower cluster version requires. Call this after the entries of a
-     * turn.
-     */
-    void saveIfLowered(long appliedIndex) {
-        if (isLowered) {
+    /** Takes a snapshot that cannot wait for a checkpoint. Call this after the entries of a turn. */
+    void saveIfUrgent(long appliedIndex) {
+        if (isLowered
+                || (settings.isExact()
+                        && appliedIndex - order.newestIndex() > settings.snapshotCount())) {
             isLowered = false;
             leastIndex = appliedIndex;
             apply.checkpoint();
@@ -214,8 +213,9 @@ public final class SnapshotKeeper {
         long bytes = storage.bytes();
         boolean isTooLarge = bytes > bytesMax + bytesMax / SLACK_SHARE;
         boolean hasGrown = bytes > Math.max(spareBytes, keptBytes) + spareBytes / SLACK_SHARE;
+        long step = settings.isExact() ? settings.snapshotCount() : TRIM_STEP;
         if (appliedIndex == trimmedAt
-                || (appliedIndex - trimmedAt < TRIM_STEP && !isTooLarge && !hasGrown)) {
+                || (appliedIndex - trimmedAt < step && !isTooLarge && !hasGrown)) {
             return;
         }
         trimmedAt = appliedIndex;

@@ -37,6 +37,10 @@ final class SnapshotOrder implements SnapshotKeeper.SnapshotFiles {
         this.isNewestMissing = newestIndex > 0 && !files.has(newestTerm, newestIndex);
     }
 
+    synchronized long newestIndex() {
+        return newestIndex;
+    }
+
     /** Saves a leader's snapshot. raft only accepts one that is ahead of this member. */
     @Override
     public synchronized void save(Snapshot snapshot) throws IOException {

@@ -38,6 +38,10 @@ public final class BackendOpener {
         this.log = log;
     }
 
+    public EngineOptions options() {
+        return options;
+    }
+
     /**
      * Opens the file. Creates it if it does not exist.
      *

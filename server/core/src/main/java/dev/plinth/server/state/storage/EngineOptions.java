@@ -14,18 +14,22 @@ import java.util.function.LongSupplier;
  * @param database how to open the page file
  * @param backend when buffered changes become durable; flags for the batch size take precedence
  * @param memoryBytes the memory of the machine or the container
+ * @param exactSnapshotCountMax up to this {@code --snapshot-count}, a snapshot forces a checkpoint
  */
 public record EngineOptions(
-        WalOptions wal, Options database, BackendOptions backend, LongSupplier memoryBytes) {
-    /** Settings for a database that always fits into the memory. */
-    public EngineOptions(WalOptions wal, Options database, BackendOptions backend) {
-        this(wal, database, backend, () -> Long.MAX_VALUE);
-    }
+        WalOptions wal, Options database, BackendOptions backend, LongSupplier memoryBytes, long exactSnapshotCountMax) {
+    /** Such counts ask for snapshots at any price. Under larger ones, writes must not wait. */
+    private static final long EXACT_SNAPSHOT_COUNT_MAX = 20;
 
     /** The settings of a server. */
     public static final EngineOptions SERVER =
             new EngineOptions(
-                    WalOptions.defaults(), Backend.databaseOptions(), BackendOptions.DEFAULT);
+                    WalOptions.defaults(), Backend.databaseOptions(), BackendOptions.DEFAULT, () -> Long.MAX_VALUE, EXACT_SNAPSHOT_COUNT_MAX);
+
+    /** Settings for a database that fits into the memory, and whose snapshots can wait. */
+    public EngineOptions(WalOptions wal, Options database, BackendOptions backend) {
+        this(wal, database, backend, () -> Long.MAX_VALUE, 0);
+    }
 
     /**
      * Shrinks the write buffer and the dirty pages between checkpoints in proportion to a small
@@ -42,6 +46,6 @@ public record EngineOptions(
                         plan.bufferBytes(backend.flushBytes()),
                         backend.checkpointIntervalNanos(),
                         plan.bufferBytes(backend.checkpointBytes())),
-                totalBytes);
+                totalBytes, exactSnapshotCountMax);
     }
 }
