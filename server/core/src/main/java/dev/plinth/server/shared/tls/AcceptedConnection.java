@@ -1,5 +1,7 @@
 package dev.plinth.server.shared.tls;
 
+import static java.util.stream.Collectors.joining;
+import dev.plinth.server.shared.observe.LineAllowance;
 import dev.plinth.server.handshake.Fallbacks;
 import dev.plinth.server.handshake.Reasons;
 import dev.plinth.server.pem.PemKeys;
@@ -47,6 +49,7 @@ final class AcceptedConnection extends ChannelInboundHandlerAdapter {
      * @param matchesAddress whether a certificate's names must match the remote address
      * @param fallbacks learns the outcome of handshakes
      * @param lookups runs DNS lookups
+     * @param warnings limits the lines about rejections
      */
     record Rules(
             String endpoint,
@@ -54,6 +57,7 @@ final class AcceptedConnection extends ChannelInboundHandlerAdapter {
             boolean matchesAddress,
             Fallbacks fallbacks,
             Executor lookups,
+            LineAllowance warnings,
             Log log) {}
 
     static final AttributeKey<RemoteIdentity> IDENTITY =
@@ -139,19 +143,18 @@ final class AcceptedConnection extends ChannelInboundHandlerAdapter {
                         ctx.channel().config().setAutoRead(true);
                         accept(ctx, handshake);
                     } else {
-                        reject(
-                                ctx,
-                                new RefusedCertificate(
-                                        "tls: \"%s\" does not match any of DNSNames %s or IP addresses %s"
-                                                .formatted(
-                                                        remote.getHostAddress(),
-                                                        names.hosts(),
-                                                        names.addresses().stream()
-                                                                .map(InetAddress::getHostAddress)
-                                                                .toList()),
-                                        leaf));
+                        reject(ctx, new RefusedCertificate(mismatch(names, remote), leaf));
                     }
                 });
+    }
+
+    private static String mismatch(CertificateNames names, InetAddress remote) {
+        String addresses =
+                names.addresses().stream().map(InetAddress::getHostAddress).collect(joining(", "));
+        return names.hosts().isEmpty()
+                ? "x509: certificate is valid for %s, not %s".formatted(addresses, remote.getHostAddress())
+                : "tls: \"%s\" does not match any of DNSNames %s or IP addresses [%s]"
+                        .formatted(remote.getHostAddress(), names.hosts(), addresses);
     }
 
     /** The next handlers start with the event, and may then decide themselves when to read. */
@@ -178,7 +181,7 @@ final class AcceptedConnection extends ChannelInboundHandlerAdapter {
                             address(ctx.channel()),
                             "error",
                             "EOF");
-        } else {
+        } else if (rules.warnings().take()) {
             rules.log()
                     .warn(
                             "rejected connection on " + rules.endpoint() + " endpoint",

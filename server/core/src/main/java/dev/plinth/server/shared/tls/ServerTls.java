@@ -1,5 +1,6 @@
 package dev.plinth.server.shared.tls;
 
+import dev.plinth.server.shared.observe.LineAllowance;
 import dev.plinth.server.handshake.TlsEngine;
 import dev.plinth.server.handshake.TlsSide;
 import dev.plinth.server.shared.observe.Log;
@@ -90,6 +91,7 @@ public final class ServerTls {
                         settings.matchesAddress(),
                         side.fallbacks(),
                         lookups,
+ new LineAllowance(clock),
                         log),
                 false);
     }

@@ -1,5 +1,15 @@
 package dev.plinth.server.shared.tls;
 
+import static java.nio.charset.StandardCharsets.UTF_8;
+import dev.plinth.server.testing.CapturedLog;
+import io.netty.buffer.Unpooled;
+import java.io.ByteArrayOutputStream;
+import java.time.Instant;
+import java.time.ZoneOffset;
+import java.util.concurrent.atomic.AtomicReference;
+import dev.plinth.server.shared.observe.Log;
+import dev.plinth.server.shared.observe.LogLevel;
+import dev.plinth.server.shared.observe.LogSink;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.plinth.server.testing.QuietLog;
@@ -45,7 +55,7 @@ class AcceptedConnectionTest {
 
     @Test
     void checkOfTheAddressLeavesReadingToTheNextHandler() throws Exception {
-        TlsSettings settings = settings();
+        TlsSettings settings = settings("127.0.0.1");
         List<Runnable> lookups = new ArrayList<>();
         EmbeddedChannel server = new FromLoopback();
         EmbeddedChannel client = new EmbeddedChannel();
@@ -73,6 +83,48 @@ class AcceptedConnectionTest {
         server.finishAndReleaseAll();
     }
 
+    @Test
+    void certificateWithOtherAddressesGetsTheErrorOfEtcd() throws Exception {
+        TlsSettings settings = settings("127.0.0.2");
+        CapturedLog log = new CapturedLog();
+        EmbeddedChannel server = new FromLoopback();
+        EmbeddedChannel client = new EmbeddedChannel();
+        ServerTls.open(settings, "peer", List.of(), Runnable::run, InstantSource.system(), log.log())
+                .secure(server);
+        ClientTls.open(settings, InstantSource.system(), QuietLog.create())
+                .secure(client, "127.0.0.2", 1);
+        for (int i = 0; i < 10 && server.isOpen(); i++) {
+            pass(server, client);
+            pass(client, server);
+            server.runPendingTasks();
+        }
+        assertThat(log.text()).contains("x509: certificate is valid for 127.0.0.2, not 127.0.0.1");
+        client.finishAndReleaseAll();
+        server.finishAndReleaseAll();
+    }
+
+    @Test
+    void portScannerCausesOneLinePerSecondAfterTheFirstHundred() throws Exception {
+        AtomicReference<Instant> now = new AtomicReference<>(Instant.now());
+        ByteArrayOutputStream lines = new ByteArrayOutputStream();
+        var format = new LogSink.Settings(LogLevel.WARN, LogSink.Format.JSON, List.of(lines));
+        Log log = new Log(new LogSink(now::get, ZoneOffset.UTC, format), "");
+        ServerTls tls =
+                ServerTls.open(settings("127.0.0.1"), "peer", List.of(), Runnable::run, now::get, log);
+        for (int second = 0; second < 4; second++) {
+            for (int i = 0; i < 60; i++) {
+                EmbeddedChannel server = new FromLoopback();
+                tls.secure(server);
+                server.writeInbound(Unpooled.copiedBuffer("GET / HTTP/1.1\r\n\r\n", UTF_8));
+                assertThat(server.isOpen()).isFalse();
+                server.finishAndReleaseAll();
+            }
+            now.set(now.get().plusSeconds(1));
+        }
+        assertThat(lines.toString(UTF_8).lines().filter(line -> line.contains("rejected conn")))
+                .hasSize(103);
+    }
+
     private static void pass(EmbeddedChannel from, EmbeddedChannel to) {
         from.runPendingTasks();
         for (ByteBuf sent = from.readOutbound(); sent != null; sent = from.readOutbound()) {
@@ -80,9 +132,9 @@ class AcceptedConnectionTest {
         }
     }
 
-    private TlsSettings settings() {
+    private TlsSettings settings(String address) {
         TestAuthority authority = new TestAuthority(dir, "authority");
-        TestAuthority.Identity member = authority.issue("member", "member", "127.0.0.1");
+        TestAuthority.Identity member = authority.issue("member", "member", address);
         return new TlsSettings(
                 member.certificate(),
                 member.key(),
