@@ -1,5 +1,6 @@
 package dev.plinth.server.process.single;
 
+import dev.plinth.walio.peers.Launcher;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
@@ -416,6 +417,30 @@ class TlsIT {
             Files.write(server.key(), newKey);
             assertThat(shownSerial(context)).isEqualTo(renewed.serial().toString());
             etcdctl(null, "put", "k", "v").succeeded();
+        }
+    }
+
+    /** It would double the time of a start. A release's runtime has fewer providers than a JDK. */
+    @Test
+    @Tag("archive")
+    void ctlDoesNotLoadBouncyCastle() {
+        TestAuthority.Identity client = authority.issue("client", "client");
+        try (ServerProcess _ =
+                start(certFlag(), keyFlag(), "--trusted-ca-file=" + authority.certificate())) {
+            List<String> command =
+                    List.of(
+                            Launcher.program().toString(),
+                            "ctl",
+                            "--endpoints=https://127.0.0.1:" + port,
+                            "--cacert=" + authority.certificate(),
+                            "--cert=" + client.certificate(),
+                            "--key=" + client.key(),
+                            "get",
+                            "k");
+            CommandRun run = CommandRun.of(command, Map.of("PLINTH_JAVA_OPTS", "-Xlog:class+load"), "");
+            assertThat(run.succeeded().stdout().lines())
+                    .anyMatch(line -> line.contains("SslHandler"))
+                    .noneMatch(line -> line.contains("org.bouncycastle"));
         }
     }
 
