@@ -9,7 +9,7 @@ import dev.plinth.tools.cli.ToolFailure;
 import java.io.IOException;
 import java.net.InetAddress;
 import java.net.InetSocketAddress;
-import java.net.ServerSocket;
+import java.nio.channels.ServerSocketChannel;
 import java.net.UnknownHostException;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -76,8 +76,8 @@ final class GatewayCommand {
             throw context.refused("no endpoints found");
         }
         RemoteChoice remotes = new RemoteChoice(servers, RandomGenerator.getDefault());
-        try (ServerSocket listener = new ServerSocket()) {
-            listener.setReuseAddress(true);
+        try (ServerSocketChannel listener = ServerSocketChannel.open()) {
+            listener.socket().setReuseAddress(true);
             bind(listener, address);
             context.readiness().run();
             try (TcpForwarder forwarder =
@@ -94,7 +94,7 @@ final class GatewayCommand {
         }
     }
 
-    private static void bind(ServerSocket listener, InetSocketAddress address) throws IOException {
+    private static void bind(ServerSocketChannel listener, InetSocketAddress address) throws IOException {
         try {
             listener.bind(address, BACKLOG);
         } catch (IOException e) {

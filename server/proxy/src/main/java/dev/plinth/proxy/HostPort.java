@@ -43,22 +43,6 @@ record HostPort(String host, int port) {
         return List.of(Routes.addresses(host));
     }
 
-    /** Connects to the first address of the host that accepts. Fails like the first one. */
-    Socket dial(int timeoutMillis) throws IOException {
-        IOException failure = null;
-        for (InetAddress address : Routes.addresses(host)) {
-            Socket socket = new Socket();
-            try {
-                socket.connect(new InetSocketAddress(address, port), timeoutMillis);
-                return socket;
-            } catch (IOException e) {
-                socket.close();
-                failure = failure == null ? e : failure;
-            }
-        }
-        throw Objects.requireNonNull(failure);
-    }
-
     /** The address in the form {@code host:port}. */
     String text() {
         return (host.indexOf(':') < 0 ? host : "[" + host + "]") + ":" + port;

@@ -1,5 +1,6 @@
 package dev.plinth.proxy;
 
+import dev.plinth.server.outbound.Endpoint;
 import dev.plinth.server.boot.discovery.NameService;
 
 /** A server to which the proxy forwards connections. Thread-safe. */
@@ -24,6 +25,10 @@ final class Remote {
 
     NameService.Target target() {
         return target;
+    }
+
+    Endpoint endpoint() {
+        return new Endpoint("", new HostPort(target.host(), target.port()).text());
     }
 
     /** The host, as messages show it. */

@@ -1,5 +1,12 @@
 package dev.plinth.proxy;
 
+import dev.plinth.client.engine.EventLoops;
+import io.netty.channel.Channel;
+import io.netty.util.concurrent.Future;
+import dev.plinth.server.outbound.Connector;
+import dev.plinth.server.outbound.Endpoint;
+import dev.plinth.server.outbound.Routes;
+import dev.plinth.server.outbound.Sockets;
 import dev.plinth.server.boot.discovery.DiscoveryException;
 import dev.plinth.server.boot.discovery.SrvClients;
 import dev.plinth.server.pem.PemException;
@@ -92,16 +99,22 @@ final class ServerDiscovery {
             }
         }
         List<SrvClients.Server> usable = new ArrayList<>();
-        for (SrvClients.Server server : found) {
-            if (!server.scheme().equals("https")) {
-                refusals.add("\"" + server.url() + "\" is insecure");
-                continue;
-            }
-            HostPort address = new HostPort(server.target().host(), server.target().port());
-            try (Socket _ = address.dial(DIAL_MILLIS)) {
-                usable.add(server);
-            } catch (IOException e) {
-                refusals.add("\"%s\" failed to dial (%s)".formatted(server.url(), e.getMessage()));
+        // etcd does not follow the proxy variables for this check.
+        Connector connector = new Connector(Routes.DIRECT, Sockets.ofSelector(DIAL_MILLIS), null);
+        try (EventLoops loops = EventLoops.selector()) {
+            for (SrvClients.Server server : found) {
+                if (!server.scheme().equals("https")) {
+                    refusals.add("\"" + server.url() + "\" is insecure");
+                    continue;
+                }
+                Endpoint address = new Remote(server.target()).endpoint();
+                Future<Channel> attempt = connector.connect(address, true, loops.group().next(), _ -> {});
+                if (attempt.awaitUninterruptibly().isSuccess()) {
+                    var _ = attempt.getNow().close();
+                    usable.add(server);
+                } else {
+                    refusals.add("\"%s\" failed to dial (%s)".formatted(server.url(), attempt.cause().getMessage()));
+                }
             }
         }
         return usable;

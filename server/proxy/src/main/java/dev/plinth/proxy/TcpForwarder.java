@@ -1,32 +1,42 @@
 package dev.plinth.proxy;
 
+import dev.plinth.server.outbound.Connector;
+import dev.plinth.server.outbound.Routes;
+import dev.plinth.server.outbound.Sockets;
 import dev.plinth.server.shared.observe.Log;
+import io.netty.buffer.Unpooled;
+import io.netty.channel.Channel;
+import io.netty.channel.ChannelFutureListener;
+import io.netty.channel.ChannelHandlerContext;
+import io.netty.channel.ChannelInboundHandlerAdapter;
+import io.netty.channel.EventLoopGroup;
+import io.netty.channel.MultiThreadIoEventLoopGroup;
+import io.netty.channel.nio.NioIoHandler;
+import io.netty.channel.socket.nio.NioSocketChannel;
+import io.netty.util.concurrent.Future;
 import java.io.IOException;
-import java.net.ServerSocket;
-import java.net.Socket;
+import java.nio.channels.ServerSocketChannel;
 import java.time.Duration;
-import java.util.Set;
-import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
 import java.util.concurrent.TimeUnit;
-import org.jspecify.annotations.Nullable;
 
 /**
  * Forwards each connection to one of the servers, until either side closes it. A server that cannot
- * be reached gets no more connections until a later attempt succeeds.
+ * be reached gets no more connections until a later attempt succeeds. Like etcd's gateway, it
+ * ignores the proxy variables.
  *
- * <p>Each connection needs two virtual threads, one for each direction, with a buffer of 16 KiB
- * each.
+ * <p>A client's connection and the one to its server share an event loop.
  */
 final class TcpForwarder implements AutoCloseable {
-    private final ServerSocket listener;
+    private final ServerSocketChannel listener;
     private final RemoteChoice remotes;
     private final Duration retryDelay;
-    private final Duration dialTimeout;
+    private final Connector connector;
     private final Log log;
-    private final Set<Socket> open = ConcurrentHashMap.newKeySet();
+    private final EventLoopGroup loops =
+            new MultiThreadIoEventLoopGroup(Runtime.getRuntime().availableProcessors(), NioIoHandler.newFactory());
     private final CountDownLatch closed = new CountDownLatch(1);
 
     /**
@@ -35,12 +45,13 @@ final class TcpForwarder implements AutoCloseable {
      * @param dialTimeout after which a server that does not accept a connection counts as failed
      */
     TcpForwarder(
-            ServerSocket listener,
+            ServerSocketChannel listener,
             RemoteChoice remotes,
             Duration retryDelay,
             Duration dialTimeout,
             Log log) {
-        this.dialTimeout = dialTimeout;
+        this.connector =
+                new Connector(Routes.DIRECT, Sockets.ofSelector((int) dialTimeout.toMillis()), null);
         this.listener = listener;
         this.remotes = remotes;
         this.retryDelay = retryDelay;
@@ -56,8 +67,9 @@ final class TcpForwarder implements AutoCloseable {
         var _ = Thread.ofVirtual().name("gateway-retry").start(this::retryFailedForEver);
         try {
             while (true) {
-                Socket client = listener.accept();
-                var _ = Thread.ofVirtual().name("gateway-up").start(() -> forward(client));
+                NioSocketChannel client = new NioSocketChannel(listener.accept());
+                client.config().setAutoRead(false);
+                loops.register(client).addListener(_ -> forward(client));
             }
         } catch (IOException e) {
             if (closed.getCount() > 0) {
@@ -66,71 +78,71 @@ final class TcpForwarder implements AutoCloseable {
         }
     }
 
-    private void forward(Socket client) {
-        open.add(client);
-        Socket server = closed.getCount() > 0 ? connect() : null;
-        if (server == null) {
-            end(client);
+    /** Connects the client to the first server that can be reached. */
+    private void forward(NioSocketChannel client) {
+        Remote remote = client.isOpen() ? remotes.next() : null;
+        if (remote == null) {
+            var _ = client.close();
             return;
         }
-        open.add(server);
-        // close() may have looked at the open sockets before this one was among them.
-        if (closed.getCount() == 0) {
-            end(client);
-            end(server);
-            return;
-        }
-        var _ = Thread.ofVirtual().name("gateway-down").start(() -> copy(server, client));
-        copy(client, server);
+        Sockets.SetUp link =
+                server -> {
+                    server.pipeline().addLast(new Copier(client));
+                    client.pipeline().addLast(new Copier(server));
+                    client.config().setKeepAlive(true).setAutoRead(true);
+                };
+        connector
+                .connect(remote.endpoint(), false, client.eventLoop(), link)
+                .addListener(attempt -> {
+                    if (!attempt.isSuccess() && client.isOpen()) {
+                        failed("deactivated endpoint", remote, attempt.cause());
+                        forward(client);
+                    }
+                });
     }
 
-    /** Connects to the first server that can be reached. Returns null if there is none. */
-    private @Nullable Socket connect() {
-        for (Remote remote = remotes.next(); remote != null; remote = remotes.next()) {
-            try {
-                return dial(remote);
-            } catch (IOException e) {
-                remote.setActive(false);
-                log.warn(
-                        "deactivated endpoint",
-                        "address",
-                        remote.address(),
-                        "interval",
-                        retryDelay,
-                        "error",
-                        String.valueOf(e.getMessage()));
-            }
-        }
-        return null;
-    }
-
-    /** Resolves the host name for each connection. */
-    private Socket dial(Remote remote) throws IOException {
-        return new HostPort(remote.target().host(), remote.target().port())
-                .dial((int) dialTimeout.toMillis());
+    private void failed(String message, Remote remote, Throwable cause) {
+        remote.setActive(false);
+        log.warn(
+                message,
+                "address",
+                remote.address(),
+                "interval",
+                retryDelay,
+                "error",
+                String.valueOf(cause.getMessage()));
     }
 
     /** Copies in one direction. When it ends, both directions end, as in etcd. */
-    private void copy(Socket from, Socket to) {
-        try {
-            to.setTcpNoDelay(true);
-            to.setKeepAlive(true);
-            var _ = from.getInputStream().transferTo(to.getOutputStream());
-        } catch (IOException _) {
-            // One side has closed its connection. The other side notices because its connection is
-            // closed too.
-        } finally {
-            end(from);
-            end(to);
-        }
-    }
+    private static final class Copier extends ChannelInboundHandlerAdapter {
+        private final Channel other;
 
-    private void end(Socket socket) {
-        open.remove(socket);
-        try {
-            socket.close();
-        } catch (IOException e) {
-            log.debug("failed to close a connection", "error", String.valueOf(e.getMessage()));
+        Copier(Channel other) {
+            this.other = other;
+        }
+
+        @Override
+        public void channelRead(ChannelHandlerContext ctx, Object bytes) {
+            other.writeAndFlush(bytes).addListener(written -> {
+                if (!written.isSuccess()) {
+                    var _ = ctx.close();
+                }
+            });
+        }
+
+        @Override
+        public void channelWritabilityChanged(ChannelHandlerContext ctx) {
+            other.config().setAutoRead(ctx.channel().isWritable());
+        }
+
+        @Override
+        public void channelInactive(ChannelHandlerContext ctx) {
+            other.writeAndFlush(Unpooled.EMPTY_BUFFER).addListener(ChannelFutureListener.CLOSE);
+        }
+
+        @Override
+        public void exceptionCaught(ChannelHandlerContext ctx, Throwable cause) {
+            var _ = ctx.close();
         }
     }
 
@@ -156,19 +168,14 @@ final class TcpForwarder implements AutoCloseable {
     }
 
     private void retry(Remote remote) {
-        try {
-            dial(remote).close();
+        Future<Channel> attempt =
+                connector.connect(remote.endpoint(), false, loops.next(), _ -> {}).awaitUninterruptibly();
+        if (attempt.isSuccess()) {
+            var _ = attempt.getNow().close();
             remote.setActive(true);
             log.info("activated", "address", remote.address());
-        } catch (IOException e) {
-            log.warn(
-                    "failed to activate endpoint (stay inactive for another interval)",
-                    "address",
-                    remote.address(),
-                    "interval",
-                    retryDelay,
-                    "error",
-                    String.valueOf(e.getMessage()));
+        } else {
+            failed("failed to activate endpoint (stay inactive for another interval)", remote, attempt.cause());
         }
     }
 
@@ -176,7 +183,7 @@ final class TcpForwarder implements AutoCloseable {
     @Override
     public void close() throws IOException {
         closed.countDown();
+        var _ = loops.shutdownGracefully(0, 0, TimeUnit.SECONDS);
         listener.close();
-        Set.copyOf(open).forEach(this::end);
     }
 }

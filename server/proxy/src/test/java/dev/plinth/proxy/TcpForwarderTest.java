@@ -1,5 +1,11 @@
 package dev.plinth.proxy;
 
+import java.io.OutputStream;
+import java.nio.channels.ServerSocketChannel;
+import java.nio.ByteBuffer;
+import java.nio.channels.SocketChannel;
+import java.nio.channels.Selector;
+import java.nio.channels.SelectionKey;
 import static java.nio.charset.StandardCharsets.US_ASCII;
 import static org.assertj.core.api.Assertions.assertThat;
 
@@ -28,7 +34,7 @@ class TcpForwarderTest {
     private final ServerSocket front = listener(0);
     private final TcpForwarder forwarder =
             new TcpForwarder(
-                    front,
+                    front.getChannel(),
                     new RemoteChoice(List.of(remote(first, 1), remote(second, 2)), new Random(7)),
                     NEVER,
                     Duration.ofMillis(300),
@@ -37,7 +43,7 @@ class TcpForwarderTest {
 
     private static ServerSocket listener(int port) {
         try {
-            ServerSocket socket = new ServerSocket();
+            ServerSocket socket = ServerSocketChannel.open().socket();
             socket.setReuseAddress(true);
             socket.bind(new InetSocketAddress(InetAddress.getLoopbackAddress(), port));
             return socket;
@@ -146,6 +152,26 @@ class TcpForwarderTest {
         second.close();
         try (Socket client = dial()) {
             assertThat(client.getInputStream().read()).isEqualTo(-1);
+        }
+    }
+
+    @Test
+    void slowServerHoldsUpItsClientAndGetsEverythingAfterTheClientHasLeft() throws IOException {
+        int sentMax = 64 << 20;
+        long sent = 0;
+        Socket accepted;
+        try (SocketChannel client = SocketChannel.open(front.getLocalSocketAddress());
+                Selector room = Selector.open()) {
+            accepted = first.accept();
+            client.configureBlocking(false).register(room, SelectionKey.OP_WRITE);
+            ByteBuffer bytes = ByteBuffer.allocateDirect(1 << 16);
+            while (sent < sentMax && room.select(_ -> {}, 200) > 0) {
+                sent += client.write(bytes.clear());
+            }
+        }
+        try (Socket server = accepted) {
+            assertThat(sent).isLessThan(sentMax);
+            assertThat(server.getInputStream().transferTo(OutputStream.nullOutputStream())).isEqualTo(sent);
         }
     }
 }
