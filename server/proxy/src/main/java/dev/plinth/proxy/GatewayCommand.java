@@ -9,8 +9,8 @@ import dev.plinth.tools.cli.ToolFailure;
 import java.io.IOException;
 import java.net.InetAddress;
 import java.net.InetSocketAddress;
-import java.nio.channels.ServerSocketChannel;
 import java.net.UnknownHostException;
+import java.nio.channels.ServerSocketChannel;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
@@ -94,7 +94,8 @@ final class GatewayCommand {
         }
     }
 
-    private static void bind(ServerSocketChannel listener, InetSocketAddress address) throws IOException {
+    private static void bind(ServerSocketChannel listener, InetSocketAddress address)
+            throws IOException {
         try {
             listener.bind(address, BACKLOG);
         } catch (IOException e) {

@@ -1,13 +1,9 @@
 package dev.plinth.proxy;
 
 import dev.plinth.server.outbound.Routes;
-import java.io.IOException;
 import java.net.InetAddress;
-import java.net.InetSocketAddress;
-import java.net.Socket;
 import java.net.UnknownHostException;
 import java.util.List;
-import java.util.Objects;
 import org.jspecify.annotations.Nullable;
 
 /**

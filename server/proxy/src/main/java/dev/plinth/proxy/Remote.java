@@ -1,7 +1,7 @@
 package dev.plinth.proxy;
 
-import dev.plinth.server.outbound.Endpoint;
 import dev.plinth.server.boot.discovery.NameService;
+import dev.plinth.server.outbound.Endpoint;
 
 /** A server to which the proxy forwards connections. Thread-safe. */
 final class Remote {

@@ -1,22 +1,21 @@
 package dev.plinth.proxy;
 
 import dev.plinth.client.engine.EventLoops;
-import io.netty.channel.Channel;
-import io.netty.util.concurrent.Future;
+import dev.plinth.server.boot.discovery.DiscoveryException;
+import dev.plinth.server.boot.discovery.SrvClients;
 import dev.plinth.server.outbound.Connector;
 import dev.plinth.server.outbound.Endpoint;
 import dev.plinth.server.outbound.Routes;
 import dev.plinth.server.outbound.Sockets;
-import dev.plinth.server.boot.discovery.DiscoveryException;
-import dev.plinth.server.boot.discovery.SrvClients;
 import dev.plinth.server.pem.PemException;
 import dev.plinth.server.pem.PemKeys;
 import dev.plinth.server.shared.observe.Log;
 import dev.plinth.tools.cli.Flag;
 import dev.plinth.tools.cli.ParsedFlags;
 import dev.plinth.tools.cli.ToolFailure;
+import io.netty.channel.Channel;
+import io.netty.util.concurrent.Future;
 import java.io.IOException;
-import java.net.Socket;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
@@ -108,12 +107,15 @@ final class ServerDiscovery {
                     continue;
                 }
                 Endpoint address = new Remote(server.target()).endpoint();
-                Future<Channel> attempt = connector.connect(address, true, loops.group().next(), _ -> {});
+                Future<Channel> attempt =
+                        connector.connect(address, true, loops.group().next(), _ -> {});
                 if (attempt.awaitUninterruptibly().isSuccess()) {
                     var _ = attempt.getNow().close();
                     usable.add(server);
                 } else {
-                    refusals.add("\"%s\" failed to dial (%s)".formatted(server.url(), attempt.cause().getMessage()));
+                    refusals.add(
+                            "\"%s\" failed to dial (%s)"
+                                    .formatted(server.url(), attempt.cause().getMessage()));
                 }
             }
         }

@@ -36,7 +36,8 @@ final class TcpForwarder implements AutoCloseable {
     private final Connector connector;
     private final Log log;
     private final EventLoopGroup loops =
-            new MultiThreadIoEventLoopGroup(Runtime.getRuntime().availableProcessors(), NioIoHandler.newFactory());
+            new MultiThreadIoEventLoopGroup(
+                    Runtime.getRuntime().availableProcessors(), NioIoHandler.newFactory());
     private final CountDownLatch closed = new CountDownLatch(1);
 
     /**
@@ -51,7 +52,8 @@ final class TcpForwarder implements AutoCloseable {
             Duration dialTimeout,
             Log log) {
         this.connector =
-                new Connector(Routes.DIRECT, Sockets.ofSelector((int) dialTimeout.toMillis()), null);
+                new Connector(
+                        Routes.DIRECT, Sockets.ofSelector((int) dialTimeout.toMillis()), null);
         this.listener = listener;
         this.remotes = remotes;
         this.retryDelay = retryDelay;
@@ -123,11 +125,12 @@ final class TcpForwarder implements AutoCloseable {
 
         @Override
         public void channelRead(ChannelHandlerContext ctx, Object bytes) {
-            other.writeAndFlush(bytes).addListener(written -> {
-                if (!written.isSuccess()) {
-                    var _ = ctx.close();
-                }
-            });
+            other.writeAndFlush(bytes)
+                    .addListener(written -> {
+                        if (!written.isSuccess()) {
+                            var _ = ctx.close();
+                        }
+                    });
         }
 
         @Override
@@ -169,13 +172,18 @@ final class TcpForwarder implements AutoCloseable {
 
     private void retry(Remote remote) {
         Future<Channel> attempt =
-                connector.connect(remote.endpoint(), false, loops.next(), _ -> {}).awaitUninterruptibly();
+                connector
+                        .connect(remote.endpoint(), false, loops.next(), _ -> {})
+                        .awaitUninterruptibly();
         if (attempt.isSuccess()) {
             var _ = attempt.getNow().close();
             remote.setActive(true);
             log.info("activated", "address", remote.address());
         } else {
-            failed("failed to activate endpoint (stay inactive for another interval)", remote, attempt.cause());
+            failed(
+                    "failed to activate endpoint (stay inactive for another interval)",
+                    remote,
+                    attempt.cause());
         }
     }
 

@@ -1,21 +1,21 @@
 package dev.plinth.proxy;
 
-import java.io.OutputStream;
-import java.nio.channels.ServerSocketChannel;
-import java.nio.ByteBuffer;
-import java.nio.channels.SocketChannel;
-import java.nio.channels.Selector;
-import java.nio.channels.SelectionKey;
 import static java.nio.charset.StandardCharsets.US_ASCII;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.plinth.server.boot.discovery.NameService;
 import java.io.IOException;
+import java.io.OutputStream;
 import java.io.UncheckedIOException;
 import java.net.InetAddress;
 import java.net.InetSocketAddress;
 import java.net.ServerSocket;
 import java.net.Socket;
+import java.nio.ByteBuffer;
+import java.nio.channels.SelectionKey;
+import java.nio.channels.Selector;
+import java.nio.channels.ServerSocketChannel;
+import java.nio.channels.SocketChannel;
 import java.time.Duration;
 import java.util.List;
 import java.util.Random;
@@ -171,7 +171,8 @@ class TcpForwarderTest {
         }
         try (Socket server = accepted) {
             assertThat(sent).isLessThan(sentMax);
-            assertThat(server.getInputStream().transferTo(OutputStream.nullOutputStream())).isEqualTo(sent);
+            assertThat(server.getInputStream().transferTo(OutputStream.nullOutputStream()))
+                    .isEqualTo(sent);
         }
     }
 }

@@ -1,12 +1,11 @@
 package dev.plinth.server.interop;
 
-import dev.plinth.api.etcdserverpb.TxnRequest;
-import dev.plinth.server.harness.Http;
-import java.util.regex.Pattern;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.google.protobuf.Message;
 import dev.plinth.api.etcdserverpb.CompactionRequest;
+import dev.plinth.api.etcdserverpb.TxnRequest;
+import dev.plinth.server.harness.Http;
 import dev.plinth.server.harness.ServerProcess;
 import dev.plinth.walio.peers.Sizes;
 import java.nio.file.Path;
@@ -14,6 +13,7 @@ import java.util.SplittableRandom;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
 import java.util.concurrent.Future;
+import java.util.regex.Pattern;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;

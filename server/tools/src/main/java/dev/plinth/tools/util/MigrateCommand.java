@@ -1,7 +1,5 @@
 package dev.plinth.tools.util;
 
-import dev.plinth.tools.cli.CommandFailure;
-import dev.plinth.tools.cli.GoNumbers;
 import dev.plinth.mvcc.backend.Backend;
 import dev.plinth.mvcc.backend.MetaKeys;
 import dev.plinth.mvcc.backend.SchemaBucket;
@@ -9,7 +7,9 @@ import dev.plinth.mvcc.backend.StorageVersion;
 import dev.plinth.mvcc.error.StoreCorruptedException;
 import dev.plinth.pagestore.error.DatabaseException;
 import dev.plinth.tools.cli.Command;
+import dev.plinth.tools.cli.CommandFailure;
 import dev.plinth.tools.cli.Flag;
+import dev.plinth.tools.cli.GoNumbers;
 import dev.plinth.tools.cli.GoText;
 import dev.plinth.tools.cli.ParsedFlags;
 import dev.plinth.tools.cli.ToolFailure;
@@ -123,7 +123,8 @@ final class MigrateCommand {
                         SchemaBucket.META,
                         MetaKeys.storageVersion(),
                         target.toString().getBytes(StandardCharsets.US_ASCII));
-                context.log().warn("forcefully set storage version", STORAGE_VERSION, minor(target));
+                context.log()
+                        .warn("forcefully set storage version", STORAGE_VERSION, minor(target));
             }
         } finally {
             backend.endMaintenance();

@@ -47,10 +47,15 @@ class MigrateCommandTest {
                         .build()
                         .toByteArray();
         byte[] entry = Entry.of(1, 1, EntryType.NORMAL, Bytes.wrap(request)).toBytes();
-        WalOptions small = WalOptions.defaults().withSegmentBytes(1 << 16).withBackgroundFiller(false);
+        WalOptions small =
+                WalOptions.defaults().withSegmentBytes(1 << 16).withBackgroundFiller(false);
         try (WriteAheadLog log =
                 WriteAheadLog.create(
-                        disk, new SystemClock(), folder.resolve("member/wal"), new byte[0], small)) {
+                        disk,
+                        new SystemClock(),
+                        folder.resolve("member/wal"),
+                        new byte[0],
+                        small)) {
             log.appendEntry(1, entry, 0, entry.length);
             log.appendState(new HardState(1, 0, 1).toBytes());
             if (hasSnapshotRecord) {
@@ -64,7 +69,11 @@ class MigrateCommandTest {
         ByteArrayOutputStream output = new ByteArrayOutputStream();
         Console console = Console.of(InputStream.nullInputStream(), output, output);
         List<String> words =
-                List.of("migrate", "--data-dir=.", "--target-version=" + target, "--force=" + isForced);
+                List.of(
+                        "migrate",
+                        "--data-dir=.",
+                        "--target-version=" + target,
+                        "--force=" + isForced);
         assertThat(UtilTool.run(disk, new SystemClock(), folder, console, words))
                 .as("%s", output)
                 .isEqualTo(code);
@@ -88,8 +97,7 @@ class MigrateCommandTest {
         createMember(false);
         assertThat(migrate(128, "3.a", false))
                 .contains("target version: strconv.ParseInt: parsing \"a\": invalid syntax");
-        assertThat(migrate(0, "3.7", false))
-                .contains("up-to-date\t{\"storage-version\": \"3.7\"}");
+        assertThat(migrate(0, "3.7", false)).contains("up-to-date\t{\"storage-version\": \"3.7\"}");
         assertThat(migrate(0, "3.6", false)).contains("{\"new-storage-version\": \"3.6.0\"}");
         assertThat(migrate(0, "3.8", true))
                 .contains("set storage version\t{\"storage-version\": \"3.8\"}");

@@ -314,9 +314,9 @@ public record MemberCore(
                                     raft.catchUpBytes() > 0 ? raft.catchUpBytes() : plan.logBytes(),
                                     raft.catchUpBytes() > 0
                                             ? raft.catchUpBytes()
-                                            : Math.min(
-                                                    plan.logBytes(), SnapshotKeeper.SPARE_BYTES),
- raft.snapshotCount() <= engine.opener().options().exactSnapshotCountMax())),
+                                            : Math.min(plan.logBytes(), SnapshotKeeper.SPARE_BYTES),
+                                    raft.snapshotCount()
+                                            <= engine.opener().options().exactSnapshotCountMax())),
                     new Consensus.Recovered(
                             found.snapshotIndex(),
                             found.snapshotTerm(),

@@ -195,8 +195,7 @@ public final class Services {
 
     /** The services for sockets. These include gRPC's health service, which has no JSON form. */
     public List<ServerServiceDefinition> definitions() {
-        return Stream.concat(own.stream(), Stream.of(serving.service()))
-                .toList();
+        return Stream.concat(own.stream(), Stream.of(serving.service())).toList();
     }
 
     /** The services for the in-process transport. */

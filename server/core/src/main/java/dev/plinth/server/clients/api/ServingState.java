@@ -3,15 +3,15 @@ package dev.plinth.server.clients.api;
 import com.google.protobuf.Any;
 import com.google.protobuf.ByteString;
 import com.google.protobuf.BytesValue;
+import dev.plinth.server.replication.member.LocalMember;
 import io.grpc.MethodDescriptor;
 import io.grpc.ServerServiceDefinition;
 import io.grpc.health.v1.HealthCheckResponse;
+import io.grpc.health.v1.HealthCheckResponse.ServingStatus;
 import io.grpc.health.v1.HealthGrpc;
 import io.grpc.protobuf.ProtoUtils;
-import io.grpc.stub.ServerCalls;
-import dev.plinth.server.replication.member.LocalMember;
-import io.grpc.health.v1.HealthCheckResponse.ServingStatus;
 import io.grpc.protobuf.services.HealthStatusManager;
+import io.grpc.stub.ServerCalls;
 
 /**
  * The status in gRPC's health service. If the feature gate StopGRPCServiceOnDefrag is on, it
@@ -52,7 +52,8 @@ final class ServingState {
      * entry is encoded like an {@link Any}: a string, and a message.
      */
     private BytesValue list() {
-        ByteString status = HealthCheckResponse.newBuilder().setStatus(status()).build().toByteString();
+        ByteString status =
+                HealthCheckResponse.newBuilder().setStatus(status()).build().toByteString();
         return BytesValue.of(Any.newBuilder().setValue(status).build().toByteString());
     }
 

@@ -176,7 +176,9 @@ public final class SnapshotKeeper {
         isLowered = true;
     }
 
-    /** Takes a snapshot that cannot wait for a checkpoint. Call this after the entries of a turn. */
+    /**
+     * Takes a snapshot that cannot wait for a checkpoint. Call this after the entries of a turn.
+     */
     void saveIfUrgent(long appliedIndex) {
         if (isLowered
                 || (settings.isExact()

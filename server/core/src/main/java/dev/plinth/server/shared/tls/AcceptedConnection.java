@@ -1,10 +1,11 @@
 package dev.plinth.server.shared.tls;
 
 import static java.util.stream.Collectors.joining;
-import dev.plinth.server.shared.observe.LineAllowance;
+
 import dev.plinth.server.handshake.Fallbacks;
 import dev.plinth.server.handshake.Reasons;
 import dev.plinth.server.pem.PemKeys;
+import dev.plinth.server.shared.observe.LineAllowance;
 import dev.plinth.server.shared.observe.Log;
 import dev.plinth.server.x509.CertificateNames;
 import dev.plinth.server.x509.RefusedCertificate;
@@ -152,7 +153,8 @@ final class AcceptedConnection extends ChannelInboundHandlerAdapter {
         String addresses =
                 names.addresses().stream().map(InetAddress::getHostAddress).collect(joining(", "));
         return names.hosts().isEmpty()
-                ? "x509: certificate is valid for %s, not %s".formatted(addresses, remote.getHostAddress())
+                ? "x509: certificate is valid for %s, not %s"
+                        .formatted(addresses, remote.getHostAddress())
                 : "tls: \"%s\" does not match any of DNSNames %s or IP addresses [%s]"
                         .formatted(remote.getHostAddress(), names.hosts(), addresses);
     }

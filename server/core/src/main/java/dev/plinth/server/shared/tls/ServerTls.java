@@ -1,8 +1,8 @@
 package dev.plinth.server.shared.tls;
 
-import dev.plinth.server.shared.observe.LineAllowance;
 import dev.plinth.server.handshake.TlsEngine;
 import dev.plinth.server.handshake.TlsSide;
+import dev.plinth.server.shared.observe.LineAllowance;
 import dev.plinth.server.shared.observe.Log;
 import dev.plinth.server.x509.Identity;
 import dev.plinth.server.x509.RefusedCertificate;
@@ -91,7 +91,7 @@ public final class ServerTls {
                         settings.matchesAddress(),
                         side.fallbacks(),
                         lookups,
- new LineAllowance(clock),
+                        new LineAllowance(clock),
                         log),
                 false);
     }

@@ -17,14 +17,22 @@ import java.util.function.LongSupplier;
  * @param exactSnapshotCountMax up to this {@code --snapshot-count}, a snapshot forces a checkpoint
  */
 public record EngineOptions(
-        WalOptions wal, Options database, BackendOptions backend, LongSupplier memoryBytes, long exactSnapshotCountMax) {
+        WalOptions wal,
+        Options database,
+        BackendOptions backend,
+        LongSupplier memoryBytes,
+        long exactSnapshotCountMax) {
     /** Such counts ask for snapshots at any price. Under larger ones, writes must not wait. */
     private static final long EXACT_SNAPSHOT_COUNT_MAX = 20;
 
     /** The settings of a server. */
     public static final EngineOptions SERVER =
             new EngineOptions(
-                    WalOptions.defaults(), Backend.databaseOptions(), BackendOptions.DEFAULT, () -> Long.MAX_VALUE, EXACT_SNAPSHOT_COUNT_MAX);
+                    WalOptions.defaults(),
+                    Backend.databaseOptions(),
+                    BackendOptions.DEFAULT,
+                    () -> Long.MAX_VALUE,
+                    EXACT_SNAPSHOT_COUNT_MAX);
 
     /** Settings for a database that fits into the memory, and whose snapshots can wait. */
     public EngineOptions(WalOptions wal, Options database, BackendOptions backend) {
@@ -46,6 +54,7 @@ public record EngineOptions(
                         plan.bufferBytes(backend.flushBytes()),
                         backend.checkpointIntervalNanos(),
                         plan.bufferBytes(backend.checkpointBytes())),
-                totalBytes, exactSnapshotCountMax);
+                totalBytes,
+                exactSnapshotCountMax);
     }
 }

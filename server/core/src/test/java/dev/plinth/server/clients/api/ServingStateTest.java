@@ -1,13 +1,9 @@
 package dev.plinth.server.clients.api;
 
-import com.google.protobuf.Empty;
-import io.grpc.CallOptions;
-import io.grpc.protobuf.ProtoUtils;
-import io.grpc.stub.ClientCalls;
-import org.junit.jupiter.params.ParameterizedTest;
-import org.junit.jupiter.params.provider.CsvSource;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import com.google.protobuf.Empty;
+import io.grpc.CallOptions;
 import io.grpc.ManagedChannel;
 import io.grpc.Server;
 import io.grpc.health.v1.HealthCheckRequest;
@@ -15,6 +11,10 @@ import io.grpc.health.v1.HealthCheckResponse.ServingStatus;
 import io.grpc.health.v1.HealthGrpc;
 import io.grpc.inprocess.InProcessChannelBuilder;
 import io.grpc.inprocess.InProcessServerBuilder;
+import io.grpc.protobuf.ProtoUtils;
+import io.grpc.stub.ClientCalls;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 
 class ServingStateTest {
     @ParameterizedTest
@@ -55,6 +55,7 @@ class ServingStateTest {
                 ClientCalls.blockingUnaryCall(
                         channel, list, CallOptions.DEFAULT, Empty.getDefaultInstance());
         // statuses { value { status: ... } }
-        assertThat(response.toByteArray()).containsExactly(0x0a, 4, 0x12, 2, 0x08, expected.getNumber());
+        assertThat(response.toByteArray())
+                .containsExactly(0x0a, 4, 0x12, 2, 0x08, expected.getNumber());
     }
 }

@@ -1,6 +1,5 @@
 package dev.plinth.server.process.single;
 
-import dev.plinth.walio.peers.Launcher;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
@@ -10,6 +9,7 @@ import dev.plinth.server.harness.RawConnection;
 import dev.plinth.server.harness.ServerProcess;
 import dev.plinth.server.harness.TlsContexts;
 import dev.plinth.server.testing.TestAuthority;
+import dev.plinth.walio.peers.Launcher;
 import dev.plinth.walio.peers.Peers;
 import java.io.DataInputStream;
 import java.io.IOException;
@@ -437,7 +437,8 @@ class TlsIT {
                             "--key=" + client.key(),
                             "get",
                             "k");
-            CommandRun run = CommandRun.of(command, Map.of("PLINTH_JAVA_OPTS", "-Xlog:class+load"), "");
+            CommandRun run =
+                    CommandRun.of(command, Map.of("PLINTH_JAVA_OPTS", "-Xlog:class+load"), "");
             assertThat(run.succeeded().stdout().lines())
                     .anyMatch(line -> line.contains("SslHandler"))
                     .noneMatch(line -> line.contains("org.bouncycastle"));

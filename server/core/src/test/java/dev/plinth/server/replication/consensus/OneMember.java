@@ -187,7 +187,12 @@ public final class OneMember implements AutoCloseable {
                                     WAITING_BYTES,
                                     BACKLOG_BYTES,
                                     new SnapshotKeeper.Settings(
-                                            localId, 10, 5, CATCH_UP_BYTES, SPARE_BYTES, /* isExact= */ false)),
+                                            localId,
+                                            10,
+                                            5,
+                                            CATCH_UP_BYTES,
+                                            SPARE_BYTES,
+                                            /* isExact= */ false)),
                             new Consensus.Recovered(
                                     0, 0, log.durableState(), log.durableEntries(), peers),
                             new Consensus.Parts(

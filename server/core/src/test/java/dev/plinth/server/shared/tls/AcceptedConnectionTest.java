@@ -1,31 +1,31 @@
 package dev.plinth.server.shared.tls;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
-import dev.plinth.server.testing.CapturedLog;
-import io.netty.buffer.Unpooled;
-import java.io.ByteArrayOutputStream;
-import java.time.Instant;
-import java.time.ZoneOffset;
-import java.util.concurrent.atomic.AtomicReference;
+import static org.assertj.core.api.Assertions.assertThat;
+
 import dev.plinth.server.shared.observe.Log;
 import dev.plinth.server.shared.observe.LogLevel;
 import dev.plinth.server.shared.observe.LogSink;
-import static org.assertj.core.api.Assertions.assertThat;
-
+import dev.plinth.server.testing.CapturedLog;
 import dev.plinth.server.testing.QuietLog;
 import dev.plinth.server.testing.TestAuthority;
 import io.netty.buffer.ByteBuf;
+import io.netty.buffer.Unpooled;
 import io.netty.channel.ChannelHandlerContext;
 import io.netty.channel.ChannelInboundHandlerAdapter;
 import io.netty.channel.embedded.EmbeddedChannel;
 import io.netty.handler.ssl.SslHandshakeCompletionEvent;
+import java.io.ByteArrayOutputStream;
 import java.net.InetAddress;
 import java.net.InetSocketAddress;
 import java.net.SocketAddress;
 import java.nio.file.Path;
+import java.time.Instant;
 import java.time.InstantSource;
+import java.time.ZoneOffset;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.concurrent.atomic.AtomicReference;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
@@ -89,7 +89,13 @@ class AcceptedConnectionTest {
         CapturedLog log = new CapturedLog();
         EmbeddedChannel server = new FromLoopback();
         EmbeddedChannel client = new EmbeddedChannel();
-        ServerTls.open(settings, "peer", List.of(), Runnable::run, InstantSource.system(), log.log())
+        ServerTls.open(
+                        settings,
+                        "peer",
+                        List.of(),
+                        Runnable::run,
+                        InstantSource.system(),
+                        log.log())
                 .secure(server);
         ClientTls.open(settings, InstantSource.system(), QuietLog.create())
                 .secure(client, "127.0.0.2", 1);
@@ -110,7 +116,8 @@ class AcceptedConnectionTest {
         var format = new LogSink.Settings(LogLevel.WARN, LogSink.Format.JSON, List.of(lines));
         Log log = new Log(new LogSink(now::get, ZoneOffset.UTC, format), "");
         ServerTls tls =
-                ServerTls.open(settings("127.0.0.1"), "peer", List.of(), Runnable::run, now::get, log);
+                ServerTls.open(
+                        settings("127.0.0.1"), "peer", List.of(), Runnable::run, now::get, log);
         for (int second = 0; second < 4; second++) {
             for (int i = 0; i < 60; i++) {
                 EmbeddedChannel server = new FromLoopback();

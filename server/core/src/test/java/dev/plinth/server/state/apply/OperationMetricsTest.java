@@ -1,9 +1,7 @@
 package dev.plinth.server.state.apply;
 
-import static org.assertj.core.api.Assertions.assertThatThrownBy;
-import dev.plinth.server.error.EtcdError;
-import dev.plinth.server.state.result.RefusedException;
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import com.google.protobuf.TextFormat;
 import dev.plinth.api.etcdserverpb.DeleteRangeRequest;
@@ -18,7 +16,9 @@ import dev.plinth.mvcc.backend.BackendOptions;
 import dev.plinth.mvcc.lease.Lessor;
 import dev.plinth.mvcc.lease.LessorOptions;
 import dev.plinth.pagestore.Database;
+import dev.plinth.server.error.EtcdError;
 import dev.plinth.server.shared.observe.Metrics;
+import dev.plinth.server.state.result.RefusedException;
 import dev.plinth.walio.io.LinuxDisk;
 import java.nio.file.Path;
 import org.junit.jupiter.api.AfterEach;
@@ -163,9 +163,13 @@ class OperationMetricsTest {
             throws Exception {
         TxnRequest txn =
                 txn(
-                        request.replace("$future", "success { request_range { key: 'a' revision: 99 } }")
+                        request.replace(
+                                        "$future",
+                                        "success { request_range { key: 'a' revision: 99 } }")
                                 .replace("$lease", "success { request_put { key: 'b' lease: 7 } }")
-                                .replace("$missing", "success { request_put { key: 'c' ignore_value: true } }"));
+                                .replace(
+                                        "$missing",
+                                        "success { request_put { key: 'c' ignore_value: true } }"));
         try (WriteView view = store.write()) {
             assertThatThrownBy(() -> executor.write(txn, view, true))
                     .isInstanceOfSatisfying(
