@@ -36,11 +36,12 @@ var (
 	endpoints = flag.String("endpoints", "", "URLs of the members, with commas between")
 	certFile  = flag.String("cert", "", "certificate to show and to trust; empty for plain text")
 	keyFile   = flag.String("key", "", "key of that certificate")
-	work      = flag.String("work", "update", "fill, update or list")
+	work      = flag.String("work", "update", "fill, update, get or list")
 	clients   = flag.Int("clients", 1, "calls that may be under way at a time")
 	watchers  = flag.Int("watchers", 0, "watchers of all keys, each with connections of its own")
+	writers   = flag.Int("writers", 0, "further clients that update all along, and whose calls do not count")
 	rate      = flag.Int("rate", 0, "calls per second; 0 for as many as possible")
-	seconds   = flag.Int("seconds", 2, "how long to update or list")
+	seconds   = flag.Int("seconds", 2, "how long to call, except for fill")
 	size      = flag.Int("size", 4096, "bytes of a value")
 )
 
@@ -58,6 +59,11 @@ func newCall(kv etcd.KV, client int, value string) call {
 			_, err := kv.Put(ctx, keyOf(number), value)
 			return err
 		}
+	case "get":
+		return func(ctx context.Context, number int) error {
+			_, err := kv.Get(ctx, keyOf(number%keys))
+			return err
+		}
 	case "list":
 		return func(ctx context.Context, number int) error {
 			first := keyOf(number % (keys / pageKeys) * pageKeys)
@@ -67,7 +73,7 @@ func newCall(kv etcd.KV, client int, value string) call {
 	case "update":
 		return updater(kv, client*keysPerClient, value)
 	}
-	log.Fatalf("-work takes fill, update or list, not %q", *work)
+	log.Fatalf("-work takes fill, update, get or list, not %q", *work)
 	return nil
 }
 
@@ -135,6 +141,14 @@ func watch(ctx context.Context) {
 	}()
 }
 
+func repeat(ctx context.Context, each call) {
+	for {
+		if err := each(ctx, 0); err != nil {
+			log.Fatalf("a writer failed: %v", err)
+		}
+	}
+}
+
 // Makes calls until the work is done, and returns how long each one took.
 func run(ctx context.Context, each call, start time.Time, numbers *atomic.Int64) (times []time.Duration) {
 	end := start.Add(time.Duration(*seconds) * time.Second)
@@ -169,6 +183,9 @@ func main() {
 	}
 	value := make([]byte, *size)
 	rand.Read(value)
+	for i := 0; i < *writers; i++ {
+		go repeat(ctx, updater(client, (*clients+i)*keysPerClient, string(value)))
+	}
 
 	fmt.Println("started")
 	start := time.Now()

@@ -24,6 +24,7 @@ record GoLoad(Path program, int valueBytes) {
         ONE_CLIENT("updates, 1 client", "-work update -clients 1"),
         LIGHT("300 updates/s, 3 watchers", "-work update -clients 16 -rate 300 -watchers 3"),
         QUIET("30 updates/s, 3 watchers", "-work update -clients 4 -rate 30 -watchers 3"),
+        GETS("gets beside 8 writers, 8 clients", "-work get -clients 8 -writers 8"),
         PAGES("pages of 500 keys, 4 clients", "-work list -clients 4"),
         LARGE("updates of 100 KB, 8 clients", "-work update -clients 8 -size 102400");
 

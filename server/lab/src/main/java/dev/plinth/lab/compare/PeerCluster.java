@@ -7,6 +7,7 @@ import dev.plinth.lab.conditions.Conditions;
 import dev.plinth.lab.conditions.DelayedLinks;
 import dev.plinth.lab.conditions.LoopbackCertificate;
 import dev.plinth.lab.conditions.ResourceLimits;
+import dev.plinth.lab.torture.cluster.ProcessGuardian;
 import dev.plinth.server.ports.FreePorts;
 import dev.plinth.tools.cluster.Folders;
 import io.netty.handler.ssl.SslContext;
@@ -35,13 +36,15 @@ final class PeerCluster implements AutoCloseable {
     private final Path logs;
     private final Path folder;
     private final Conditions conditions;
+    private final ProcessGuardian guardian;
     private List<String> command = List.of();
     private @Nullable DelayedLinks links;
     private @Nullable LoopbackCertificate certificate;
     private @Nullable SslContext clientTls;
 
-    private PeerCluster(
-            String name, FreePorts ports, Path logs, Path folder, Conditions conditions) {
+    private PeerCluster(String name, FreePorts ports, Path logs, Path folder, Conditions conditions)
+            throws IOException {
+        this.guardian = new ProcessGuardian();
         this.folder = folder;
         this.conditions = conditions;
         this.name = name;
@@ -104,7 +107,9 @@ final class PeerCluster implements AutoCloseable {
         if (links != null) {
             links.forward(advertised, clientPort + 1);
         }
-        members.add(new PeerProcess(name, i + 1, folder, logs, clientPort, advertised, clientTls));
+        members.add(
+                new PeerProcess(
+                        name, i + 1, folder, logs, clientPort, advertised, clientTls, guardian));
         limits.add(
                 ResourceLimits.create(
                         ResourceLimits.MOUNT, conditions, ResourceLimits.deviceOf(folder)));
@@ -259,6 +264,7 @@ final class PeerCluster implements AutoCloseable {
     @Override
     public void close() throws IOException {
         stop();
+        guardian.close();
         if (links != null) {
             links.close();
         }

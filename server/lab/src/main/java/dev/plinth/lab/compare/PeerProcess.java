@@ -1,6 +1,7 @@
 package dev.plinth.lab.compare;
 
 import dev.plinth.lab.conditions.ResourceLimits;
+import dev.plinth.lab.torture.cluster.ProcessGuardian;
 import dev.plinth.tools.cluster.MemberProcess;
 import dev.plinth.walio.io.Disk;
 import dev.plinth.walio.io.DiskFile;
@@ -37,6 +38,7 @@ final class PeerProcess extends MemberProcess {
     private final Path deviceStatistics;
     private final int advertisedPeerPort;
     private final @Nullable SslContext clientTls;
+    private final ProcessGuardian guardian;
 
     /**
      * Creates a member that does not run yet.
@@ -45,6 +47,7 @@ final class PeerProcess extends MemberProcess {
      * @param number 1 for its first member
      * @param advertisedPeerPort the port that the other members dial
      * @param clientTls how to connect to it; null for plain text
+     * @param guardian ends the member if the benchmark is killed
      */
     PeerProcess(
             String name,
@@ -53,7 +56,8 @@ final class PeerProcess extends MemberProcess {
             Path logs,
             int clientPort,
             int advertisedPeerPort,
-            @Nullable SslContext clientTls)
+            @Nullable SslContext clientTls,
+            ProcessGuardian guardian)
             throws IOException {
         super(
                 name + number,
@@ -64,6 +68,12 @@ final class PeerProcess extends MemberProcess {
         this.deviceStatistics = ResourceLimits.deviceOf(folder).resolve("stat");
         this.advertisedPeerPort = advertisedPeerPort;
         this.clientTls = clientTls;
+        this.guardian = guardian;
+    }
+
+    @Override
+    protected Process launch(ProcessBuilder builder) throws IOException {
+        return guardian.start(builder);
     }
 
     @Override

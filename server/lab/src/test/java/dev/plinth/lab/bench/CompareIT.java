@@ -3,6 +3,7 @@ package dev.plinth.lab.bench;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.plinth.walio.peers.Launcher;
+import java.io.BufferedReader;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
@@ -11,6 +12,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
 
 /** {@code plinth bench compare} through the launcher: starts clusters, measures them, cleans up. */
@@ -64,6 +66,31 @@ class CompareIT {
                 .contains("latency p99.9, ms", "<line class=\"stroke")
                 .doesNotContain("http://", "https://");
         assertCleanedUp();
+    }
+
+    @Test
+    @Timeout(LIMIT_SECONDS)
+    void theServersEndWhenTheBenchmarkIsKilled() throws Exception {
+        String launcher = Launcher.program().toString();
+        Process bench =
+                new ProcessBuilder(
+                                launcher, "bench", "compare", "--peer=one=" + launcher + " server")
+                        .directory(folder.toFile())
+                        .redirectErrorStream(true)
+                        .start();
+        List<ProcessHandle> children = List.of();
+        try (BufferedReader output = bench.inputReader(StandardCharsets.UTF_8)) {
+            assertThat(output.lines().anyMatch(line -> line.contains("warms up"))).isTrue();
+            children = bench.descendants().toList();
+            assertThat(children).isNotEmpty();
+            bench.destroyForcibly();
+            for (ProcessHandle child : children) {
+                var _ = child.onExit().get(LIMIT_SECONDS, TimeUnit.SECONDS);
+            }
+        } finally {
+            bench.destroyForcibly();
+            children.forEach(ProcessHandle::destroyForcibly);
+        }
     }
 
     @Test
