@@ -15,6 +15,7 @@ import java.util.List;
 import java.util.Objects;
 import java.util.Set;
 import java.util.TreeSet;
+import java.util.regex.Pattern;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
 
@@ -82,28 +83,37 @@ class FlagEffectsTest {
         return false;
     }
 
-    /** A flag that the server never reads has no effect. */
-    @Test
-    void everyFlagIsRead() throws IOException {
+    private static String sourcesOfTheSettings() throws IOException {
         StringBuilder sources = new StringBuilder();
-        try (Stream<Path> files = Files.walk(TOP.resolve("server"))) {
-            String sourceOfAMember = ".*/(core|features|steward)/src/main/java/.*[.]java";
-            for (Path file :
-                    files.filter(file -> file.toString().matches(sourceOfAMember)).toList()) {
-                String name = file.getFileName().toString();
-                if (!Set.of("FlagTable.java", "ConfigFile.java", "FlagWarnings.java")
-                        .contains(name)) {
+        try (Stream<Path> files =
+                Files.list(
+                        TOP.resolve("server/core/src/main/java/dev/plinth/server/shared/config"))) {
+            for (Path file : files.toList()) {
+                if (!file.endsWith("FlagTable.java") && !file.endsWith("ConfigFile.java")) {
                     sources.append(Files.readString(file));
                 }
             }
         }
-        List<String> unread = new ArrayList<>();
-        for (GoFlag flag : flags()) {
-            if (!(flag.standing() instanceof GoFlag.Standing.Inert)
-                    && sources.indexOf('"' + flag.name() + '"') < 0) {
-                unread.add(flag.name());
-            }
-        }
-        assertThat(unread).isEmpty();
+        return sources.toString();
+    }
+
+    /** A flag that the server never reads has no effect. */
+    @Test
+    void everyFlagIsRead() throws IOException {
+        String sources = sourcesOfTheSettings();
+        assertThat(flags())
+                .filteredOn(flag -> !(flag.standing() instanceof GoFlag.Standing.Inert))
+                .map(GoFlag::name)
+                .allMatch(name -> sources.contains('"' + name + '"'));
+    }
+
+    /** A start finds a wrong name only if it reaches the look-up, and some are in a branch. */
+    @Test
+    void everyLookUpNamesAFlag() throws IOException {
+        FlagTable table = FlagTable.standard();
+        Pattern lookUp = Pattern.compile("(?:flags|values)[.]\\w+[(]\\s*\"([^\"]*)\"[,)]");
+        assertThat(lookUp.matcher(sourcesOfTheSettings()).results().map(found -> found.group(1)))
+                .hasSizeGreaterThan(100)
+                .allMatch(name -> table.find(name) != null);
     }
 }

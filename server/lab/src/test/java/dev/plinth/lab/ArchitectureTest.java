@@ -2,10 +2,13 @@ package dev.plinth.lab;
 
 import static com.tngtech.archunit.base.DescribedPredicate.alwaysTrue;
 import static com.tngtech.archunit.base.DescribedPredicate.not;
+import static com.tngtech.archunit.core.domain.JavaCall.Predicates.target;
 import static com.tngtech.archunit.core.domain.JavaClass.Predicates.belongTo;
 import static com.tngtech.archunit.core.domain.JavaClass.Predicates.belongToAnyOf;
 import static com.tngtech.archunit.core.domain.JavaClass.Predicates.resideInAnyPackage;
 import static com.tngtech.archunit.core.domain.properties.CanBeAnnotated.Predicates.annotatedWith;
+import static com.tngtech.archunit.core.domain.properties.HasOwner.Predicates.With.owner;
+import static com.tngtech.archunit.core.domain.properties.HasParameterTypes.Predicates.rawParameterTypes;
 import static com.tngtech.archunit.lang.syntax.ArchRuleDefinition.classes;
 import static com.tngtech.archunit.lang.syntax.ArchRuleDefinition.noClasses;
 import static com.tngtech.archunit.library.dependencies.SlicesRuleDefinition.slices;
@@ -20,6 +23,7 @@ import dev.plinth.mvcc.watch.WatchEvent;
 import dev.plinth.mvcc.watch.WatchEvents;
 import dev.plinth.server.replication.consensus.EntryLog;
 import dev.plinth.server.replication.consensus.SnapshotKeeper;
+import dev.plinth.server.shared.config.FlagTable;
 import dev.plinth.server.shared.config.FlagValues;
 import java.util.ArrayList;
 import java.util.List;
@@ -203,16 +207,18 @@ class ArchitectureTest {
         }
     }
 
-    /** Otherwise, typing a flag's default would differ from leaving it out. */
+    /** All others get typed values. {@code DumpLogs} has a table of its own. */
     @Test
-    void onlyWarningsAndRefusalsAskWhetherAFlagWasGiven() {
+    void onlyTheConfigurationLooksUpFlagsByName() {
         noClasses()
                 .that()
                 .resideOutsideOfPackage("dev.plinth.server.shared.config")
                 .and()
-                .haveNameNotMatching(".*[.](FlagWarnings|Pod|DumpLogs)")
+                .haveNameNotMatching(".*[.]DumpLogs")
                 .should()
-                .callMethod(FlagValues.class, "isGiven", String.class)
+                .callMethodWhere(
+                        target(owner(belongToAnyOf(FlagValues.class, FlagTable.class)))
+                                .and(target(rawParameterTypes(String.class))))
                 .check(all);
     }
 

@@ -85,7 +85,7 @@ final class MemberControls implements Controls {
         if (member.damage() != null || opened.pageDamage().pages() > 0 || damage.text() != null) {
             flags.add(Report.Flag.DAMAGED);
         }
-        if (config.isReplica()) {
+        if (config.steward().isReplica()) {
             flags.add(Report.Flag.REPLICA);
         }
         return new Report.Running(

@@ -118,17 +118,19 @@ final class StewardExtension implements MemberExtension {
         staff = made;
         AutopilotService.attach(member, made.overview());
         for (PeerRoute route : Routes.ALL) {
-            if (isOn(route.route().flag())) {
+            if (isOn(route)) {
                 member.serve(route, exchange -> serve(made.routes(), route, exchange));
             }
         }
     }
 
-    private boolean isOn(@Nullable String flag) {
-        return flag == null
-                || (flag.equals("auto-repair")
-                        ? config.repairsItself()
-                        : config.flags().bool(flag));
+    private boolean isOn(PeerRoute route) {
+        return switch (route) {
+            case REPAIR, REJOIN, VOTE -> config.steward().repairsItself();
+            case AUTOPILOT -> config.steward().hasAutopilot();
+            case POD -> config.steward().isPod();
+            default -> true;
+        };
     }
 
     @Override

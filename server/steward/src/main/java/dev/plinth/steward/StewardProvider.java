@@ -9,24 +9,20 @@ import dev.plinth.steward.statefulset.Pod;
 import dev.plinth.walio.io.Clock;
 import java.security.SecureRandom;
 import java.util.Map;
-import java.util.Set;
 import org.jspecify.annotations.Nullable;
 
 /** Gives each member a steward. Without any of its flags, that only reports to the others. */
 public final class StewardProvider implements ExtensionProvider {
     @Override
-    public Set<String> flags() {
-        return Set.of("auto-repair", "autopilot", "stateful-set");
+    public String module() {
+        return "plinth-steward";
     }
 
     @Override
     public MemberExtension create(
             ServerConfig config, @Nullable Map<String, String> environment, Clock clock, Log log)
             throws ConfigException {
-        Pod pod =
-                config.flags().bool("stateful-set")
-                        ? Pod.ofProcess(config, environment, log)
-                        : null;
+        Pod pod = config.steward().isPod() ? Pod.ofProcess(config, environment, log) : null;
         return new StewardExtension(
                 config, new Stewardship(config, pod, clock, new SecureRandom(), log));
     }

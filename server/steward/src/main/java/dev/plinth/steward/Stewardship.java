@@ -7,6 +7,7 @@ import dev.plinth.server.boot.formation.NewCluster;
 import dev.plinth.server.replication.consensus.PeerTransport;
 import dev.plinth.server.replication.member.ClusterCalls;
 import dev.plinth.server.shared.config.ServerConfig;
+import dev.plinth.server.shared.config.StewardConfig;
 import dev.plinth.server.shared.lifecycle.StartException;
 import dev.plinth.server.shared.observe.Log;
 import dev.plinth.server.state.result.RefusedException;
@@ -22,7 +23,6 @@ import dev.plinth.steward.repair.Repairs;
 import dev.plinth.steward.repair.Scrub;
 import dev.plinth.steward.rules.Arrival;
 import dev.plinth.steward.rules.Duty;
-import dev.plinth.steward.rules.StewardSettings;
 import dev.plinth.steward.statefulset.Admission;
 import dev.plinth.steward.statefulset.Departure;
 import dev.plinth.steward.statefulset.Pod;
@@ -107,7 +107,7 @@ public final class Stewardship {
         if (pod != null && pod.needsAdmission(dir)) {
             return new Admission(pod, peers, disk, dir, clock, random);
         }
-        if (!config.repairsItself()) {
+        if (!config.steward().repairsItself()) {
             return null;
         }
         MarkFile mark = MarkFile.ofDamage(disk, dir);
@@ -158,7 +158,7 @@ public final class Stewardship {
     /** Creates what runs beside a member. */
     public Staff staff(OpenedMember member, Host host, Peers peers) throws IOException {
         Surroundings around = member.around();
-        StewardSettings settings = StewardSettings.of(config);
+        StewardConfig settings = config.steward();
         FoundDamage damage = new FoundDamage(MarkFile.ofDamage(around.disk(), around.dir()), log);
         RejoinMark mark = new RejoinMark(around.disk(), around.dir());
         Controls controls = new MemberControls(member, host, damage);
@@ -178,7 +178,7 @@ public final class Stewardship {
         }
         repairAttempts = damage.text() == null ? 0 : repairAttempts;
         Repairs repairs =
-                config.repairsItself() || mark.isSet()
+                config.steward().repairsItself() || mark.isSet()
                         ? new Repairs(config, controls::look, damage, mark, repairAttempts, log)
                         : null;
         Departure departure = pod == null ? null : new Departure(pod);
@@ -209,7 +209,7 @@ public final class Stewardship {
                 steward,
                 new Routes(reports, podUrl(), repairs),
                 new Overview(controls::look, reports, peers),
-                config.repairsItself() ? new Scrub(member, damage) : null,
+                config.steward().repairsItself() ? new Scrub(member, damage) : null,
                 departure);
     }
 

@@ -337,7 +337,7 @@ final class Assembly {
         sources.consensus(consensus);
         LocalMember local = consensus.member();
         sources.member(local, () -> local.leaderId() == local.memberId());
-        sources.replica(() -> config.isReplica() && local.isLearner());
+        sources.replica(() -> config.steward().isReplica() && local.isLearner());
     }
 
     /**

@@ -98,7 +98,7 @@ public final class Bootstrap {
         try {
             return start(dir, null);
         } catch (StartException | RuntimeException e) {
-            if (!config.repairsItself() || !DamageException.isDamage(e)) {
+            if (!config.steward().repairsItself() || !DamageException.isDamage(e)) {
                 throw e;
             }
             try {

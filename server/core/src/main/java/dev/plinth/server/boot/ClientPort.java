@@ -25,6 +25,7 @@ import dev.plinth.server.clients.status.Site;
 import dev.plinth.server.clients.status.StatusEndpoints;
 import dev.plinth.server.clients.status.WebConsole;
 import dev.plinth.server.shared.config.ClientPortConfig;
+import dev.plinth.server.shared.config.FeatureGates.Gate;
 import dev.plinth.server.shared.config.ListenUrl;
 import dev.plinth.server.shared.config.ServerConfig;
 import dev.plinth.server.shared.config.TracingConfig;
@@ -180,7 +181,10 @@ final class ClientPort implements AutoCloseable {
             return;
         }
         Services services =
-                new Services(context, config.gates().isOn("StopGRPCServiceOnDefrag"), insightCalls);
+                new Services(
+                        context,
+                        config.gates().isOn(Gate.STOP_GRPC_SERVICE_ON_DEFRAG),
+                        insightCalls);
         Executor background = context.threads().background();
         int messageBytesMax = context.limits().messageBytesMax();
         CallMetrics calls =

@@ -9,6 +9,7 @@ import dev.plinth.server.replication.hashes.PeerHashes;
 import dev.plinth.server.replication.member.LocalMember;
 import dev.plinth.server.replication.peer.endpoints.RemoteCluster;
 import dev.plinth.server.shared.agent.Timers;
+import dev.plinth.server.shared.config.FeatureGates.Gate;
 import dev.plinth.server.shared.config.GoDuration;
 import dev.plinth.server.shared.config.ServerConfig;
 import dev.plinth.server.shared.lifecycle.StartException;
@@ -79,7 +80,7 @@ final class CorruptionSchedule {
      * @throws StartException if they differ
      */
     void checkStart(boolean isRestart) throws StartException {
-        if (!isRestart || !config.gates().isOn("InitialCorruptCheck")) {
+        if (!isRestart || !config.gates().isOn(Gate.INITIAL_CORRUPT_CHECK)) {
             return;
         }
         log.info(
@@ -123,7 +124,7 @@ final class CorruptionSchedule {
                     GoDuration.format(currentCheckNanos));
             schedule(timers, currentCheckNanos, checks::checkCurrent, background);
         }
-        if (config.gates().isOn("CompactHashCheck")) {
+        if (config.gates().isOn(Gate.COMPACT_HASH_CHECK)) {
             schedule(
                     timers,
                     config.maintenance().compactHashCheckNanos(),

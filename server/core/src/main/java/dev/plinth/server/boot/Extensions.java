@@ -15,26 +15,10 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.ServiceLoader;
-import java.util.Set;
-import java.util.TreeSet;
 import org.jspecify.annotations.Nullable;
 
 /** The extensions on the class path that the flags ask for. Each call goes to all of them. */
 final class Extensions implements MemberExtension {
-    /** The core parses these flags, and must not ignore them if their module is missing. */
-    private static final Map<String, String> MODULES =
-            Map.of(
-                    "audit-log",
-                    "plinth-server-features",
-                    "backup-url",
-                    "plinth-server-features",
-                    "auto-repair",
-                    "plinth-steward",
-                    "autopilot",
-                    "plinth-steward",
-                    "stateful-set",
-                    "plinth-steward");
-
     private final List<MemberExtension> all;
 
     private Extensions(List<MemberExtension> all) {
@@ -48,22 +32,31 @@ final class Extensions implements MemberExtension {
             ServerConfig config, @Nullable Map<String, String> environment, Clock clock, Log log)
             throws ConfigException {
         List<MemberExtension> all = new ArrayList<>();
-        Set<String> unserved = new TreeSet<>(MODULES.keySet());
+        List<String> modules = new ArrayList<>();
         for (ExtensionProvider provider :
                 ServiceLoader.load(ExtensionProvider.class, Extensions.class.getClassLoader())) {
-            unserved.removeAll(provider.flags());
+            modules.add(provider.module());
             MemberExtension made = provider.create(config, environment, clock, log);
             if (made != null) {
                 all.add(made);
             }
         }
-        for (String flag : unserved) {
-            if (!Set.of("", "false").contains(config.flags().text(flag))) {
-                throw new ConfigException(
-                        "--%s needs %s on the class path".formatted(flag, MODULES.get(flag)));
-            }
-        }
+        String features = "plinth-server-features";
+        String steward = "plinth-steward";
+        require(config.clients().auditLog() != null, "--audit-log", features, modules);
+        require(config.backup().isOn(), "--backup-url", features, modules);
+        require(config.steward().hasAutopilot(), "--autopilot", steward, modules);
+        require(config.steward().repairsItself(), "--auto-repair", steward, modules);
+        require(config.steward().isPod(), "--stateful-set", steward, modules);
         return new Extensions(all);
+    }
+
+    /** The core parses the flags of extensions, and must not ignore one whose module is missing. */
+    private static void require(boolean isAsked, String flag, String module, List<String> present)
+            throws ConfigException {
+        if (isAsked && !present.contains(module)) {
+            throw new ConfigException(flag + " needs " + module + " on the class path");
+        }
     }
 
     /** The first plan counts. */

@@ -28,6 +28,7 @@ import dev.plinth.server.replication.peer.http.PeerRequests;
 import dev.plinth.server.replication.peer.http.PeerTimeouts;
 import dev.plinth.server.replication.peer.http.RequestBody;
 import dev.plinth.server.shared.config.CompatVersion;
+import dev.plinth.server.shared.config.FeatureGates.Gate;
 import dev.plinth.server.shared.config.GoDuration;
 import dev.plinth.server.shared.config.ListenUrl;
 import dev.plinth.server.shared.config.ServerConfig;
@@ -88,7 +89,7 @@ final class PeerPort {
         this.clock = clock;
         this.log = log;
         this.source =
-                config.gates().isOn("SetMemberLocalAddr")
+                config.gates().isOn(Gate.SET_MEMBER_LOCAL_ADDR)
                         ? ownAddress(config.cluster().advertisePeer(), log)
                         : null;
         this.timeouts =

@@ -14,6 +14,7 @@ import dev.plinth.server.replication.versions.DowngradeWatch;
 import dev.plinth.server.replication.versions.MemberReleases;
 import dev.plinth.server.replication.versions.VersionKeeper;
 import dev.plinth.server.shared.agent.Timers;
+import dev.plinth.server.shared.config.FeatureGates.Gate;
 import dev.plinth.server.shared.config.ListenUrl;
 import dev.plinth.server.shared.config.MaintenanceConfig;
 import dev.plinth.server.shared.config.ServerConfig;
@@ -99,7 +100,7 @@ final class PeriodicTasks {
                         local,
                         engine.lessor(),
                         auth::root,
-                        config.gates().isOn("PriorityRequest"),
+                        config.gates().isOn(Gate.PRIORITY_REQUEST),
                         clock,
                         log);
         metrics.counter(

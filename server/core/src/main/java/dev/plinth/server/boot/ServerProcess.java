@@ -72,7 +72,7 @@ final class ServerProcess {
             return 0;
         }
         FlagValues values = parsed.values();
-        if (values.bool("version")) {
+        if (values.asksForVersion()) {
             return VersionReport.printAsEtcd(System.out, CompatVersion.of(values));
         }
         ServerConfig config;
@@ -100,10 +100,7 @@ final class ServerProcess {
      * variable applies if its flag is not set.
      */
     private ServerConfig conclude(FlagValues values) throws ConfigException, IOException {
-        String file = values.text("config-file");
-        if (file.isEmpty()) {
-            file = environment.getOrDefault("ETCD_CONFIG_FILE", "");
-        }
+        String file = values.configFile(environment);
         if (file.isEmpty()) {
             List<Environment.Note> notes = Environment.apply(environment, values);
             ServerConfig config = advertised(values);

@@ -3,9 +3,9 @@ package dev.plinth.server.boot;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.plinth.server.pem.PemKeys;
+import dev.plinth.server.shared.config.TlsSettings;
 import dev.plinth.server.shared.tls.ListenerSecurity;
 import dev.plinth.server.shared.tls.PeerSecurity;
-import dev.plinth.server.shared.tls.TlsSettings;
 import dev.plinth.server.testing.QuietLog;
 import dev.plinth.server.testing.TestAuthority;
 import io.netty.buffer.ByteBuf;
@@ -122,19 +122,16 @@ class CertificateFlagsTest {
     }
 
     private static TlsSettings peers(String... flags) {
-        return TlsSettings.ofPeers(WholeMember.config(List.of(flags)).flags());
+        return WholeMember.config(List.of(flags)).peers().tls();
     }
 
     @Test
     void peerSkipClientSanVerificationSkipsAddresses() {
-        assertThat(TlsSettings.ofPeers(WholeMember.config(List.of()).flags()).matchesAddress())
-                .isTrue();
+        assertThat(WholeMember.config(List.of()).peers().tls().matchesAddress()).isTrue();
         assertThat(
-                        TlsSettings.ofPeers(
-                                        WholeMember.config(
-                                                        List.of(
-                                                                "--peer-skip-client-san-verification"))
-                                                .flags())
+                        WholeMember.config(List.of("--peer-skip-client-san-verification"))
+                                .peers()
+                                .tls()
                                 .matchesAddress())
                 .isFalse();
     }

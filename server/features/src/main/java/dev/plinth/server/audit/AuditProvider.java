@@ -9,20 +9,19 @@ import dev.plinth.server.shared.observe.Log;
 import dev.plinth.walio.io.Clock;
 import java.nio.file.Path;
 import java.util.Map;
-import java.util.Set;
 import org.jspecify.annotations.Nullable;
 
 /** Gives a member an audit log if the flags ask for one. */
 public final class AuditProvider implements ExtensionProvider {
     @Override
-    public Set<String> flags() {
-        return Set.of("audit-log");
+    public String module() {
+        return "plinth-server-features";
     }
 
     @Override
     public @Nullable MemberExtension create(
             ServerConfig config, @Nullable Map<String, String> environment, Clock clock, Log log) {
-        Path file = config.flags().path("audit-log");
+        Path file = config.clients().auditLog();
         if (file == null) {
             return null;
         }

@@ -12,6 +12,7 @@ import dev.plinth.server.boot.extension.MemberExtension;
 import dev.plinth.server.boot.extension.OpenedMember;
 import dev.plinth.server.boot.extension.RunningMember;
 import dev.plinth.server.replication.consensus.Consensus;
+import dev.plinth.server.shared.config.BackupConfig;
 import dev.plinth.server.shared.lifecycle.RunningParts;
 import dev.plinth.server.shared.lifecycle.StartException;
 import java.io.IOException;
@@ -31,13 +32,13 @@ final class BackupExtension implements MemberExtension {
 
     private record Opened(Supplier<Archive> archives, Schedule.Pace pace) {}
 
-    private final @Nullable BackupSettings settings;
+    private final BackupConfig settings;
     private final Map<String, String> environment;
 
     /** That of the current member, because a process may start several. */
     private volatile @Nullable Backup backup;
 
-    BackupExtension(@Nullable BackupSettings settings, Map<String, String> environment) {
+    BackupExtension(BackupConfig settings, Map<String, String> environment) {
         this.settings = settings;
         this.environment = environment;
     }
@@ -45,12 +46,12 @@ final class BackupExtension implements MemberExtension {
     /** Makes the member record its changes. */
     @Override
     public void opened(OpenedMember member) throws StartException {
-        if (settings == null) {
+        if (!settings.isOn()) {
             return;
         }
         Surroundings around = member.around();
         RunningParts parts = member.parts();
-        Opened opened = open(settings, around, parts);
+        Opened opened = open(around, parts);
         Arena arena = Arena.ofShared();
         parts.onClose("backup's journal", arena);
         Journal journal =
@@ -74,7 +75,7 @@ final class BackupExtension implements MemberExtension {
                 new Backup(
                         journal,
                         opened.archives(),
-                        settings.schedule(opened.pace()),
+                        Schedule.of(settings, opened.pace()),
                         new Backup.Member(
                                 new MemberLeadership(consensus.member(), member.store()),
                                 member.backend(),
@@ -108,8 +109,7 @@ final class BackupExtension implements MemberExtension {
         }
     }
 
-    private Opened open(BackupSettings settings, Surroundings around, RunningParts parts)
-            throws StartException {
+    private Opened open(Surroundings around, RunningParts parts) throws StartException {
         String flag = "--backup-url";
         try {
             Libraries libraries = Libraries.load();

@@ -2,29 +2,26 @@ package dev.plinth.server.backup;
 
 import dev.plinth.server.boot.extension.ExtensionProvider;
 import dev.plinth.server.boot.extension.MemberExtension;
-import dev.plinth.server.shared.config.ConfigException;
 import dev.plinth.server.shared.config.ServerConfig;
 import dev.plinth.server.shared.observe.Log;
 import dev.plinth.walio.io.Clock;
 import java.util.Map;
-import java.util.Set;
 import org.jspecify.annotations.Nullable;
 
 /** Gives each member the calls of {@code ctl backup}, and a backup if the flags ask for one. */
 public final class BackupProvider implements ExtensionProvider {
     @Override
-    public Set<String> flags() {
-        return Set.of("backup-url");
+    public String module() {
+        return "plinth-server-features";
     }
 
     @Override
     public MemberExtension create(
-            ServerConfig config, @Nullable Map<String, String> environment, Clock clock, Log log)
-            throws ConfigException {
-        BackupSettings settings = BackupSettings.of(config.flags());
-        if (settings == null && config.flags().path("backup-key-file") != null) {
+            ServerConfig config, @Nullable Map<String, String> environment, Clock clock, Log log) {
+        if (!config.backup().isOn() && config.backup().keyFile() != null) {
             log.warn("there is no backup, because --backup-url is not given");
         }
-        return new BackupExtension(settings, environment == null ? System.getenv() : environment);
+        return new BackupExtension(
+                config.backup(), environment == null ? System.getenv() : environment);
     }
 }

@@ -1,5 +1,6 @@
 package dev.plinth.server.backup;
 
+import dev.plinth.server.shared.config.BackupConfig;
 import java.util.concurrent.TimeUnit;
 
 /**
@@ -20,6 +21,16 @@ public record Schedule(
         Pace pace) {
     /** Large enough that the delay of a request hardly counts, and small enough for the heap. */
     public static final int OBJECT_BYTES = 4 << 20;
+
+    static Schedule of(BackupConfig config, Pace pace) {
+        return new Schedule(
+                config.intervalNanos(),
+                TimeUnit.NANOSECONDS.toMillis(config.copyIntervalNanos()),
+                TimeUnit.NANOSECONDS.toMillis(config.retentionNanos()),
+                config.retentionCount(),
+                OBJECT_BYTES,
+                pace);
+    }
 
     /**
      * How often a leader does what no flag sets.

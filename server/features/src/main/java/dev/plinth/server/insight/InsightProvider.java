@@ -8,14 +8,13 @@ import dev.plinth.server.shared.config.ServerConfig;
 import dev.plinth.server.shared.observe.Log;
 import dev.plinth.walio.io.Clock;
 import java.util.Map;
-import java.util.Set;
 import org.jspecify.annotations.Nullable;
 
 /** Gives each member the calls behind {@code du}, {@code top} and {@code doctor}. */
 public final class InsightProvider implements ExtensionProvider {
     @Override
-    public Set<String> flags() {
-        return Set.of();
+    public String module() {
+        return "plinth-server-features";
     }
 
     @Override

@@ -29,12 +29,12 @@ final class FlagPage {
         page.heading("Feature gates");
         page.paragraph("Set them like this: `--feature-gates=InitialCorruptCheck=true`.");
         page.table("gate", "default", "stage");
-        FeatureGates.all()
-                .forEach((name, gate) ->
-                        page.row(
-                                code(name),
-                                code(String.valueOf(gate.isOnByDefault())),
-                                gate.stage().name().toLowerCase(Locale.ROOT)));
+        for (FeatureGates.Gate gate : FeatureGates.Gate.values()) {
+            page.row(
+                    code(gate.label),
+                    code(String.valueOf(gate.isOnByDefault)),
+                    gate.stage.name().toLowerCase(Locale.ROOT));
+        }
         page.heading("Flags of older versions of etcd").table("flag", "what it does now");
         FlagTable.standard().all().stream()
                 .filter(FlagPage::isOld)

@@ -14,7 +14,6 @@ import dev.plinth.steward.rules.Duty;
 import dev.plinth.steward.rules.Notice;
 import dev.plinth.steward.rules.Safety;
 import dev.plinth.steward.rules.Step;
-import dev.plinth.steward.rules.StewardSettings;
 import dev.plinth.steward.survey.Peers;
 import dev.plinth.steward.survey.Situation;
 import dev.plinth.steward.survey.Survey;
@@ -92,12 +91,12 @@ public final class Repairs implements Duty {
         this.unmarked =
                 notice(
                         "damaged files are not repaired yet, since the member cannot be marked for it");
-        this.wantsVote = mark.wantsVote() && !config.isReplica();
+        this.wantsVote = mark.wantsVote() && !config.steward().isReplica();
         if (!wantsVote) {
             mark.clear();
         }
-        long scrubNanos = StewardSettings.of(config).scrubIntervalNanos();
-        if (!config.repairsItself()) {
+        long scrubNanos = config.steward().scrubIntervalNanos();
+        if (!config.steward().repairsItself()) {
             restartAt = Long.MAX_VALUE;
         } else if (refusals > 0) {
             restartAt =

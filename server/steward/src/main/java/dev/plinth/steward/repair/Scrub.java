@@ -7,10 +7,10 @@ import dev.plinth.server.boot.engine.Surroundings;
 import dev.plinth.server.boot.extension.OpenedMember;
 import dev.plinth.server.shared.agent.Agent;
 import dev.plinth.server.shared.config.GoDuration;
+import dev.plinth.server.shared.config.StewardConfig;
 import dev.plinth.server.shared.observe.Log;
 import dev.plinth.server.state.storage.DamageException;
 import dev.plinth.server.state.storage.PageDamage;
-import dev.plinth.steward.rules.StewardSettings;
 import dev.plinth.walio.LogScrub;
 import dev.plinth.walio.io.Clock;
 import dev.plinth.walio.io.Disk;
@@ -61,7 +61,7 @@ public final class Scrub implements Agent, AutoCloseable {
     /** Creates a scrub. Even without passes, it passes on the damage that other readers find. */
     public Scrub(OpenedMember member, FoundDamage found) {
         Surroundings around = member.around();
-        StewardSettings settings = StewardSettings.of(around.config());
+        StewardConfig settings = around.config().steward();
         this.intervalNanos = settings.scrubIntervalNanos();
         this.bytesPerSecond = settings.scrubBytesPerSecond();
         this.readers = member.pageDamage();

@@ -29,15 +29,6 @@ public final class Pod {
     private static final Path SERVICE_ACCOUNT =
             Path.of("/var/run/secrets/kubernetes.io/serviceaccount");
 
-    /** They say who the members are, or would keep a part of the data outside of the volume. */
-    private static final List<String> CONFLICTING_FLAGS =
-            List.of(
-                    "initial-cluster",
-                    "discovery-srv",
-                    "discovery-endpoints",
-                    "force-new-cluster",
-                    "wal-dir");
-
     /** How a member ends. Each method returns at once. */
     public interface Ends {
         /** As {@link RunningMember#startAgain}. */
@@ -86,11 +77,6 @@ public final class Pod {
         if (environment == null) {
             throw new ConfigException("--stateful-set needs a process of its own");
         }
-        for (String flag : CONFLICTING_FLAGS) {
-            if (!config.flags().isDefault(flag)) {
-                throw new ConfigException("--stateful-set cannot be combined with --" + flag);
-            }
-        }
         PodNames names = names(config);
         KubernetesApi api = new KubernetesApi(apiServer(environment), SERVICE_ACCOUNT, names);
         if (!Files.isReadable(SERVICE_ACCOUNT.resolve("token"))) {
@@ -108,7 +94,7 @@ public final class Pod {
                 PodNames.of(
                         config.identity().name(),
                         ListenUrl.texts(config.cluster().advertisePeer()));
-        return config.isReplica() ? names.asReplica() : names;
+        return config.steward().isReplica() ? names.asReplica() : names;
     }
 
     private static String apiServer(Map<String, String> environment) throws ConfigException {

@@ -100,7 +100,7 @@ class ChartValuesIT {
                         "--auto-compaction-retention=1000000");
         var config =
                 ConfigRules.conclude(new FlagParser(FlagTable.standard()).parse(flags).values());
-        assertThat(config.flags().bool("stateful-set")).isTrue();
+        assertThat(config.steward().isPod()).isTrue();
     }
 
     @Test

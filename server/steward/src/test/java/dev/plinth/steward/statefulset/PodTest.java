@@ -49,10 +49,14 @@ class PodTest {
     })
     void unfitSurroundingsAreNamed(String flag, String message) throws Exception {
         List<String> flags =
-                List.of("--name=db-0", "--initial-advertise-peer-urls=http://db-0.db:2380", flag);
-        var config =
-                ConfigRules.conclude(new FlagParser(FlagTable.standard()).parse(flags).values());
-        assertThatThrownBy(() -> Pod.ofProcess(config, Map.of(), QuietLog.create()))
+                List.of(
+                        "--stateful-set",
+                        "--name=db-0",
+                        "--initial-advertise-peer-urls=http://db-0.db:2380",
+                        flag);
+        var values = new FlagParser(FlagTable.standard()).parse(flags).values();
+        assertThatThrownBy(() ->
+                        Pod.ofProcess(ConfigRules.conclude(values), Map.of(), QuietLog.create()))
                 .isInstanceOf(ConfigException.class)
                 .hasMessageContaining(message);
     }

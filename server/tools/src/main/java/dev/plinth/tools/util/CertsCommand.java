@@ -90,8 +90,7 @@ final class CertsCommand {
                         "\"" + parsed.rest().getFirst() + "\" is not a valid flag");
             }
             FlagValues values = parsed.values();
-            String file = values.text("config-file");
-            file = file.isEmpty() ? environment.getOrDefault("ETCD_CONFIG_FILE", "") : file;
+            String file = values.configFile(environment);
             if (file.isEmpty()) {
                 var _ = Environment.apply(environment, values);
             } else {

@@ -15,6 +15,7 @@ import dev.plinth.api.mvccpb.Event;
 import dev.plinth.api.mvccpb.KeyValue;
 import dev.plinth.server.error.EtcdError;
 import dev.plinth.server.key.KeyBytes;
+import dev.plinth.server.shared.config.DiscoveryConfig;
 import dev.plinth.server.shared.observe.Log;
 import io.grpc.CallOptions;
 import io.grpc.Channel;
@@ -55,23 +56,13 @@ public final class DiscoveryService {
         void seconds(long seconds) throws InterruptedException;
     }
 
-    /**
-     * The settings.
-     *
-     * @param token identifies the new cluster
-     * @param requestNanos timeout of a request
-     * @param user user name; empty for none
-     * @param password the user's password
-     */
-    public record Settings(String token, long requestNanos, String user, String password) {}
-
     private interface Step<T> {
         T run(Channel service) throws StatusException, InterruptedException;
     }
 
     private final Channel service;
     private final Metadata headers = new Metadata();
-    private final Settings settings;
+    private final DiscoveryConfig.Login settings;
     private final Pause pause;
     private final Log log;
     private final String registry;
@@ -81,7 +72,7 @@ public final class DiscoveryService {
      * @param service connects to the other etcd cluster
      * @param pause sleeps between attempts
      */
-    public DiscoveryService(Channel service, Settings settings, Pause pause, Log log) {
+    public DiscoveryService(Channel service, DiscoveryConfig.Login settings, Pause pause, Log log) {
         this.service = service;
         this.settings = settings;
         this.pause = pause;

@@ -7,6 +7,7 @@ import dev.plinth.mvcc.lease.Lessor;
 import dev.plinth.mvcc.lease.LessorOptions;
 import dev.plinth.server.boot.formation.ClusterPlan;
 import dev.plinth.server.shared.config.CompatVersion;
+import dev.plinth.server.shared.config.FeatureGates.Gate;
 import dev.plinth.server.shared.config.GoDuration;
 import dev.plinth.server.shared.config.ServerConfig;
 import dev.plinth.server.shared.lifecycle.RunningParts;
@@ -87,7 +88,9 @@ public final class EngineOpener {
         boolean isRestart = plan == null;
         boolean hadDatabase = dir.hasDatabase();
         PageDamage damage =
-                new PageDamage(config.repairsItself() ? MarkFile.ofDamage(disk, dir) : null, log);
+                new PageDamage(
+                        config.steward().repairsItself() ? MarkFile.ofDamage(disk, dir) : null,
+                        log);
         BackendOpener opener = new BackendOpener(config, options, disk, clock, damage, log);
         BackendSlot slot = new BackendSlot(openBackend(opener, dir));
         parts.onClose("database", slot);
@@ -285,8 +288,8 @@ public final class EngineOpener {
             ServerConfig config, Supplier<@Nullable String> clusterVersion) {
         LessorOptions defaults = LessorOptions.DEFAULT;
         // If enabled, the leader records the remaining lifetimes every five minutes, like in etcd.
-        boolean isCheckpointing = config.gates().isOn("LeaseCheckpoint");
-        boolean isPersisting = config.gates().isOn("LeaseCheckpointPersist");
+        boolean isCheckpointing = config.gates().isOn(Gate.LEASE_CHECKPOINT);
+        boolean isPersisting = config.gates().isOn(Gate.LEASE_CHECKPOINT_PERSIST);
         return new LessorOptions(
                 config.raft().minLeaseSeconds(),
                 config.raft().requestTimeoutNanos(),

@@ -214,7 +214,7 @@ public record MemberCore(
                         auth,
                         quota,
                         stored,
-                        config.isReplica()),
+                        config.steward().isReplica()),
                 cluster,
                 threads,
                 new ServiceLimits(

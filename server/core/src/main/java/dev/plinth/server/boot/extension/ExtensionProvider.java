@@ -5,16 +5,15 @@ import dev.plinth.server.shared.config.ServerConfig;
 import dev.plinth.server.shared.observe.Log;
 import dev.plinth.walio.io.Clock;
 import java.util.Map;
-import java.util.Set;
 import org.jspecify.annotations.Nullable;
 
 /** Creates a module's extension. {@link java.util.ServiceLoader} finds it on the class path. */
 public interface ExtensionProvider {
-    /** The flags that only work with this extension, without their dashes. */
-    Set<String> flags();
+    /** The artifact that contains it. */
+    String module();
 
     /**
-     * Checks the flags, and creates the extension. It is called once, before the first start.
+     * Creates the extension. It is called once, before the first start.
      *
      * @param environment the variables of the process; null for a member inside another program
      * @return null if the flags do not ask for the extension

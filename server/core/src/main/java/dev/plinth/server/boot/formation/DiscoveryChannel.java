@@ -6,7 +6,7 @@ import dev.plinth.server.outbound.Endpoint;
 import dev.plinth.server.outbound.GrpcChannels;
 import dev.plinth.server.outbound.Routes;
 import dev.plinth.server.outbound.Sockets;
-import dev.plinth.server.shared.config.FlagValues;
+import dev.plinth.server.shared.config.DiscoveryConfig;
 import dev.plinth.server.shared.lifecycle.StartException;
 import dev.plinth.server.shared.observe.Log;
 import dev.plinth.server.shared.tls.LoggedRenewals;
@@ -20,9 +20,9 @@ import java.io.IOException;
 import java.nio.file.Path;
 import java.time.InstantSource;
 import java.util.List;
+import java.util.Objects;
 import java.util.concurrent.TimeUnit;
 import java.util.stream.Stream;
-import org.jspecify.annotations.Nullable;
 
 /**
  * The connection to the servers in {@code --discovery-endpoints}. As in etcd, the scheme of the
@@ -31,18 +31,20 @@ import org.jspecify.annotations.Nullable;
  */
 record DiscoveryChannel(ManagedChannel channel, EventLoopGroup loop) implements AutoCloseable {
     /** Prepares the connection without connecting. */
-    static DiscoveryChannel open(FlagValues flags, Routes routes, Log log) throws StartException {
+    static DiscoveryChannel open(DiscoveryConfig discovery, Routes routes, Log log)
+            throws StartException {
         boolean hasTls =
-                !flags.bool("discovery-insecure-transport")
-                        || flags.bool("discovery-insecure-skip-tls-verify")
-                        || Stream.of("discovery-cert", "discovery-key", "discovery-cacert")
-                                .anyMatch(name -> !flags.text(name).isEmpty());
+                !discovery.isPlain()
+                        || discovery.skipsVerification()
+                        || Stream.of(
+                                        discovery.certificate(),
+                                        discovery.key(),
+                                        discovery.authorities())
+                                .anyMatch(Objects::nonNull);
         List<Endpoint> servers;
         try {
             servers =
-                    flags.words("discovery-endpoints").stream()
-                            .map(text -> Endpoint.of(text, hasTls))
-                            .toList();
+                    discovery.endpoints().stream().map(text -> Endpoint.of(text, hasTls)).toList();
         } catch (IllegalArgumentException e) {
             throw new StartException("--discovery-endpoints: " + e.getMessage(), e);
         }
@@ -50,17 +52,18 @@ record DiscoveryChannel(ManagedChannel channel, EventLoopGroup loop) implements 
                 new GrpcChannels(
                         servers,
                         routes,
-                        Sockets.ofSelector(connectMillis(flags.nanos("discovery-dial-timeout"))),
-                        servers.getFirst().encrypts(hasTls) ? tls(flags, log) : null);
+                        Sockets.ofSelector(connectMillis(discovery.dialNanos())),
+                        servers.getFirst().encrypts(hasTls) ? tls(discovery, log) : null);
         EventLoopGroup loop = new MultiThreadIoEventLoopGroup(1, NioIoHandler.newFactory());
-        return new DiscoveryChannel(ways.open(loop, builder -> configure(builder, flags)), loop);
+        return new DiscoveryChannel(
+                ways.open(loop, builder -> configure(builder, discovery)), loop);
     }
 
-    private static void configure(NettyChannelBuilder builder, FlagValues flags) {
+    private static void configure(NettyChannelBuilder builder, DiscoveryConfig discovery) {
         // Connects to all at once, so that a server that is silent delays nothing.
         builder.defaultLoadBalancingPolicy("round_robin");
-        long pingNanos = flags.nanos("discovery-keepalive-time");
-        long responseNanos = flags.nanos("discovery-keepalive-timeout");
+        long pingNanos = discovery.pingIntervalNanos();
+        long responseNanos = discovery.pingTimeoutNanos();
         if (pingNanos > 0 && responseNanos > 0) {
             builder.keepAliveTime(pingNanos, TimeUnit.NANOSECONDS)
                     .keepAliveTimeout(responseNanos, TimeUnit.NANOSECONDS);
@@ -73,21 +76,22 @@ record DiscoveryChannel(ManagedChannel channel, EventLoopGroup loop) implements 
         return Math.clamp(millis, 0, Integer.MAX_VALUE);
     }
 
-    private static Dialer tls(FlagValues flags, Log log) throws StartException {
-        Path certificate = file(flags, "discovery-cert");
-        Path key = file(flags, "discovery-key");
+    private static Dialer tls(DiscoveryConfig discovery, Log log) throws StartException {
+        Path certificate = discovery.certificate();
+        Path key = discovery.key();
         if ((certificate == null) != (key == null)) {
             throw new StartException(
                     "KeyFile and CertFile must both be present[key: %s, cert: %s]"
-                            .formatted(flags.text("discovery-key"), flags.text("discovery-cert")));
+                            .formatted(
+                                    Objects.toString(key, ""), Objects.toString(certificate, "")));
         }
         try {
             TlsProfile profile =
                     TlsProfile.ofClient(
                             certificate,
                             key,
-                            file(flags, "discovery-cacert"),
-                            flags.bool("discovery-insecure-skip-tls-verify"),
+                            discovery.authorities(),
+                            discovery.skipsVerification(),
                             TlsProfile.Offer.GRPC);
             return new Dialer(
                     LoggedRenewals.open(profile, InstantSource.system(), log),
@@ -95,10 +99,6 @@ record DiscoveryChannel(ManagedChannel channel, EventLoopGroup loop) implements 
         } catch (IOException | TlsException e) {
             throw new StartException("TLS of the discovery service: " + e.getMessage(), e);
         }
-    }
-
-    private static @Nullable Path file(FlagValues flags, String name) {
-        return flags.text(name).isEmpty() ? null : Path.of(flags.text(name));
     }
 
     @Override

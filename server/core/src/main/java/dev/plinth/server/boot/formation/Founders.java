@@ -6,7 +6,7 @@ import dev.plinth.server.boot.discovery.NameService;
 import dev.plinth.server.boot.discovery.SrvCluster;
 import dev.plinth.server.outbound.Routes;
 import dev.plinth.server.shared.config.ConfigException;
-import dev.plinth.server.shared.config.FlagValues;
+import dev.plinth.server.shared.config.DiscoveryConfig;
 import dev.plinth.server.shared.config.InitialCluster;
 import dev.plinth.server.shared.config.ListenUrl;
 import dev.plinth.server.shared.config.ServerConfig;
@@ -40,9 +40,9 @@ public final class Founders {
      * @throws StartException if the members cannot be determined
      */
     public ServerConfig found() throws StartException {
-        FlagValues flags = config.flags();
-        requireNoV2(flags);
-        String domain = flags.text("discovery-srv");
+        DiscoveryConfig discovery = config.discovery();
+        requireNoV2(discovery);
+        String domain = discovery.srvDomain();
         try {
             if (!domain.isEmpty()) {
                 return config.withInitial(
@@ -50,19 +50,19 @@ public final class Founders {
                                 new SrvCluster(names, log)
                                         .find(
                                                 domain,
-                                                flags.text("discovery-srv-name"),
+                                                discovery.srvName(),
                                                 config.identity().name(),
                                                 config.cluster().advertisePeer())),
                         config.cluster().token());
             }
-            if (flags.words("discovery-endpoints").isEmpty()) {
+            if (discovery.endpoints().isEmpty()) {
                 return config;
             }
             if (config.cluster().isExisting()) {
                 throw new StartException(
                         "discovery URL should not be set when joining existing initial cluster");
             }
-            return meet(flags);
+            return meet(discovery);
         } catch (ConfigException e) {
             throw new StartException("discovery: " + e.getMessage(), e);
         } catch (DiscoveryException e) {
@@ -70,31 +70,31 @@ public final class Founders {
         }
     }
 
-    private static void requireNoV2(FlagValues flags) throws StartException {
-        String proxy = flags.text("proxy");
+    private static void requireNoV2(DiscoveryConfig discovery) throws StartException {
+        String proxy = discovery.v2Proxy();
         if (!proxy.isEmpty() && !proxy.equals("off")) {
             throw new StartException(
                     "--proxy="
                             + proxy
                             + " asks for the v2 proxy, which Plinth does not have; use plinth gateway or plinth grpc-proxy");
         }
-        if (!flags.text("discovery").isEmpty()) {
+        if (!discovery.v2Url().isEmpty()) {
             throw new StartException(
                     "--discovery asks for v2 discovery, which Plinth does not have; use --initial-cluster, --discovery-srv or --discovery-endpoints");
         }
     }
 
     /** Registers this member with the discovery service, and waits there for the others. */
-    private ServerConfig meet(FlagValues flags) throws StartException, ConfigException {
-        String token = flags.text("discovery-token");
+    private ServerConfig meet(DiscoveryConfig discovery) throws StartException, ConfigException {
+        String token = discovery.login().token();
         List<String> urls = ListenUrl.texts(config.cluster().advertisePeer());
         String name = config.identity().name();
         String own = String.join(",", urls.stream().map(url -> name + "=" + url).toList());
-        try (DiscoveryChannel service = DiscoveryChannel.open(flags, routes, log)) {
+        try (DiscoveryChannel service = DiscoveryChannel.open(discovery, routes, log)) {
             String found =
                     new DiscoveryService(
                                     service.channel(),
-                                    settings(flags),
+                                    discovery.login(),
                                     TimeUnit.SECONDS::sleep,
                                     log)
                             .join(MemberIds.text(MemberIds.ofInitialMember(urls, token)), own);
@@ -111,21 +111,5 @@ public final class Founders {
             Thread.currentThread().interrupt();
             throw new StartException("interrupted during discovery", e);
         }
-    }
-
-    /** The user may contain the password: {@code name:password}. */
-    private static DiscoveryService.Settings settings(FlagValues flags) {
-        String user = flags.text("discovery-user");
-        String password = flags.text("discovery-password");
-        int colon = user.indexOf(':');
-        if (colon >= 0 && password.isEmpty()) {
-            password = user.substring(colon + 1);
-            user = user.substring(0, colon);
-        }
-        return new DiscoveryService.Settings(
-                flags.text("discovery-token"),
-                flags.nanos("discovery-request-timeout"),
-                user,
-                password);
     }
 }

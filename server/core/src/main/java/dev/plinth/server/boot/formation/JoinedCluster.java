@@ -220,7 +220,7 @@ public final class JoinedCluster {
 
     private void requireNoVoteForReplica(ClusterPlan plan) throws StartException {
         long own = plan.identity().memberId();
-        if (config.isReplica()
+        if (config.steward().isReplica()
                 && plan.existing().stream()
                         .anyMatch(each -> each.id() == own && !each.isLearner())) {
             throw new StartException(

@@ -34,7 +34,7 @@ public final class NewCluster {
      *     one was a member before
      */
     public ClusterPlan plan(RemoteCluster remote) throws StartException {
-        if (config.isReplica()) {
+        if (config.steward().isReplica()) {
             throw new StartException(
                     "a replica cannot found a cluster: add it with \"member add --learner\", and start it with --initial-cluster-state=existing");
         }

@@ -46,21 +46,22 @@ public final class FlagWarnings {
         }
         for (GoFlag flag : flags.table().all()) {
             boolean dropsV2 =
-                    flag.name().equals("v2-deprecation") && V2Data.mayDrop(flags.text(flag.name()));
+                    flag.name().equals("v2-deprecation")
+                            && V2Data.mayDrop(config.storage().v2Deprecation());
             if (dropsV2) {
                 log.warn(
                         V2_DEPRECATED,
                         "exception",
                         "with this value, Plinth drops data of the v2 API");
-            } else if (flags.isGiven(flag.name())) {
+            } else if (flags.givenNames().contains(flag.name())) {
                 tellOf(flag, log);
             }
         }
-        if (flags.text("auto-compaction-mode").isEmpty()) {
+        if (config.maintenance().mode().isEmpty()) {
             log.warn("--auto-compaction-mode is empty, which turns automatic compaction off");
         }
-        String retention = flags.text("auto-compaction-retention");
-        if (flags.text("auto-compaction-mode").equals("revision")
+        String retention = config.maintenance().retention();
+        if (config.maintenance().mode().equals("revision")
                 && !retention.isEmpty()
                 && !ConfigRules.isRetentionNumber(retention)) {
             log.warn(

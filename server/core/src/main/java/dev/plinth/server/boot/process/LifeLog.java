@@ -2,6 +2,7 @@ package dev.plinth.server.boot.process;
 
 import dev.plinth.server.clients.listener.ListenerOptions;
 import dev.plinth.server.shared.config.Build;
+import dev.plinth.server.shared.config.FeatureGates.Gate;
 import dev.plinth.server.shared.config.GoDuration;
 import dev.plinth.server.shared.config.ListenUrl;
 import dev.plinth.server.shared.config.MaintenanceConfig;
@@ -112,9 +113,9 @@ public final class LifeLog {
                 "pre-vote",
                 raft.isPreVote(),
                 "feature-gates",
-                config.flags().text("feature-gates"),
+                config.gates().text(),
                 "initial-corrupt-check",
-                config.gates().isOn("InitialCorruptCheck"),
+                config.gates().isOn(Gate.INITIAL_CORRUPT_CHECK),
                 "corrupt-check-time-interval",
                 GoDuration.format(chores.corruptCheckNanos()),
                 "compact-check-time-interval",

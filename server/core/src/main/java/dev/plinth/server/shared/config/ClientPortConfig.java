@@ -1,6 +1,8 @@
 package dev.plinth.server.shared.config;
 
+import java.nio.file.Path;
 import java.util.Set;
+import org.jspecify.annotations.Nullable;
 
 /**
  * What the client port serves, and to whom.
@@ -15,6 +17,8 @@ import java.util.Set;
  * @param pingGapNanosMin shortest allowed time between two pings from a client
  * @param pingIntervalNanos time between two pings to a client; 0 for none
  * @param pingTimeoutNanos how long to wait for the response to a ping
+ * @param asksForAutoTls also if a given certificate overrules it
+ * @param auditLog the file that records the calls; null for none
  */
 public record ClientPortConfig(
         boolean hasGateway,
@@ -26,7 +30,10 @@ public record ClientPortConfig(
         boolean usesCertificates,
         long pingGapNanosMin,
         long pingIntervalNanos,
-        long pingTimeoutNanos) {
+        long pingTimeoutNanos,
+        TlsSettings tls,
+        boolean asksForAutoTls,
+        @Nullable Path auditLog) {
     static ClientPortConfig of(FlagValues flags, ServerConfig.LogConfig log) {
         return new ClientPortConfig(
                 flags.bool("enable-grpc-gateway"),
@@ -38,6 +45,9 @@ public record ClientPortConfig(
                 flags.bool("client-cert-auth"),
                 flags.nanos("grpc-keepalive-min-time"),
                 flags.nanos("grpc-keepalive-interval"),
-                flags.nanos("grpc-keepalive-timeout"));
+                flags.nanos("grpc-keepalive-timeout"),
+                TlsSettings.ofClients(flags),
+                flags.bool("auto-tls"),
+                flags.path("audit-log"));
     }
 }

@@ -11,4 +11,10 @@ public final class ConfigException extends Exception {
     public ConfigException(String message) {
         super(message);
     }
+
+    static void refuseIf(boolean isInvalid, String message) throws ConfigException {
+        if (isInvalid) {
+            throw new ConfigException(message);
+        }
+    }
 }

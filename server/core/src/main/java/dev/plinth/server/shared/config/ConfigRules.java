@@ -1,9 +1,11 @@
 package dev.plinth.server.shared.config;
 
+import static dev.plinth.server.shared.config.ConfigException.refuseIf;
+
+import dev.plinth.server.shared.config.FeatureGates.Gate;
 import java.math.BigInteger;
 import java.net.InetAddress;
 import java.nio.file.Path;
-import java.time.Duration;
 import java.util.ArrayList;
 import java.util.LinkedHashMap;
 import java.util.List;
@@ -11,6 +13,7 @@ import java.util.Locale;
 import java.util.Map;
 import java.util.OptionalLong;
 import java.util.Set;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -54,13 +57,17 @@ public final class ConfigRules {
         checkCompaction();
         checkTls(listeners);
         checkTracing();
-        checkAutopilot();
-        FeatureGates gates = flags.featureGates();
-        if (gates.isOn("LeaseCheckpointPersist") && !gates.isOn("LeaseCheckpoint")) {
-            throw new ConfigException(
-                    "enabling feature gate LeaseCheckpointPersist requires enabling feature gate"
-                            + " LeaseCheckpoint");
+        StewardConfig steward = StewardConfig.of(flags);
+        steward.check(flags);
+        BackupConfig backup = BackupConfig.of(flags);
+        if (backup.isOn()) {
+            backup.check();
         }
+        FeatureGates gates = flags.featureGates();
+        refuseIf(
+                gates.isOn(Gate.LEASE_CHECKPOINT_PERSIST) && !gates.isOn(Gate.LEASE_CHECKPOINT),
+                "enabling feature gate LeaseCheckpointPersist requires enabling feature gate"
+                        + " LeaseCheckpoint");
         return new ServerConfig(
                 identity(),
                 listeners,
@@ -73,6 +80,9 @@ public final class ConfigRules {
                 PeerPortConfig.of(flags),
                 AuthConfig.of(flags),
                 MaintenanceConfig.of(flags),
+                DiscoveryConfig.of(flags),
+                steward,
+                backup,
                 TracingConfig.of(flags),
                 CompatVersion.of(flags),
                 !flags.isAuto("compat-version"),
@@ -93,24 +103,21 @@ public final class ConfigRules {
 
     private ServerConfig.LogConfig log() throws ConfigException {
         String logger = flags.text("logger");
-        if (logger.equals("capnslog")) {
-            throw new ConfigException("--logger=capnslog is removed in v3.5");
-        }
+        refuseIf(logger.equals("capnslog"), "--logger=capnslog is removed in v3.5");
         if (!logger.equals("zap")) {
             throw new ConfigException("unknown logger option \"" + logger + "\"");
         }
         List<String> outputs = flags.words("log-outputs").stream().distinct().toList();
-        if (outputs.size() > 1 && outputs.contains("default")) {
-            throw new ConfigException("multi logoutput for \"default\" is not supported yet");
-        }
+        refuseIf(
+                outputs.size() > 1 && outputs.contains("default"),
+                "multi logoutput for \"default\" is not supported yet");
         long files = outputs.stream().filter(output -> !STREAMS.contains(output)).count();
-        if (flags.bool("enable-log-rotation")
-                && flags.text("audit-log").isEmpty()
-                && (files > 1 || (files == 0 && outputs.size() <= 1))) {
-            throw new ConfigException(
-                    "--log-outputs requires a single file path when --log-rotate-config-json is"
-                            + " defined");
-        }
+        refuseIf(
+                flags.bool("enable-log-rotation")
+                        && flags.text("audit-log").isEmpty()
+                        && (files > 1 || (files == 0 && outputs.size() <= 1)),
+                "--log-outputs requires a single file path when --log-rotate-config-json is"
+                        + " defined");
         String format = textOr("log-format", "json");
         if (!format.equals("json") && !format.equals("console")) {
             throw new ConfigException(
@@ -210,28 +217,23 @@ public final class ConfigRules {
 
     private void checkDiscovery() throws ConfigException {
         List<String> endpoints = flags.words("discovery-endpoints");
-        List<String> ways = new ArrayList<>();
-        if (flags.hasValue("initial-cluster") && !hasDefaultCluster()) {
-            ways.add("initial-cluster");
-        }
-        if (!flags.text("discovery-srv").isEmpty()) {
-            ways.add("discovery-srv");
-        }
-        if (!endpoints.isEmpty()) {
-            ways.add("discovery-endpoints");
-        }
-        if (ways.size() > 1) {
-            throw new ConfigException(
-                    "multiple discovery or bootstrap flags are set. Choose one of"
-                            + " \"initial-cluster\", \"discovery-endpoints\" or \"discovery-srv\"");
-        }
-        if (flags.text("discovery-token").isEmpty() != endpoints.isEmpty()) {
-            throw new ConfigException(
-                    "both --discovery-token and --discovery-endpoints must be set");
-        }
-        if (endpoints.stream().anyMatch(String::isBlank)) {
-            throw new ConfigException("--discovery-endpoints must not contain empty endpoints");
-        }
+        long ways =
+                Stream.of(
+                                flags.hasValue("initial-cluster") && !hasDefaultCluster(),
+                                flags.hasValue("discovery-srv"),
+                                !endpoints.isEmpty())
+                        .filter(isUsed -> isUsed)
+                        .count();
+        refuseIf(
+                ways > 1,
+                "multiple discovery or bootstrap flags are set. Choose one of"
+                        + " \"initial-cluster\", \"discovery-endpoints\" or \"discovery-srv\"");
+        refuseIf(
+                flags.text("discovery-token").isEmpty() != endpoints.isEmpty(),
+                "both --discovery-token and --discovery-endpoints must be set");
+        refuseIf(
+                endpoints.stream().anyMatch(String::isBlank),
+                "--discovery-endpoints must not contain empty endpoints");
     }
 
     /** Templates of configuration files spell the default out, which etcd treats as not given. */
@@ -242,12 +244,8 @@ public final class ConfigRules {
     private ServerConfig.Raft raft() throws ConfigException {
         long tick = flags.number("heartbeat-interval");
         long election = flags.number("election-timeout");
-        if (tick == 0) {
-            throw new ConfigException("--heartbeat-interval must be >0 (set to 0ms)");
-        }
-        if (election == 0) {
-            throw new ConfigException("--election-timeout must be >0 (set to 0ms)");
-        }
+        refuseIf(tick == 0, "--heartbeat-interval must be >0 (set to 0ms)");
+        refuseIf(election == 0, "--election-timeout must be >0 (set to 0ms)");
         if (tick > election / 5) {
             throw new ConfigException(
                     String.format(
@@ -289,13 +287,12 @@ public final class ConfigRules {
     }
 
     private void checkAdvertised() throws ConfigException {
-        if (!flags.isFromFile()
-                && flags.isGiven("listen-client-urls")
-                && !flags.isGiven("advertise-client-urls")) {
-            throw new ConfigException(
-                    "--advertise-client-urls is required when --listen-client-urls is set"
-                            + " explicitly");
-        }
+        refuseIf(
+                !flags.isFromFile()
+                        && flags.isGiven("listen-client-urls")
+                        && !flags.isGiven("advertise-client-urls"),
+                "--advertise-client-urls is required when --listen-client-urls is set"
+                        + " explicitly");
         for (ListenUrl url : flags.urls("initial-advertise-peer-urls")) {
             if (!url.isUnix() && url.host().isEmpty()) {
                 throw new ConfigException(
@@ -311,25 +308,6 @@ public final class ConfigRules {
                                         + " host)")
                                 .formatted(url.text()));
             }
-        }
-    }
-
-    private void checkAutopilot() throws ConfigException {
-        Duration interval = Duration.ofNanos(flags.nanos("autopilot-interval"));
-        if (interval.toMillis() < 10 || interval.compareTo(Duration.ofMinutes(1)) > 0) {
-            throw new ConfigException("--autopilot-interval must be between 10ms and 1m");
-        }
-        if (flags.bool("replica") && flags.bool("become-voter")) {
-            throw new ConfigException("--replica and --become-voter exclude each other");
-        }
-        if (flags.bool("autopilot")) {
-            return;
-        }
-        if (flags.number("leader-priority") != 0) {
-            throw new ConfigException("--leader-priority needs --autopilot");
-        }
-        if (flags.bool("become-voter")) {
-            throw new ConfigException("--become-voter needs --autopilot");
         }
     }
 
@@ -359,9 +337,7 @@ public final class ConfigRules {
         boolean isNumber =
                 isRetentionNumber(retention) && new BigInteger(retention).bitLength() < Long.SIZE;
         if (!isNumber) {
-            if (mode.isEmpty()) {
-                throw new ConfigException("undefined auto-compaction-mode");
-            }
+            refuseIf(mode.isEmpty(), "undefined auto-compaction-mode");
             try {
                 GoDuration.parseNanos(retention);
             } catch (IllegalArgumentException e) {
@@ -387,26 +363,21 @@ public final class ConfigRules {
                                 + "\" (must be one of: TLS1.2, TLS1.3)");
             }
         }
-        if (min.equals("TLS1.3") && max.equals("TLS1.2")) {
-            throw new ConfigException("min version (TLS1.3) is greater than max version (TLS1.2)");
-        }
-        if (min.equals("TLS1.3") && !flags.words("cipher-suites").isEmpty()) {
-            throw new ConfigException(
-                    "cipher suites cannot be configured when only TLS1.3 is enabled");
-        }
+        refuseIf(
+                min.equals("TLS1.3") && max.equals("TLS1.2"),
+                "min version (TLS1.3) is greater than max version (TLS1.2)");
+        refuseIf(
+                min.equals("TLS1.3") && !flags.words("cipher-suites").isEmpty(),
+                "cipher suites cannot be configured when only TLS1.3 is enabled");
         boolean hasClientKey =
-                !flags.text("cert-file").isEmpty() && !flags.text("key-file").isEmpty();
-        for (ListenUrl url : listeners.metrics()) {
-            if (url.isSecure() && !hasClientKey && !flags.bool("auto-tls")) {
-                throw new ConfigException(
-                        "client TLS key/cert (--cert-file, --key-file) must be provided for metrics"
-                                + " secure url");
-            }
-        }
+                TlsSettings.ofClients(flags).hasCertificate() || flags.bool("auto-tls");
+        refuseIf(
+                !hasClientKey && listeners.metrics().stream().anyMatch(ListenUrl::isSecure),
+                "client TLS key/cert (--cert-file, --key-file) must be provided for metrics secure url");
         List<ListenUrl> clients = new ArrayList<>(listeners.client());
         clients.addAll(listeners.clientHttp());
         for (ListenUrl url : clients) {
-            if (url.isSecure() && !hasClientKey && !flags.bool("auto-tls")) {
+            if (url.isSecure() && !hasClientKey) {
                 throw new ConfigException(
                         "TLS key/cert (--cert-file, --key-file) must be provided for client url "
                                 + url.text()

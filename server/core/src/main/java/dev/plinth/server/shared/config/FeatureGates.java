@@ -1,14 +1,16 @@
 package dev.plinth.server.shared.config;
 
-import java.util.LinkedHashMap;
+import java.util.EnumMap;
 import java.util.Map;
+import java.util.stream.Collectors;
+import java.util.stream.Stream;
 
 /**
- * The feature gates of etcd 3.7, their defaults, and which of them are on.
+ * The feature gates of etcd 3.7, and which of them are on.
  *
- * <p>Immutable.
+ * @param given what the flags say
  */
-public final class FeatureGates {
+public record FeatureGates(Map<Gate, Boolean> given) {
     /** How mature a feature is. The groups AllAlpha and AllBeta switch all features of a stage. */
     public enum Stage {
         /** Off by default. */
@@ -17,41 +19,29 @@ public final class FeatureGates {
         BETA
     }
 
-    /**
-     * A feature gate.
-     *
-     * @param isOnByDefault its default state
-     * @param stage its stage
-     */
-    public record Gate(boolean isOnByDefault, Stage stage) {}
+    /** The gates, in display order. */
+    public enum Gate {
+        ALL_ALPHA("AllAlpha", false, Stage.ALPHA),
+        ALL_BETA("AllBeta", false, Stage.BETA),
+        COMPACT_HASH_CHECK("CompactHashCheck", false, Stage.ALPHA),
+        FAST_LEASE_KEEP_ALIVE("FastLeaseKeepAlive", true, Stage.BETA),
+        INITIAL_CORRUPT_CHECK("InitialCorruptCheck", false, Stage.ALPHA),
+        LEASE_CHECKPOINT("LeaseCheckpoint", false, Stage.ALPHA),
+        LEASE_CHECKPOINT_PERSIST("LeaseCheckpointPersist", false, Stage.ALPHA),
+        PRIORITY_REQUEST("PriorityRequest", false, Stage.ALPHA),
+        SET_MEMBER_LOCAL_ADDR("SetMemberLocalAddr", false, Stage.ALPHA),
+        STOP_GRPC_SERVICE_ON_DEFRAG("StopGRPCServiceOnDefrag", false, Stage.ALPHA),
+        TXN_MODE_WRITE_WITH_SHARED_BUFFER("TxnModeWriteWithSharedBuffer", true, Stage.BETA);
 
-    private static final Map<String, Gate> GATES = gates();
+        public final String label;
+        public final boolean isOnByDefault;
+        public final Stage stage;
 
-    private final Map<String, Boolean> states;
-
-    private FeatureGates(Map<String, Boolean> states) {
-        this.states = states;
-    }
-
-    private static Map<String, Gate> gates() {
-        Map<String, Gate> gates = new LinkedHashMap<>();
-        gates.put("AllAlpha", new Gate(false, Stage.ALPHA));
-        gates.put("AllBeta", new Gate(false, Stage.BETA));
-        gates.put("CompactHashCheck", new Gate(false, Stage.ALPHA));
-        gates.put("FastLeaseKeepAlive", new Gate(true, Stage.BETA));
-        gates.put("InitialCorruptCheck", new Gate(false, Stage.ALPHA));
-        gates.put("LeaseCheckpoint", new Gate(false, Stage.ALPHA));
-        gates.put("LeaseCheckpointPersist", new Gate(false, Stage.ALPHA));
-        gates.put("PriorityRequest", new Gate(false, Stage.ALPHA));
-        gates.put("SetMemberLocalAddr", new Gate(false, Stage.ALPHA));
-        gates.put("StopGRPCServiceOnDefrag", new Gate(false, Stage.ALPHA));
-        gates.put("TxnModeWriteWithSharedBuffer", new Gate(true, Stage.BETA));
-        return java.util.Collections.unmodifiableMap(gates);
-    }
-
-    /** All gates by name, in display order. */
-    public static Map<String, Gate> all() {
-        return GATES;
+        Gate(String label, boolean isOnByDefault, Stage stage) {
+            this.label = label;
+            this.isOnByDefault = isOnByDefault;
+            this.stage = stage;
+        }
     }
 
     /**
@@ -60,7 +50,7 @@ public final class FeatureGates {
      * @throws IllegalArgumentException for an unknown gate or a value that is not a boolean
      */
     public static FeatureGates parse(String text) {
-        Map<String, Boolean> said = new LinkedHashMap<>();
+        Map<Gate, Boolean> said = new EnumMap<>(Gate.class);
         for (String part : text.split(",", -1)) {
             if (part.isBlank()) {
                 continue;
@@ -71,33 +61,22 @@ public final class FeatureGates {
             }
             String name = part.substring(0, equals).strip();
             String value = part.substring(equals + 1).strip();
-            if (!GATES.containsKey(name)) {
-                throw new IllegalArgumentException("unrecognized feature gate: " + name);
-            }
-            said.put(name, truth(name, value));
+            Gate gate =
+                    Stream.of(Gate.values())
+                            .filter(each -> each.label.equals(name))
+                            .findAny()
+                            .orElseThrow(() ->
+                                    new IllegalArgumentException(
+                                            "unrecognized feature gate: " + name));
+            said.put(gate, truth(name, value));
         }
-        Map<String, Boolean> states = new LinkedHashMap<>();
-        GATES.forEach((name, gate) -> states.put(name, state(name, gate, said)));
-        return new FeatureGates(states);
+        return new FeatureGates(said);
     }
 
-    /** Whether the gate is on. */
-    public boolean isOn(String name) {
-        Boolean state = states.get(name);
-        if (state == null) {
-            throw new IllegalArgumentException("no such gate: " + name);
-        }
-        return state;
-    }
-
-    private static boolean state(String name, Gate gate, Map<String, Boolean> said) {
-        Boolean own = said.get(name);
-        if (own != null) {
-            return own;
-        }
-        Boolean group = said.get(gate.stage() == Stage.ALPHA ? "AllAlpha" : "AllBeta");
-        boolean isGroup = name.startsWith("All");
-        return (group != null && !isGroup) ? group : gate.isOnByDefault();
+    /** Whether the gate is on: by its own value, by that of its stage, or by default. */
+    public boolean isOn(Gate gate) {
+        Gate group = gate.stage == Stage.ALPHA ? Gate.ALL_ALPHA : Gate.ALL_BETA;
+        return given.getOrDefault(gate, given.getOrDefault(group, gate.isOnByDefault));
     }
 
     private static boolean truth(String name, String value) {
@@ -107,5 +86,12 @@ public final class FeatureGates {
             throw new IllegalArgumentException(
                     "invalid value of " + name + ": " + value + ", err: not a truth value");
         }
+    }
+
+    /** The given values, as in {@code --feature-gates}. */
+    public String text() {
+        return given.entrySet().stream()
+                .map(each -> each.getKey().label + "=" + each.getValue())
+                .collect(Collectors.joining(","));
     }
 }

@@ -102,10 +102,11 @@ public final class FlagTable {
                 "listen-client-urls",
                 LOCAL_CLIENT,
                 "URLs on which to listen for clients, with gRPC and HTTP.");
-        optionalUrls(
+        urls(
                 "listen-client-http-urls",
+                "",
                 "Separate URLs for HTTP; listen-client-urls then only serves gRPC.");
-        optionalUrls("listen-metrics-urls", "Additional URLs for metrics and health checks.");
+        urls("listen-metrics-urls", "", "Additional URLs for metrics and health checks.");
         uint64("max-snapshots", "5", "Number of snapshot files to keep; 0 keeps all.");
         uint64("max-wals", "5", "Number of log files to keep; 0 keeps all.");
         bool("memory-mlock", "false", "Lock the database in memory.");
@@ -611,10 +612,6 @@ public final class FlagTable {
 
     private void urls(String name, String defaultText, String help) {
         add(name, new Urls(), defaultText, help, ACTIVE);
-    }
-
-    private void optionalUrls(String name, String help) {
-        add(name, new Urls(), "", help, ACTIVE);
     }
 
     private void words(String name, String defaultText, String help) {

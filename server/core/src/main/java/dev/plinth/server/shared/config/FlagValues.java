@@ -12,7 +12,8 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * The values of all flags, and which of them were given. {@link FlagParser}, {@link Environment}
- * and the config file set them; {@link ConfigRules} reads them. Not thread-safe.
+ * and the config file set them; {@link ConfigRules} reads them, at each start. A look-up fails if
+ * the name is not that of a flag. Not thread-safe.
  */
 public final class FlagValues {
     /**
@@ -87,7 +88,7 @@ public final class FlagValues {
      * flag's default equals leaving it out: give such a flag the default {@code auto}.
      */
     public boolean isGiven(String name) {
-        return given.containsKey(name);
+        return given.containsKey(flag(name).name());
     }
 
     /** Whether the flag has its default value, typed or not. */
@@ -97,7 +98,7 @@ public final class FlagValues {
 
     /** Whether the flag was given with a value that is not empty. */
     boolean hasValue(String name) {
-        return !given.getOrDefault(name, "").isEmpty();
+        return isGiven(name) && !"".equals(given.get(name));
     }
 
     void note(String key, int line, String problem) {
@@ -181,6 +182,17 @@ public final class FlagValues {
     public List<String> words(String name) {
         String text = text(name);
         return text.isEmpty() ? List.of() : List.of(text.split(",", -1));
+    }
+
+    /** Whether {@code --version} is given. */
+    public boolean asksForVersion() {
+        return bool("version");
+    }
+
+    /** The file that replaces all flags and variables; empty if there is none. */
+    public String configFile(Map<String, String> environment) {
+        String file = text("config-file");
+        return file.isEmpty() ? environment.getOrDefault("ETCD_CONFIG_FILE", "") : file;
     }
 
     /** The feature gates, including those set by old flags. */

@@ -5,6 +5,8 @@ import java.util.concurrent.TimeUnit;
 /**
  * The periodic tasks.
  *
+ * @param mode {@code --auto-compaction-mode}, as it was given
+ * @param retention {@code --auto-compaction-retention}, as it was given
  * @param keptNanos automatic compaction keeps the history of this time; not positive for no limit
  * @param keptRevisions it keeps this many revisions; not positive for no limit
  * @param corruptCheckNanos time between comparisons of the members' keys; 0 for none
@@ -12,6 +14,8 @@ import java.util.concurrent.TimeUnit;
  * @param downgradeCheckNanos time between checks whether a downgrade is complete
  */
 public record MaintenanceConfig(
+        String mode,
+        String retention,
         long keptNanos,
         long keptRevisions,
         long corruptCheckNanos,
@@ -21,6 +25,8 @@ public record MaintenanceConfig(
         String mode = flags.text("auto-compaction-mode");
         String retention = flags.text("auto-compaction-retention");
         return new MaintenanceConfig(
+                mode,
+                retention,
                 mode.equals("periodic") ? kept(retention, TimeUnit.HOURS) : 0,
                 // As in etcd, each nanosecond of a duration counts as a revision.
                 mode.equals("revision") ? kept(retention, TimeUnit.NANOSECONDS) : 0,

@@ -24,7 +24,7 @@ import org.jspecify.annotations.Nullable;
  * @param compat the highest etcd version to run as
  * @param isCompatFixed whether that is also the only one
  * @param gates feature gates
- * @param flags for warnings, and for the parts that read their settings into records of their own
+ * @param flags only for warnings about how they were given
  */
 public record ServerConfig(
         Identity identity,
@@ -38,21 +38,14 @@ public record ServerConfig(
         PeerPortConfig peers,
         AuthConfig auth,
         MaintenanceConfig maintenance,
+        DiscoveryConfig discovery,
+        StewardConfig steward,
+        BackupConfig backup,
         @Nullable TracingConfig tracing,
         CompatVersion compat,
         boolean isCompatFixed,
         FeatureGates gates,
         FlagValues flags) {
-    /** Whether the member scrubs its files and replaces itself if they are damaged. */
-    public boolean repairsItself() {
-        return flags.bool("auto-repair") || flags.bool("autopilot");
-    }
-
-    /** Whether the member serves all calls as a learner, and is meant to stay one. */
-    public boolean isReplica() {
-        return flags.bool("replica");
-    }
-
     /** Returns these settings with other initial members and another cluster token. */
     public ServerConfig withInitial(InitialCluster initial, String token) {
         return with(initial, token, cluster.forceNewCluster());
@@ -84,6 +77,9 @@ public record ServerConfig(
                 peers,
                 auth,
                 maintenance,
+                discovery,
+                steward,
+                backup,
                 tracing,
                 compat,
                 isCompatFixed,

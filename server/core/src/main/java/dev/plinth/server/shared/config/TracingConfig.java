@@ -14,13 +14,12 @@ public record TracingConfig(
         String address, String serviceName, String instanceId, long sampledOfAMillion) {
     /** Null if tracing is off. */
     static @Nullable TracingConfig of(FlagValues flags) {
-        if (!flags.bool("enable-distributed-tracing")) {
-            return null;
-        }
-        return new TracingConfig(
-                flags.text("distributed-tracing-address"),
-                flags.text("distributed-tracing-service-name"),
-                flags.text("distributed-tracing-instance-id"),
-                flags.number("distributed-tracing-sampling-rate"));
+        TracingConfig config =
+                new TracingConfig(
+                        flags.text("distributed-tracing-address"),
+                        flags.text("distributed-tracing-service-name"),
+                        flags.text("distributed-tracing-instance-id"),
+                        flags.number("distributed-tracing-sampling-rate"));
+        return flags.bool("enable-distributed-tracing") ? config : null;
     }
 }

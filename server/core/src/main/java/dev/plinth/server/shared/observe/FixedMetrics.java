@@ -25,10 +25,9 @@ public final class FixedMetrics {
                         "Whether or not a feature is enabled. 1 is enabled, 0 is not.",
                         "name",
                         "stage");
-        FeatureGates.all()
-                .forEach((name, gate) ->
-                        features.with(name, gate.stage().name())
-                                .set(config.gates().isOn(name) ? 1 : 0));
+        for (FeatureGates.Gate gate : FeatureGates.Gate.values()) {
+            features.with(gate.label, gate.stage.name()).set(config.gates().isOn(gate) ? 1 : 0);
+        }
         for (String name :
                 List.of(
                         "etcd_grpc_proxy_cache_hits_total",

@@ -4,6 +4,7 @@ import dev.plinth.server.handshake.TlsProfile;
 import dev.plinth.server.handshake.TlsSide;
 import dev.plinth.server.shared.config.ListenUrl;
 import dev.plinth.server.shared.config.ServerConfig;
+import dev.plinth.server.shared.config.TlsSettings;
 import dev.plinth.server.shared.observe.Log;
 import dev.plinth.server.x509.Authorities;
 import dev.plinth.server.x509.CertificateNames;
@@ -54,10 +55,10 @@ public final class CertificateAudit {
     /** Reads the files, and opens no connection. Empty if the member has no TLS files. */
     public static List<Finding> of(ServerConfig config, InstantSource clock, Log log) {
         CertificateAudit audit = new CertificateAudit(clock, log);
-        TlsSettings peers = TlsSettings.ofPeers(config.flags());
+        TlsSettings peers = config.peers().tls();
         audit.check(
                 "client port",
-                TlsSettings.ofClients(config.flags()),
+                config.clients().tls(),
                 Purpose.SERVER,
                 config.cluster().advertiseClient());
         audit.check("peer port", peers, Purpose.SERVER, config.cluster().advertisePeer());
@@ -69,8 +70,8 @@ public final class CertificateAudit {
         try {
             TlsProfile profile =
                     role == Purpose.SERVER
-                            ? settings.listening(ServerTls.HTTP)
-                            : settings.dialing();
+                            ? TlsProfiles.listening(settings, ServerTls.HTTP)
+                            : TlsProfiles.dialing(settings);
             TlsSide side = LoggedRenewals.open(profile, clock, log);
             Identity own = side.identity();
             int before = findings.size();

@@ -2,6 +2,7 @@ package dev.plinth.server.shared.tls;
 
 import dev.plinth.server.handshake.Dialer;
 import dev.plinth.server.handshake.TlsSide;
+import dev.plinth.server.shared.config.TlsSettings;
 import dev.plinth.server.shared.observe.Log;
 import io.netty.channel.Channel;
 import io.netty.handler.ssl.SslHandler;
@@ -23,7 +24,7 @@ public final class ClientTls {
      */
     public static ClientTls open(TlsSettings settings, InstantSource clock, Log log)
             throws TlsException {
-        TlsSide side = LoggedRenewals.open(settings.dialing(), clock, log);
+        TlsSide side = LoggedRenewals.open(TlsProfiles.dialing(settings), clock, log);
         try {
             return new ClientTls(
                     new Dialer(side, why -> log.warn("cannot connect to a peer", "error", why)));

@@ -3,6 +3,7 @@ package dev.plinth.server.shared.tls;
 import dev.plinth.server.handshake.TlsSide;
 import dev.plinth.server.shared.config.ListenUrl;
 import dev.plinth.server.shared.config.ServerConfig;
+import dev.plinth.server.shared.config.TlsSettings;
 import dev.plinth.server.shared.lifecycle.StartException;
 import dev.plinth.server.shared.observe.Log;
 import java.time.InstantSource;
@@ -46,8 +47,8 @@ public record ListenerSecurity(@Nullable ServerTls client, @Nullable ServerTls m
         if (!isClientSecure && !isMetricsSecure) {
             return new ListenerSecurity(null, null);
         }
-        TlsSettings given = TlsSettings.ofClients(config.flags());
-        if (config.flags().bool("auto-tls") && !given.isAutomatic()) {
+        TlsSettings given = config.clients().tls();
+        if (config.clients().asksForAutoTls() && !given.isAutomatic()) {
             log.warn("ignoring client auto TLS since certs given");
         }
         try {
@@ -105,7 +106,7 @@ public record ListenerSecurity(@Nullable ServerTls client, @Nullable ServerTls m
     }
 
     private static void warnOfIgnored(ServerConfig config, List<ListenUrl> urls, Log log) {
-        boolean hasKey = TlsSettings.ofClients(config.flags()).hasCertificate();
+        boolean hasKey = config.clients().tls().hasCertificate();
         for (ListenUrl listener : urls) {
             ListenUrl url = Objects.requireNonNullElse(listener.plain(), listener);
             if (url.isSecure()) {

@@ -1,5 +1,6 @@
 package dev.plinth.server.shared.tls;
 
+import dev.plinth.server.shared.config.TlsSettings;
 import dev.plinth.server.shared.observe.Log;
 import java.io.IOException;
 import java.nio.file.Files;

@@ -3,6 +3,7 @@ package dev.plinth.server.shared.tls;
 import dev.plinth.server.handshake.TlsSide;
 import dev.plinth.server.shared.config.ListenUrl;
 import dev.plinth.server.shared.config.ServerConfig;
+import dev.plinth.server.shared.config.TlsSettings;
 import dev.plinth.server.shared.lifecycle.StartException;
 import dev.plinth.server.shared.observe.Log;
 import java.time.InstantSource;
@@ -39,9 +40,9 @@ public record PeerSecurity(@Nullable ServerTls listening, @Nullable ClientTls di
             Log log)
             throws StartException {
         List<ListenUrl> urls = config.listeners().peer();
-        TlsSettings given = TlsSettings.ofPeers(config.flags());
+        TlsSettings given = config.peers().tls();
         warnOfIgnored(given, urls, log);
-        if (config.flags().bool("peer-auto-tls") && !given.isAutomatic()) {
+        if (config.peers().asksForAutoTls() && !given.isAutomatic()) {
             log.warn("ignoring peer auto TLS since certs given");
         }
         boolean isListening = urls.stream().anyMatch(ListenUrl::isSecure);

@@ -2,6 +2,7 @@ package dev.plinth.server.shared.tls;
 
 import dev.plinth.server.handshake.TlsEngine;
 import dev.plinth.server.handshake.TlsSide;
+import dev.plinth.server.shared.config.TlsSettings;
 import dev.plinth.server.shared.observe.LineAllowance;
 import dev.plinth.server.shared.observe.Log;
 import dev.plinth.server.x509.Identity;
@@ -57,11 +58,11 @@ public final class ServerTls {
             InstantSource clock,
             Log log)
             throws TlsException {
-        settings.check();
+        TlsProfiles.check(settings);
         if (!settings.hasCertificate()) {
             throw new TlsException("no certificate and key for " + endpoint + " listeners");
         }
-        TlsSide side = LoggedRenewals.open(settings.listening(protocols), clock, log);
+        TlsSide side = LoggedRenewals.open(TlsProfiles.listening(settings, protocols), clock, log);
         Identity own = Objects.requireNonNull(side.identity());
         RefusedCertificate flaw = side.flaw(own);
         if (flaw != null) {

@@ -2,9 +2,9 @@
  * TLS for the listeners and for connections to other members: which certificate to send, which ones
  * to accept, and further checks.
  *
- * <p>{@link dev.plinth.server.shared.tls.TlsSettings} contains the settings from the flags. {@link
- * dev.plinth.server.shared.tls.ServerTls} and {@link dev.plinth.server.shared.tls.ClientTls} add
- * the handlers to a connection's pipeline. All files are read for every handshake, so a change
+ * <p>{@link dev.plinth.server.shared.config.TlsSettings} contains the settings from the flags.
+ * {@link dev.plinth.server.shared.tls.ServerTls} and {@link dev.plinth.server.shared.tls.ClientTls}
+ * add the handlers to a connection's pipeline. All files are read for every handshake, so a change
  * applies to the next connection. A connection never falls back to plain text: if something is
  * unreadable or not accepted, it is closed.
  *

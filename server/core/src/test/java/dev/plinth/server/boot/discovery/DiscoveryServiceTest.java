@@ -15,6 +15,7 @@ import dev.plinth.api.etcdserverpb.WatchGrpc;
 import dev.plinth.api.etcdserverpb.WatchRequest;
 import dev.plinth.api.etcdserverpb.WatchResponse;
 import dev.plinth.api.mvccpb.KeyValue;
+import dev.plinth.server.shared.config.DiscoveryConfig;
 import dev.plinth.server.testing.QuietLog;
 import io.grpc.ManagedChannel;
 import io.grpc.Metadata;
@@ -151,7 +152,7 @@ final class DiscoveryServiceTest {
     private String join(String user) throws Exception {
         return new DiscoveryService(
                         channel,
-                        new DiscoveryService.Settings("t", TimeUnit.SECONDS.toNanos(30), user, "p"),
+                        new DiscoveryConfig.Login("t", TimeUnit.SECONDS.toNanos(30), user, "p"),
                         _ -> assertThat(pauses.incrementAndGet()).isLessThan(10),
                         QuietLog.create())
                 .join("a", "a=http://a:1");

@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import dev.plinth.server.shared.config.ConfigFile;
 import dev.plinth.server.shared.config.ConfigRules;
 import dev.plinth.server.shared.config.Environment;
+import dev.plinth.server.shared.config.FeatureGates.Gate;
 import dev.plinth.server.shared.config.FlagParser;
 import dev.plinth.server.shared.config.FlagTable;
 import dev.plinth.server.shared.config.FlagValues;
@@ -85,7 +86,7 @@ class FlagWarningsTest {
                 compaction-batch-limit: 2
                 """;
         FlagValues values = ConfigFile.read(file, FlagTable.standard());
-        assertThat(values.featureGates().isOn("InitialCorruptCheck")).isTrue();
+        assertThat(values.featureGates().isOn(Gate.INITIAL_CORRUPT_CHECK)).isTrue();
         assertThat(values.text("watch-progress-notify-interval")).isEqualTo("5s");
         assertThat(values.number("compaction-batch-limit")).isEqualTo(2);
         assertThat(told(values)).contains("is ignored, because compaction-batch-limit is set");

@@ -36,7 +36,7 @@ class DefaultsTest {
         for (RecordComponent part : ServerConfig.class.getRecordComponents()) {
             settings.put(part.getName(), part.getAccessor().invoke(config));
         }
-        settings.remove("gates");
+
         settings.put("flags", documented().stream().map(flag -> values.text(flag.name())).toList());
         return settings;
     }

@@ -3,6 +3,7 @@ package dev.plinth.server.shared.config;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import dev.plinth.server.shared.config.FeatureGates.Gate;
 import java.util.List;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -111,7 +112,7 @@ class FlagParserTest {
                         "--experimental-warning-apply-duration=1s",
                         "--experimental-initial-corrupt-check");
         assertThat(values.nanos("warning-apply-duration")).isEqualTo(1_000_000_000L);
-        assertThat(values.featureGates().isOn("InitialCorruptCheck")).isTrue();
+        assertThat(values.featureGates().isOn(Gate.INITIAL_CORRUPT_CHECK)).isTrue();
         assertThat(values.formerNames()).hasSize(2);
     }
 

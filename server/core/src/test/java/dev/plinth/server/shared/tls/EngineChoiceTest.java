@@ -4,8 +4,10 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.plinth.server.handshake.TlsEngine;
 import dev.plinth.server.handshake.TlsProfile;
+import dev.plinth.server.shared.config.ConfigRules;
 import dev.plinth.server.shared.config.FlagParser;
 import dev.plinth.server.shared.config.FlagTable;
+import dev.plinth.server.shared.config.TlsSettings;
 import dev.plinth.server.testing.QuietLog;
 import dev.plinth.server.testing.TestAuthority;
 import dev.plinth.server.testing.TestAuthority.Identity;
@@ -47,7 +49,9 @@ class EngineChoiceTest {
                         "--key-file=" + own.key(),
                         "--trusted-ca-file=" + authority.certificate());
         TlsSettings settings =
-                TlsSettings.ofClients(new FlagParser(FlagTable.standard()).parse(flags).values());
+                ConfigRules.conclude(new FlagParser(FlagTable.standard()).parse(flags).values())
+                        .clients()
+                        .tls();
         listener =
                 ServerTls.open(
                         settings,

@@ -1,8 +1,5 @@
-package dev.plinth.server.shared.tls;
+package dev.plinth.server.shared.config;
 
-import dev.plinth.server.handshake.TlsProfile;
-import dev.plinth.server.shared.config.FlagValues;
-import dev.plinth.server.x509.Purpose;
 import java.nio.file.Path;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
@@ -55,14 +52,14 @@ public record TlsSettings(
      * The settings for clients. Like in etcd, configuring a CA means that clients need a
      * certificate.
      */
-    public static TlsSettings ofClients(FlagValues flags) {
+    static TlsSettings ofClients(FlagValues flags) {
         return new TlsSettings(
-                path(flags, "cert-file"),
-                path(flags, "key-file"),
-                path(flags, "client-cert-file"),
-                path(flags, "client-key-file"),
-                path(flags, "trusted-ca-file"),
-                path(flags, "client-crl-file"),
+                flags.path("cert-file"),
+                flags.path("key-file"),
+                flags.path("client-cert-file"),
+                flags.path("client-key-file"),
+                flags.path("trusted-ca-file"),
+                flags.path("client-crl-file"),
                 flags.bool("client-cert-auth") || !flags.text("trusted-ca-file").isEmpty(),
                 List.of(),
                 flags.words("client-cert-allowed-hostname"),
@@ -79,15 +76,15 @@ public record TlsSettings(
      * The settings for connections between members. No CA has signed generated certificates, so
      * members that use them cannot require signed ones from each other.
      */
-    public static TlsSettings ofPeers(FlagValues flags) {
+    static TlsSettings ofPeers(FlagValues flags) {
         boolean isAutomatic = isAutomatic(flags, "peer-");
         return new TlsSettings(
-                path(flags, "peer-cert-file"),
-                path(flags, "peer-key-file"),
-                path(flags, "peer-client-cert-file"),
-                path(flags, "peer-client-key-file"),
-                isAutomatic ? null : path(flags, "peer-trusted-ca-file"),
-                path(flags, "peer-crl-file"),
+                flags.path("peer-cert-file"),
+                flags.path("peer-key-file"),
+                flags.path("peer-client-cert-file"),
+                flags.path("peer-client-key-file"),
+                isAutomatic ? null : flags.path("peer-trusted-ca-file"),
+                flags.path("peer-crl-file"),
                 !isAutomatic
                         && (flags.bool("peer-client-cert-auth")
                                 || !flags.text("peer-trusted-ca-file").isEmpty()),
@@ -108,11 +105,6 @@ public record TlsSettings(
                 && flags.text(prefix + "key-file").isEmpty();
     }
 
-    private static @Nullable Path path(FlagValues flags, String name) {
-        String text = flags.text(name);
-        return text.isEmpty() ? null : Path.of(text);
-    }
-
     /** Whether there is a certificate for listeners. */
     public boolean hasCertificate() {
         return certificate != null && key != null;
@@ -120,23 +112,7 @@ public record TlsSettings(
 
     /** Returns these settings with a generated certificate for the listeners. */
     public TlsSettings withMade(Path madeCertificate, Path madeKey) {
-        return new TlsSettings(
-                madeCertificate,
-                madeKey,
-                dialCertificate,
-                dialKey,
-                authorities,
-                revoked,
-                demandsCertificate,
-                allowedNames,
-                allowedHosts,
-                matchesAddress,
-                isForPeers,
-                isAutomatic,
-                validYears,
-                minVersion,
-                maxVersion,
-                cipherSuites);
+        return with(madeCertificate, madeKey, matchesAddress);
     }
 
     /**
@@ -144,9 +120,14 @@ public record TlsSettings(
      * address, such as those for metrics.
      */
     public TlsSettings matchingAddress() {
+        return with(certificate, key, true);
+    }
+
+    private TlsSettings with(
+            @Nullable Path ownCertificate, @Nullable Path ownKey, boolean matches) {
         return new TlsSettings(
-                certificate,
-                key,
+                ownCertificate,
+                ownKey,
                 dialCertificate,
                 dialKey,
                 authorities,
@@ -154,80 +135,12 @@ public record TlsSettings(
                 demandsCertificate,
                 allowedNames,
                 allowedHosts,
-                true,
+                matches,
                 isForPeers,
                 isAutomatic,
                 validYears,
                 minVersion,
                 maxVersion,
                 cipherSuites);
-    }
-
-    /** The profile of listeners that offer these protocols through ALPN. */
-    public TlsProfile listening(List<String> protocols) throws TlsException {
-        return new TlsProfile(
-                Purpose.SERVER,
-                certificate,
-                key,
-                demandsCertificate ? trust() : null,
-                offer(protocols));
-    }
-
-    /**
-     * The profile of connections that this member opens. No CA has signed generated certificates,
-     * so with them the other side is not verified, as in etcd.
-     */
-    public TlsProfile dialing() throws TlsException {
-        return new TlsProfile(
-                Purpose.CLIENT,
-                dialCertificate == null ? certificate : dialCertificate,
-                dialKey == null ? key : dialKey,
-                isAutomatic ? null : trust(),
-                offer(List.of()));
-    }
-
-    private TlsProfile.Trust trust() {
-        return new TlsProfile.Trust(authorities, allowedNames, allowedHosts, isForPeers);
-    }
-
-    private TlsProfile.Offer offer(List<String> protocols) throws TlsException {
-        check();
-        return new TlsProfile.Offer(
-                CipherSuites.versions(this), CipherSuites.enabled(this), protocols);
-    }
-
-    /**
-     * Rejects contradictory settings.
-     *
-     * @throws TlsException with etcd's text
-     */
-    public void check() throws TlsException {
-        if (!allowedNames.isEmpty() && !allowedHosts.isEmpty()) {
-            throw new TlsException(
-                    "AllowedCNs and AllowedHostnames are mutually exclusive (cns=%s, hostnames=%s)"
-                            .formatted(goList(allowedNames), goList(allowedHosts)));
-        }
-        if ((certificate == null) != (key == null)) {
-            throw new TlsException(
-                    "KeyFile and CertFile must both be present[key: %s, cert: %s]"
-                            .formatted(text(key), text(certificate)));
-        }
-        if ((dialCertificate == null) != (dialKey == null)) {
-            throw new TlsException(
-                    ("ClientKeyFile and ClientCertFile must both be present or both absent:"
-                                    + " key: %s, cert: %s]")
-                            .formatted(text(dialKey), text(dialCertificate)));
-        }
-        CipherSuites.enabled(this);
-    }
-
-    private static String goList(List<String> words) {
-        return words.stream()
-                .map(word -> "\"" + word + "\"")
-                .collect(java.util.stream.Collectors.joining(" ", "[", "]"));
-    }
-
-    private static String text(@Nullable Path path) {
-        return path == null ? "" : path.toString();
     }
 }
