@@ -65,7 +65,7 @@ final class CandidateSteps {
         switch (tracker.voteResult()) {
             case WON -> {
                 if (preVote) {
-                    raft.campaign(CampaignKind.ELECTION);
+                    raft.elections.campaign(CampaignKind.ELECTION);
                 } else if (tracker.hasVoted(raft.id)) {
                     raft.becomeLeader();
                     raft.leader().broadcastAppend();

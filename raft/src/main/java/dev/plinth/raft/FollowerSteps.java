@@ -35,7 +35,7 @@ final class FollowerSteps {
                         raft.id, raft.term, m.from());
                 // No pre-vote: the leader asked this member to take over, not to find out whether
                 // it could.
-                raft.hup(CampaignKind.TRANSFER);
+                raft.elections.hup(CampaignKind.TRANSFER);
             }
             case READ_INDEX -> {
                 if (!raft.followerShortcuts.reads().begin(m)) {
@@ -198,7 +198,7 @@ final class FollowerSteps {
             log.commitTo(snapshot.index());
             return false;
         }
-        raft.restoreFrom(snapshot);
+        raft.reconfiguration.restoreFrom(snapshot);
         raft.out.info(
                 "%x [commit: %d, lastindex: %d, lastterm: %d] restored snapshot [index: %d, term:"
                         + " %d]",

@@ -7,8 +7,7 @@ import java.util.List;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The state of a node and everything that does not depend on its role: terms, votes, role changes,
- * sending and the configuration. {@link FollowerSteps}, {@link CandidateSteps} and {@link
+ * The state of a node and everything that does not depend on its role: terms, role changes and sending. {@link Elections} has the votes, and {@link Reconfiguration} the configuration. {@link FollowerSteps}, {@link CandidateSteps} and {@link
  * LeaderSteps} define how each role handles messages.
  *
  * <p>Messages in which this node makes a promise (votes and acknowledgements, including those to
@@ -27,6 +26,8 @@ final class Raft {
     final NodeTracing tracing;
     final LeaderShortcuts leaderShortcuts = new LeaderShortcuts(this);
     final FollowerShortcuts followerShortcuts = new FollowerShortcuts(this);
+final Elections elections = new Elections(this);
+final Reconfiguration reconfiguration = new Reconfiguration(this);
 
     private final FollowerSteps followerSteps = new FollowerSteps(this);
     private final CandidateSteps candidateSteps = new CandidateSteps(this);
@@ -45,9 +46,6 @@ final class Raft {
 
     /** Whether this member has applied its own removal. */
     boolean isRemoved;
-
-    /** Index of the newest snapshot that replaced the log and the configuration, 0 if none did. */
-    private long restoredIndex;
 
     /** No configuration change may be proposed until the log is applied up to this index. */
     long pendingConfIndex;
@@ -79,7 +77,7 @@ final class Raft {
         tracing = new NodeTracing(this, config.tracer());
         RaftStorage.InitialState stored = config.storage().initialState();
         tracing.initState(stored);
-        restoreConfiguration(stored.confState());
+        reconfiguration.restoreConfiguration(stored.confState());
         if (!stored.hardState().isEmpty()) {
             load(stored.hardState());
         }
@@ -278,7 +276,7 @@ final class Raft {
      * Keeps the term and the vote, because a pre-candidate has neither made a promise nor received
      * one.
      */
-    private void becomePreCandidate() {
+    void becomePreCandidate() {
         checkNotFrom(Role.LEADER, "invalid transition [leader -> pre-candidate]");
         tracker.resetVotes();
         role = Role.PRE_CANDIDATE;
@@ -287,7 +285,7 @@ final class Raft {
         config.metrics().roleTaken(role, term);
     }
 
-    private void becomeCandidate() {
+    void becomeCandidate() {
         checkNotFrom(Role.LEADER, "invalid transition [leader -> candidate]");
         reset(term + 1);
         vote = id;
@@ -401,7 +399,7 @@ final class Raft {
         tracing.received(m);
         if (m.term() != 0 && m.term() != term) {
             if (U64.gt(m.term(), term)) {
-                if (isLeaseGuarded(m)) {
+                if (elections.isLeaseGuarded(m)) {
                     return;
                 }
                 adoptHigherTerm(m);
@@ -411,10 +409,10 @@ final class Raft {
             }
         }
         switch (m.type()) {
-            case HUP -> hup(config.preVote() ? CampaignKind.PRE_ELECTION : CampaignKind.ELECTION);
+            case HUP -> elections.hup(config.preVote() ? CampaignKind.PRE_ELECTION : CampaignKind.ELECTION);
             case STORAGE_APPEND_RESP -> stored(m);
             case STORAGE_APPLY_RESP -> applied(m);
-            case VOTE, PRE_VOTE -> respondToCandidate(m);
+            case VOTE, PRE_VOTE -> elections.respondToCandidate(m);
             default -> {
                 switch (role) {
                     case FOLLOWER -> followerSteps.step(m);
@@ -426,36 +424,6 @@ final class Raft {
         if (config.oneRoundTrip() && role != Role.LEADER) {
             followerShortcuts.advance();
         }
-    }
-
-    /**
-     * Whether to ignore a candidate with a higher term completely. A member that still hears from
-     * its leader must not be drawn into an election by one that does not.
-     */
-    private boolean isLeaseGuarded(Message m) {
-        if (m.type() != MessageType.VOTE && m.type() != MessageType.PRE_VOTE) {
-            return false;
-        }
-        boolean forced = m.context().equals(CampaignKind.TRANSFER_CONTEXT);
-        boolean inLease =
-                config.checkQuorum() && lead != NONE && electionElapsed < config.electionTicks();
-        if (forced || !inLease) {
-            return false;
-        }
-        out.info(
-                "%x [logterm: %d, index: %d, vote: %x] ignored %s from %x [logterm: %d, index: %d]"
-                        + " at term %d: lease is not expired (remaining ticks: %d)",
-                id,
-                log.lastTerm(),
-                log.lastIndex(),
-                vote,
-                m.type(),
-                m.from(),
-                m.logTerm(),
-                m.index(),
-                term,
-                config.electionTicks() - electionElapsed);
-        return true;
     }
 
     /**
@@ -488,7 +456,7 @@ final class Raft {
         if (fromLeader && (config.checkQuorum() || config.preVote())) {
             send(Message.of(MessageType.APP_RESP).to(m.from()));
         } else if (m.type() == MessageType.PRE_VOTE) {
-            logVote("rejected", "from", m);
+            elections.logVote("rejected", "from", m);
             send(Message.of(MessageType.PRE_VOTE_RESP).to(m.from()).term(term).reject(true));
         } else if (m.type() == MessageType.STORAGE_APPEND_RESP) {
             // A write from the current term may be in progress that changes the end of the log
@@ -562,232 +530,6 @@ final class Raft {
                     "not initiating automatic transition out of joint configuration %s: %s",
                     tracker.config(), e.reason());
         }
-    }
-
-    // ---------------------------------------------------------------- elections
-
-    void hup(CampaignKind campaign) {
-        if (role == Role.LEADER) {
-            out.debug("%x ignoring MsgHup because already leader", id);
-            return;
-        }
-        if (!isPromotable()) {
-            out.warn("%x is unpromotable and can not campaign", id);
-            return;
-        }
-        if (hasUnappliedConfChanges()) {
-            out.warn(
-                    "%x cannot campaign at term %d since there are still pending configuration"
-                            + " changes to apply",
-                    id, term);
-            return;
-        }
-        out.info("%x is starting a new election at term %d", id, term);
-        campaign(campaign);
-    }
-
-    /**
-     * Whether there are committed but unapplied configuration changes. This member might then have
-     * a wrong idea of the quorum.
-     */
-    private boolean hasUnappliedConfChanges() {
-        long lo = log.applied() + 1;
-        long hi = log.committed() + 1;
-        while (U64.lt(lo, hi)) {
-            List<Entry> page;
-            try {
-                page = log.slice(lo, hi, log.applyingSizeMax());
-            } catch (StorageException e) {
-                throw out.fatal(
-                        "error scanning unapplied entries [%d, %d): %s", lo, hi, e.reason());
-            }
-            if (page.isEmpty()) {
-                throw out.fatal("got 0 entries in [%d, %d)", lo, hi);
-            }
-            for (int i = 0; i < page.size(); i++) {
-                if (page.get(i).type() != EntryType.NORMAL) {
-                    return true;
-                }
-            }
-            lo += page.size();
-        }
-        return false;
-    }
-
-    void campaign(CampaignKind campaign) {
-        boolean preVote = campaign == CampaignKind.PRE_ELECTION;
-        if (preVote) {
-            becomePreCandidate();
-        } else {
-            becomeCandidate();
-        }
-        MessageType request = preVote ? MessageType.PRE_VOTE : MessageType.VOTE;
-        long campaignTerm = preVote ? term + 1 : term;
-        config.metrics().campaignStarted(campaignTerm, preVote);
-        // With asynchronous storage writes, the requests leave before the newest entries are
-        // stored. A
-        // crash could remove these, and a vote from before it would then count for a shorter log.
-        long claimed = config.asyncStorageWrites() ? log.storedIndex() : log.lastIndex();
-        long claimedTerm = log.lastTerm(claimed);
-        IdSet voters = tracker.config().voters().ids();
-        for (int i = 0; i < voters.size(); i++) {
-            long voter = voters.get(i);
-            if (voter == id) {
-                // Our own vote counts like any other, once it is stored.
-                send(Message.of(responseTo(request)).to(id).term(campaignTerm));
-                continue;
-            }
-            out.info(
-                    "%x [logterm: %d, index: %d] sent %s request to %x at term %d",
-                    id, claimedTerm, claimed, request, voter, term);
-            send(
-                    Message.of(request)
-                            .to(voter)
-                            .term(campaignTerm)
-                            .index(claimed)
-                            .logTerm(claimedTerm)
-                            .context(
-                                    campaign == CampaignKind.TRANSFER
-                                            ? CampaignKind.TRANSFER_CONTEXT
-                                            : Bytes.EMPTY));
-        }
-    }
-
-    static MessageType responseTo(MessageType request) {
-        return request == MessageType.VOTE ? MessageType.VOTE_RESP : MessageType.PRE_VOTE_RESP;
-    }
-
-    private void respondToCandidate(Message m) {
-        if (canVoteFor(m) && isComplete(m)) {
-            logVote("cast", "for", m);
-            // A granted vote must contain the term that the candidate asked about. With our own
-            // term, the candidate would drop it.
-            send(Message.of(responseTo(m.type())).to(m.from()).term(m.term()));
-            if (m.type() == MessageType.VOTE) {
-                electionElapsed = 0;
-                vote = m.from();
-            }
-        } else {
-            logVote("rejected", "from", m);
-            send(Message.of(responseTo(m.type())).to(m.from()).term(term).reject(true));
-        }
-    }
-
-    /**
-     * Whether the candidate's log has everything that may be committed.
-     *
-     * <p>The change that left the candidate as the only voter was committed by two voters. So the
-     * candidate has stored it and all entries before it, and nothing was committed without it
-     * since. A removed member therefore votes for it whatever its log contains. Otherwise, an entry
-     * that only the removed member has would keep the other from ever leading.
-     */
-    private boolean isComplete(Message candidate) {
-        IdSet voters = tracker.config().voters().ids();
-        return log.isUpToDate(candidate.logTerm(), candidate.index())
-                || (isRemoved && voters.size() == 1 && voters.get(0) == candidate.from());
-    }
-
-    /**
-     * Whether this member can still vote for the candidate in this term. Learners vote too, because
-     * a learner may have become a voter without knowing it yet.
-     */
-    boolean canVoteFor(Message m) {
-        return vote == m.from()
-                || (vote == NONE && lead == NONE)
-                || (m.type() == MessageType.PRE_VOTE && U64.gt(m.term(), term));
-    }
-
-    private void logVote(String verb, String preposition, Message m) {
-        out.info(
-                "%x [logterm: %d, index: %d, vote: %x] %s %s %s %x [logterm: %d, index: %d] at"
-                        + " term %d",
-                id,
-                log.lastTerm(),
-                log.lastIndex(),
-                vote,
-                verb,
-                m.type(),
-                preposition,
-                m.from(),
-                m.logTerm(),
-                m.index(),
-                term);
-    }
-
-    // ---------------------------------------------------------------- configuration
-
-    private void restoreConfiguration(ConfState state) {
-        ConfChanger.Result restored;
-        try {
-            restored =
-                    ConfChanger.restore(
-                            state,
-                            log.lastIndex(),
-                            config.inflightMessagesMax(),
-                            config.inflightBytesMax());
-        } catch (ConfChanger.Refused e) {
-            throw out.fatal("unable to restore config %s: %s", state, refusal(e));
-        }
-        ConfState active = switchTo(restored);
-        if (!active.isEquivalentTo(state)) {
-            throw out.fatal("ConfStates not equivalent: %s and %s", state, active);
-        }
-    }
-
-    /**
-     * Takes over the configuration of a restored snapshot. The progress of its members is unknown.
-     */
-    void restoreFrom(Snapshot snapshot) {
-        log.restore(snapshot);
-        restoredIndex = snapshot.index();
-        tracker.set(TrackedConfig.EMPTY, new ProgressMap());
-        restoreConfiguration(snapshot.metadata().confState());
-    }
-
-    private static String refusal(ConfChanger.Refused e) {
-        return String.valueOf(e.getMessage());
-    }
-
-    /** Like {@link #applyConfChange}, but skips a change that a newer snapshot already includes. */
-    ConfState applyConfChangeAt(long index, ConfChangeV2 change) {
-        return U64.le(index, restoredIndex)
-                ? tracker.config().toConfState()
-                : applyConfChange(change);
-    }
-
-    ConfState applyConfChange(ConfChangeV2 change) {
-        try {
-            ConfChanger changer =
-                    new ConfChanger(
-                            tracker.config(),
-                            tracker.progress(),
-                            log.lastIndex(),
-                            config.inflightMessagesMax(),
-                            config.inflightBytesMax());
-            ConfState active = switchTo(changer.apply(change));
-            tracing.appliedConfChange(change);
-            return active;
-        } catch (ConfChanger.Refused e) {
-            throw out.fatal("%s", refusal(e));
-        }
-    }
-
-    private ConfState switchTo(ConfChanger.Result result) {
-        tracker.set(result.config(), result.progress());
-        out.info("%x switched to configuration %s", id, tracker.config());
-        ConfState state = tracker.config().toConfState();
-        Progress own = tracker.progress().get(id);
-        if (role != Role.LEADER) {
-            return state;
-        }
-        if (own == null || own.isLearner()) {
-            if (config.stepDownOnRemoval()) {
-                becomeFollower(term, NONE);
-            }
-            return state;
-        }
-        leaderSteps.configurationChanged();
-        return state;
     }
 
     ShortcutStatus shortcutStatus() {

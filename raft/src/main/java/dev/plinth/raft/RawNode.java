@@ -111,7 +111,7 @@ public final class RawNode {
         raft.log.append(entries);
         raft.log.bootstrapCommit(entries.size());
         for (Peer peer : peers) {
-            raft.applyConfChange(ConfChange.of(ConfChangeType.ADD_NODE, peer.id()).asV2());
+            raft.reconfiguration.applyConfChange(ConfChange.of(ConfChangeType.ADD_NODE, peer.id()).asV2());
         }
     }
 
@@ -174,12 +174,12 @@ public final class RawNode {
      * @return the new configuration, for the next snapshot
      */
     public ConfState applyConfChange(long index, ConfChange change) {
-        return raft.applyConfChangeAt(index, change.asV2());
+        return raft.reconfiguration.applyConfChangeAt(index, change.asV2());
     }
 
     /** Like {@link #applyConfChange(long, ConfChange)}. */
     public ConfState applyConfChange(long index, ConfChangeV2 change) {
-        return raft.applyConfChangeAt(index, change);
+        return raft.reconfiguration.applyConfChangeAt(index, change);
     }
 
     /**
@@ -187,12 +187,12 @@ public final class RawNode {
      * ConfChange)} for when to use which method.
      */
     public ConfState applyConfChange(ConfChange change) {
-        return raft.applyConfChange(change.asV2());
+        return raft.reconfiguration.applyConfChange(change.asV2());
     }
 
     /** Like {@link #applyConfChange(ConfChange)}. */
     public ConfState applyConfChange(ConfChangeV2 change) {
-        return raft.applyConfChange(change);
+        return raft.reconfiguration.applyConfChange(change);
     }
 
     /**

@@ -21,7 +21,7 @@ final class PlantedBugs {
     enum Bug {
         LEARNER_COUNTS_IN_QUORUM(ProgressTracker.class, "committedIndex"),
         OLD_TERM_COMMITTED_BY_COUNT(RaftLog.class, "maybeCommit"),
-        VOTES_TWICE(Raft.class, "canVoteFor"),
+        VOTES_TWICE(Elections.class, "canVoteFor"),
         LOG_CHECK_IGNORED_IN_VOTE(RaftLog.class, "isUpToDate"),
         UNSYNCED_ENTRY_APPLIED(RaftLog.class, "maxAppliableIndex"),
         ACKNOWLEDGED_BEFORE_SYNC(Raft.class, "waitsForAppend"),
@@ -106,7 +106,7 @@ final class PlantedBugs {
         return true;
     }
 
-    static boolean votesTwice(Raft raft, Message m) {
+    static boolean votesTwice(Elections elections, Message m) {
         return true;
     }
 

@@ -1,0 +1,91 @@
+package dev.plinth.raft;
+
+import dev.plinth.raft.encoding.U64;
+
+/** Switches a node to another configuration: a stored one, a snapshot's, or a changed one. */
+final class Reconfiguration {
+    private final Raft raft;
+
+    /** Index of the newest snapshot that replaced the log and the configuration, 0 if none did. */
+    private long restoredIndex;
+
+    
+    Reconfiguration(Raft raft) {
+        this.raft = raft;
+    }
+
+    void restoreConfiguration(ConfState state) {
+        ConfChanger.Result restored;
+        try {
+            restored =
+                    ConfChanger.restore(
+                            state,
+                            raft.log.lastIndex(),
+                            raft.config.inflightMessagesMax(),
+                            raft.config.inflightBytesMax());
+        } catch (ConfChanger.Refused e) {
+            throw raft.out.fatal("unable to restore config %s: %s", state, refusal(e));
+        }
+        ConfState active = switchTo(restored);
+        if (!active.isEquivalentTo(state)) {
+            throw raft.out.fatal("ConfStates not equivalent: %s and %s", state, active);
+        }
+    }
+
+    /**
+     * Takes over the configuration of a restored snapshot. The progress of its members is unknown.
+     */
+    void restoreFrom(Snapshot snapshot) {
+        raft.log.restore(snapshot);
+        restoredIndex = snapshot.index();
+        raft.tracker.set(TrackedConfig.EMPTY, new ProgressMap());
+        restoreConfiguration(snapshot.metadata().confState());
+    }
+
+    private static String refusal(ConfChanger.Refused e) {
+        return String.valueOf(e.getMessage());
+    }
+
+    /** Like {@link #applyConfChange}, but skips a change that a newer snapshot already includes. */
+    ConfState applyConfChangeAt(long index, ConfChangeV2 change) {
+        return U64.le(index, restoredIndex)
+                ? raft.tracker.config().toConfState()
+                : applyConfChange(change);
+    }
+
+    ConfState applyConfChange(ConfChangeV2 change) {
+        try {
+            ConfChanger changer =
+                    new ConfChanger(
+                            raft.tracker.config(),
+                            raft.tracker.progress(),
+                            raft.log.lastIndex(),
+                            raft.config.inflightMessagesMax(),
+                            raft.config.inflightBytesMax());
+            ConfState active = switchTo(changer.apply(change));
+            raft.tracing.appliedConfChange(change);
+            return active;
+        } catch (ConfChanger.Refused e) {
+            throw raft.out.fatal("%s", refusal(e));
+        }
+    }
+
+    private ConfState switchTo(ConfChanger.Result result) {
+        raft.tracker.set(result.config(), result.progress());
+        raft.out.info("%x switched to configuration %s", raft.id, raft.tracker.config());
+        ConfState state = raft.tracker.config().toConfState();
+        Progress own = raft.tracker.progress().get(raft.id);
+        if (raft.role != Role.LEADER) {
+            return state;
+        }
+        if (own == null || own.isLearner()) {
+            if (raft.config.stepDownOnRemoval()) {
+                raft.becomeFollower(raft.term, Raft.NONE);
+            }
+            return state;
+        }
+        raft.leader().configurationChanged();
+        return state;
+    }
+
+    }
