@@ -73,7 +73,8 @@ final class Elections {
         // With asynchronous storage writes, the requests leave before the newest entries are
         // stored. A crash could remove these, and a vote from before it would then count for a
         // shorter log.
-        long claimed = raft.config.asyncStorageWrites() ? raft.log.storedIndex() : raft.log.lastIndex();
+        long claimed =
+                raft.config.asyncStorageWrites() ? raft.log.storedIndex() : raft.log.lastIndex();
         long claimedTerm = raft.log.lastTerm(claimed);
         IdSet voters = raft.tracker.config().voters().ids();
         for (int i = 0; i < voters.size(); i++) {
@@ -170,7 +171,9 @@ final class Elections {
         }
         boolean forced = m.context().equals(CampaignKind.TRANSFER_CONTEXT);
         boolean inLease =
-                raft.config.checkQuorum() && raft.lead != Raft.NONE && raft.electionElapsed < raft.config.electionTicks();
+                raft.config.checkQuorum()
+                        && raft.lead != Raft.NONE
+                        && raft.electionElapsed < raft.config.electionTicks();
         if (forced || !inLease) {
             return false;
         }
@@ -189,5 +192,4 @@ final class Elections {
                 raft.config.electionTicks() - raft.electionElapsed);
         return true;
     }
-
-    }
+}

@@ -7,8 +7,10 @@ import java.util.List;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The state of a node and everything that does not depend on its role: terms, role changes and sending. {@link Elections} has the votes, and {@link Reconfiguration} the configuration. {@link FollowerSteps}, {@link CandidateSteps} and {@link
- * LeaderSteps} define how each role handles messages.
+ * The state of a node and everything that does not depend on its role: terms, role changes and
+ * sending. {@link Elections} has the votes, and {@link Reconfiguration} the configuration. {@link
+ * FollowerSteps}, {@link CandidateSteps} and {@link LeaderSteps} define how each role handles
+ * messages.
  *
  * <p>Messages in which this node makes a promise (votes and acknowledgements, including those to
  * itself) are collected separately. They may only be sent after everything appended before them is
@@ -26,8 +28,8 @@ final class Raft {
     final NodeTracing tracing;
     final LeaderShortcuts leaderShortcuts = new LeaderShortcuts(this);
     final FollowerShortcuts followerShortcuts = new FollowerShortcuts(this);
-final Elections elections = new Elections(this);
-final Reconfiguration reconfiguration = new Reconfiguration(this);
+    final Elections elections = new Elections(this);
+    final Reconfiguration reconfiguration = new Reconfiguration(this);
 
     private final FollowerSteps followerSteps = new FollowerSteps(this);
     private final CandidateSteps candidateSteps = new CandidateSteps(this);
@@ -409,7 +411,9 @@ final Reconfiguration reconfiguration = new Reconfiguration(this);
             }
         }
         switch (m.type()) {
-            case HUP -> elections.hup(config.preVote() ? CampaignKind.PRE_ELECTION : CampaignKind.ELECTION);
+            case HUP ->
+                    elections.hup(
+                            config.preVote() ? CampaignKind.PRE_ELECTION : CampaignKind.ELECTION);
             case STORAGE_APPEND_RESP -> stored(m);
             case STORAGE_APPLY_RESP -> applied(m);
             case VOTE, PRE_VOTE -> elections.respondToCandidate(m);

@@ -111,7 +111,8 @@ public final class RawNode {
         raft.log.append(entries);
         raft.log.bootstrapCommit(entries.size());
         for (Peer peer : peers) {
-            raft.reconfiguration.applyConfChange(ConfChange.of(ConfChangeType.ADD_NODE, peer.id()).asV2());
+            raft.reconfiguration.applyConfChange(
+                    ConfChange.of(ConfChangeType.ADD_NODE, peer.id()).asV2());
         }
     }
 

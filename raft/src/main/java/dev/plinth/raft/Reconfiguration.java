@@ -9,7 +9,6 @@ final class Reconfiguration {
     /** Index of the newest snapshot that replaced the log and the configuration, 0 if none did. */
     private long restoredIndex;
 
-    
     Reconfiguration(Raft raft) {
         this.raft = raft;
     }
@@ -87,5 +86,4 @@ final class Reconfiguration {
         raft.leader().configurationChanged();
         return state;
     }
-
-    }
+}

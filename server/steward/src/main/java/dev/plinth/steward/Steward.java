@@ -1,6 +1,7 @@
 package dev.plinth.steward;
 
 import dev.plinth.server.shared.agent.Agent;
+import dev.plinth.server.state.cluster.ClusterMember;
 import dev.plinth.server.state.result.RefusedException;
 import dev.plinth.steward.rules.Duty;
 import dev.plinth.steward.rules.Safety;
@@ -21,6 +22,7 @@ import java.util.concurrent.ConcurrentLinkedQueue;
 import java.util.concurrent.TimeoutException;
 import java.util.function.Consumer;
 import java.util.function.LongSupplier;
+import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
@@ -44,6 +46,9 @@ public final class Steward implements Agent {
     private static final long SURVEY_AGE_NANOS_MAX = 3 * Reports.TIMEOUT_NANOS;
 
     private static final long YIELD_NANOS = 250_000_000L;
+
+    /** How long a leader that cannot stay waits for a report. */
+    private static final long HASTE_NANOS = 250_000_000L;
 
     /**
      * The steward's times.
@@ -109,6 +114,28 @@ public final class Steward implements Agent {
     /** Takes no further step, and tells the others not to count on this member. Any thread. */
     public void stop() {
         isStopping = true;
+    }
+
+    /**
+     * The voters to which {@link Safety} would let this member hand over. It is for a leader that
+     * cannot stay, so it needs neither a turn of this steward nor a quorum. The caller compares the
+     * logs. Any thread.
+     */
+    public CompletionStage<Set<Long>> fitToLead() {
+        Situation here = controls.look();
+        List<ClusterMember> voters =
+                here.otherVoters().stream()
+                        .filter(voter -> here.isConnectedFor(voter.id(), 0))
+                        .toList();
+        return Reports.ask(
+                        (url, route, body, _) -> peers.send(url, route, body, HASTE_NANOS),
+                        voters.stream().flatMap(voter -> voter.peerUrls().stream()).toList())
+                .thenApply(reports -> new Safety(new Survey(here, true, 0, reports)))
+                .thenApply(safety ->
+                        voters.stream()
+                                .filter(voter -> safety.allows(new Step.HandOver(voter)))
+                                .map(ClusterMember::id)
+                                .collect(Collectors.toSet()));
     }
 
     /** What this steward tells the others. Any thread. */

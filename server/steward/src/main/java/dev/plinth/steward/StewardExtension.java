@@ -32,6 +32,8 @@ import io.netty.buffer.Unpooled;
 import java.io.IOException;
 import java.util.List;
 import java.util.Objects;
+import java.util.Set;
+import java.util.concurrent.CompletionStage;
 import java.util.concurrent.Executor;
 import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
@@ -144,6 +146,11 @@ final class StewardExtension implements MemberExtension {
             member.opened().parts().onClose("scrub's files", scrub);
             var _ = member.run(scrub);
         }
+    }
+
+    @Override
+    public CompletionStage<Set<Long>> fitToLead() {
+        return Objects.requireNonNull(staff).steward().fitToLead();
     }
 
     @Override

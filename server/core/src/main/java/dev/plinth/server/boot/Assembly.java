@@ -38,6 +38,7 @@ import dev.plinth.server.replication.peer.http.PeerHttp;
 import dev.plinth.server.replication.reads.SlowReadLog;
 import dev.plinth.server.replication.reconfiguration.ClusterOperations;
 import dev.plinth.server.replication.reconfiguration.LeadershipOnStop;
+import dev.plinth.server.replication.reconfiguration.Succession;
 import dev.plinth.server.replication.versions.Downgrades;
 import dev.plinth.server.replication.versions.Upgrades;
 import dev.plinth.server.shared.agent.Agent;
@@ -165,12 +166,17 @@ final class Assembly {
         // The pools end after the loops, which still pass tasks to them.
         CallThreads threads = pools.calls();
 
+        Succession succession =
+                new Succession(
+                        consensus.member(),
+                        id -> transport.connectedSinceNanos(id).isPresent(),
+                        extensions::fitToLead);
         Consumer<Timers> damageWatch =
                 new DamageSetup(around)
                         .watch(
                                 engine,
                                 core,
-                                id -> transport.connectedSinceNanos(id).isPresent(),
+                                succession,
                                 () -> lifecycle.startAgain(/* isRepair= */ true));
         Loops loops = new Loops(clock, metrics, lifecycle, parts, cores());
         loops.start(engine, consensus, transport, sockets.group());
@@ -247,12 +253,7 @@ final class Assembly {
         new LifeLog(config, log).serving(engine.membership().localId());
         parts.onClose(
                 "leadership",
-                new LeadershipOnStop(
-                        consensus.member(),
-                        transport,
-                        config.raft().requestTimeoutNanos(),
-                        clock,
-                        log));
+                new LeadershipOnStop(succession, config.raft().requestTimeoutNanos(), clock, log));
         // The log of a joining member does not mention the others yet.
         transport.join(engine.existing());
         consensus.begin();

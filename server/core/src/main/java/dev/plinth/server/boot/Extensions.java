@@ -15,6 +15,8 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.ServiceLoader;
+import java.util.Set;
+import java.util.concurrent.CompletionStage;
 import org.jspecify.annotations.Nullable;
 
 /** The extensions on the class path that the flags ask for. Each call goes to all of them. */
@@ -95,6 +97,17 @@ final class Extensions implements MemberExtension {
     @Override
     public void announced() {
         all.forEach(MemberExtension::announced);
+    }
+
+    @Override
+    public CompletionStage<Set<Long>> fitToLead() {
+        return all.stream()
+                .map(MemberExtension::fitToLead)
+                .reduce(
+                        MemberExtension.super.fitToLead(),
+                        (some, more) ->
+                                some.thenCombine(
+                                        more, (first, second) -> first.isEmpty() ? second : first));
     }
 
     @Override

@@ -28,6 +28,7 @@ import dev.plinth.server.replication.maintenance.LeaseReaper;
 import dev.plinth.server.replication.member.ClusterCalls;
 import dev.plinth.server.replication.member.LeaseCalls;
 import dev.plinth.server.replication.reconfiguration.ClusterOperations;
+import dev.plinth.server.replication.reconfiguration.Succession;
 import dev.plinth.server.shared.agent.Agent;
 import dev.plinth.server.shared.agent.RaftTurns;
 import dev.plinth.server.shared.agent.RaftWaker;
@@ -66,9 +67,13 @@ import java.util.EnumMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
+import java.util.Set;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionStage;
 import java.util.concurrent.Executor;
+import java.util.function.BiConsumer;
 import java.util.function.Consumer;
+import java.util.function.Supplier;
 import java.util.function.UnaryOperator;
 import java.util.random.RandomGenerator;
 import org.jspecify.annotations.Nullable;
@@ -170,7 +175,7 @@ public final class WholeMember {
     private final Map<Loop, Agent> agents = new EnumMap<>(Loop.class);
     private ApplyLoop.@Nullable EntryApplier applier;
     private @Nullable OpenedMember opened;
-    private Consumer<Runnable> upkeep = _ -> {};
+    private BiConsumer<Runnable, Supplier<CompletionStage<Set<Long>>>> upkeep = (_, _) -> {};
     private Runnable afterBatch = () -> {};
 
     private WholeMember(
@@ -358,7 +363,9 @@ public final class WholeMember {
                         rules, parts, engine, core.consensus(), transport, leases, cluster, timers);
         made.applier = applier;
         made.opened = OpenedMember.of(boot, withLog(engine, log), core, parts);
-        made.upkeep = startAgain -> addUpkeep(timers, boot, engine, core, transport, startAgain);
+        made.upkeep =
+                (startAgain, fitToLead) ->
+                        addUpkeep(timers, boot, engine, core, transport, startAgain, fitToLead);
         made.addAgents(Loops.Agents.of(engine, core.consensus(), clock, metrics));
         return made;
     }
@@ -369,7 +376,8 @@ public final class WholeMember {
             Engine engine,
             MemberCore core,
             PeerTransport transport,
-            Runnable startAgain) {
+            Runnable startAgain,
+            Supplier<CompletionStage<Set<Long>>> fitToLead) {
         Consensus consensus = core.consensus();
         String name = boot.config().identity().name();
         Announcer announcer =
@@ -385,7 +393,10 @@ public final class WholeMember {
                     .watch(
                             engine,
                             core,
-                            id -> transport.connectedSinceNanos(id).isPresent(),
+                            new Succession(
+                                    consensus.member(),
+                                    id -> transport.connectedSinceNanos(id).isPresent(),
+                                    fitToLead),
                             startAgain)
                     .accept(timers);
         } catch (StartException e) {
@@ -440,8 +451,8 @@ public final class WholeMember {
      * Adds the tasks of a server that extensions rely on: it publishes its name, ends requests that
      * have waited too long, and watches for damaged pages. Call this before {@link #begin}.
      */
-    public void keepUp(Runnable startAgain) {
-        upkeep.accept(startAgain);
+    public void keepUp(Runnable startAgain, Supplier<CompletionStage<Set<Long>>> fitToLead) {
+        upkeep.accept(startAgain, fitToLead);
     }
 
     /** The member as its extensions see it. */

@@ -73,7 +73,10 @@ final class FakeCluster {
         return after(random.nextLong(3 * SECOND)).thenRun(() -> actors--);
     }
 
-    void pass(long seconds) {
+    /** Lets all that is under way happen, and gives no steward a turn. */
+void deliverAll() { while (!events.isEmpty()) { events.remove().done().complete(null); } }
+
+void pass(long seconds) {
         long end = now + seconds * SECOND;
         while (now < end) {
             now += TURN;

@@ -51,7 +51,7 @@ final class FakeMember implements Controls, Peers {
     long upSince;
 
     private final FakeCluster cluster;
-    private final Steward steward;
+    final Steward steward;
     private final Autopilot autopilot;
     private long syncs;
     private long syncsNanos;

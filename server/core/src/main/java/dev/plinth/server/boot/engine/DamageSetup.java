@@ -3,6 +3,7 @@ package dev.plinth.server.boot.engine;
 import dev.plinth.server.replication.consensus.ConsensusMember;
 import dev.plinth.server.replication.maintenance.DamageWatch;
 import dev.plinth.server.replication.reconfiguration.DamageHandover;
+import dev.plinth.server.replication.reconfiguration.Succession;
 import dev.plinth.server.shared.agent.Timers;
 import dev.plinth.server.shared.config.ServerConfig;
 import dev.plinth.server.shared.lifecycle.StartException;
@@ -16,7 +17,6 @@ import dev.plinth.walio.io.Disk;
 import java.io.IOException;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Consumer;
-import java.util.function.LongPredicate;
 
 /** Sets up what every member does about a damaged page, also without automatic repair. */
 public final class DamageSetup {
@@ -44,7 +44,7 @@ public final class DamageSetup {
      * @return adds them to the member's timers
      */
     public Consumer<Timers> watch(
-            Engine engine, MemberCore core, LongPredicate isReached, Runnable startAgain)
+            Engine engine, MemberCore core, Succession succession, Runnable startAgain)
             throws StartException {
         ConsensusMember member = core.consensus().member();
         PageDamage pages = engine.opener().damage();
@@ -63,9 +63,8 @@ public final class DamageSetup {
         }
         DamageHandover handover =
                 new DamageHandover(
-                        member,
+                        succession,
                         core.states()::takeDamagedTransfer,
-                        isReached,
                         clock,
                         TimeUnit.MILLISECONDS.toNanos(config.raft().electionMillis()),
                         log);

@@ -1,6 +1,9 @@
 package dev.plinth.server.boot.extension;
 
 import dev.plinth.server.shared.lifecycle.StartException;
+import java.util.Set;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionStage;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -34,6 +37,15 @@ public interface MemberExtension {
 
     /** The cluster knows the member, which now begins to serve clients. Any thread. */
     default void announced() {}
+
+    /**
+     * The member must give up its leadership. Any thread; it must not block.
+     *
+     * @return the members that are known to be fit for it, within a fraction of a second
+     */
+    default CompletionStage<Set<Long>> fitToLead() {
+        return CompletableFuture.completedStage(Set.of());
+    }
 
     /**
      * The cluster has removed the member. Any thread; it must not block.

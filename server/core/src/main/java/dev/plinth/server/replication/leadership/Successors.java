@@ -5,7 +5,9 @@ import dev.plinth.raft.Status;
 import java.util.Comparator;
 import java.util.Map;
 import java.util.OptionalLong;
+import java.util.Set;
 import java.util.function.LongPredicate;
+import java.util.stream.Stream;
 
 /**
  * Chooses the next leader for a transfer: the voter that has stored the most of the log, so that it
@@ -20,25 +22,40 @@ public final class Successors {
     private Successors() {}
 
     /**
+     * The successor of a leader that cannot stay. It should have what was committed, and be fit.
+     * But any connected voter is better than waiting for an election.
+     *
+     * @param fit the members that the steward has found fit to lead
+     * @param tried comes after its equals
+     */
+    public static OptionalLong choose(
+            Status status, long committed, Set<Long> fit, long tried, LongPredicate isReached) {
+        return Stream.of(
+                        best(status, committed, isReached.and(fit::contains)),
+                        best(status, committed, isReached.and(id -> id != tried)),
+                        best(status, committed, isReached),
+                        best(status, 0, isReached))
+                .flatMapToLong(OptionalLong::stream)
+                .findFirst();
+    }
+
+    /**
      * The best voter other than this member; empty if there is none.
      *
      * @param status the leader's status
      * @param matchMin minimum index that it must have stored
      * @param isReached whether a member is connected
      */
-    public static OptionalLong best(Status status, long matchMin, LongPredicate isReached) {
+    static OptionalLong best(Status status, long matchMin, LongPredicate isReached) {
         return status.progress().entrySet().stream()
                 .filter(member -> member.getKey() != status.id())
-                .filter(member -> isEligible(member.getValue(), matchMin))
+                .filter(member ->
+                        !member.getValue().learner() && member.getValue().match() >= matchMin)
                 .filter(member -> isReached.test(member.getKey()))
                 .max(Map.Entry.comparingByValue(WORST_FIRST))
                 .map(Map.Entry::getKey)
                 .stream()
                 .mapToLong(Long::longValue)
                 .findFirst();
-    }
-
-    private static boolean isEligible(ProgressStatus progress, long matchMin) {
-        return !progress.learner() && progress.match() >= matchMin;
     }
 }

@@ -10,6 +10,7 @@ import dev.plinth.raft.Role;
 import dev.plinth.raft.SoftState;
 import dev.plinth.raft.Status;
 import java.util.Map;
+import java.util.Set;
 import java.util.TreeMap;
 import org.junit.jupiter.api.Test;
 
@@ -48,5 +49,22 @@ class SuccessorsTest {
         Status status = leaderOf(voter(8, true), voter(9, true));
         assertThat(Successors.best(status, 0, id -> id != 3)).hasValue(2);
         assertThat(Successors.best(status, 9, id -> id != 3)).isEmpty();
+    }
+
+    @Test
+    void leaderThatMustGoPrefersAFitVoterThatHasCaughtUp() {
+        Status status = leaderOf(voter(8, true), voter(9, true));
+        assertThat(Successors.choose(status, 8, Set.of(2L), 0, _ -> true)).hasValue(2);
+        assertThat(Successors.choose(status, 9, Set.of(2L), 0, _ -> true)).hasValue(3);
+    }
+
+    @Test
+    void withoutAFitVoterItTriesTheOthersInTurn() {
+        Status status = leaderOf(voter(8, true), voter(9, true));
+        assertThat(Successors.choose(status, 8, Set.of(), 0, _ -> true)).hasValue(3);
+        assertThat(Successors.choose(status, 8, Set.of(), 3, _ -> true)).hasValue(2);
+        assertThat(Successors.choose(status, 9, Set.of(), 3, _ -> true)).hasValue(3);
+        assertThat(Successors.choose(status, 9, Set.of(3L), 0, id -> id != 3)).hasValue(2);
+        assertThat(Successors.choose(status, 9, Set.of(3L), 0, _ -> false)).isEmpty();
     }
 }

@@ -6,6 +6,7 @@ import dev.plinth.server.sim.SimulationOptions;
 import dev.plinth.server.state.cluster.MemberJson;
 import dev.plinth.steward.Routes;
 import dev.plinth.steward.survey.Peers;
+import dev.plinth.steward.survey.Reports;
 import java.io.IOException;
 import java.util.ArrayList;
 import java.util.List;
@@ -47,45 +48,38 @@ final class SimulatedPeerPorts {
                                     end.run();
                                 }
                             });
-            world.time.after(
-                    timeoutNanos,
-                    () ->
+            // No step rests on the hasty requests of a leader that must go.
+            Consumer<StepCheck.Sighting> sees =
+                    timeoutNanos < Reports.TIMEOUT_NANOS
+                            ? _ -> {}
+                            : sighting -> world.steps.sees(from, to, sighting);
+            Consumer<Throwable> fail =
+                    failure ->
                             deliver.accept(() -> {
-                                world.steps.sees(from, to, StepCheck.Sighting.NONE);
-                                result.completeExceptionally(new TimeoutException());
-                            }));
-            travel(
-                    from,
-                    to,
-                    () ->
-                            to.slot.whenAwake(() -> {
-                                StepCheck.Sighting truth = world.steps.truthOf(to);
-                                var _ =
-                                        serve(to, route, body)
-                                                .whenComplete((response, failure) ->
-                                                        travel(
-                                                                to,
-                                                                from,
-                                                                () ->
-                                                                        deliver.accept(() -> {
-                                                                            world.steps.sees(
-                                                                                    from,
-                                                                                    to,
-                                                                                    failure == null
-                                                                                            ? truth
-                                                                                            : StepCheck
-                                                                                                    .Sighting
-                                                                                                    .NONE);
-                                                                            var _ =
-                                                                                    failure == null
-                                                                                            ? result
-                                                                                                    .complete(
-                                                                                                            response)
-                                                                                            : result
-                                                                                                    .completeExceptionally(
-                                                                                                            failure);
-                                                                        })));
-                            }));
+                                sees.accept(StepCheck.Sighting.NONE);
+                                result.completeExceptionally(failure);
+                            });
+            Runnable arrival =
+                    () -> {
+                        StepCheck.Sighting truth = world.steps.truthOf(to);
+                        Consumer<Peers.Response> succeed =
+                                response ->
+                                        deliver.accept(() -> {
+                                            sees.accept(truth);
+                                            result.complete(response);
+                                        });
+                        var _ =
+                                serve(to, route, body)
+                                        .whenComplete((response, failure) ->
+                                                travel(
+                                                        to,
+                                                        from,
+                                                        failure == null
+                                                                ? () -> succeed.accept(response)
+                                                                : () -> fail.accept(failure)));
+                    };
+            world.time.after(timeoutNanos, () -> fail.accept(new TimeoutException()));
+            travel(from, to, () -> to.slot.whenAwake(arrival));
             return result;
         };
     }

@@ -285,7 +285,7 @@ final class SimulatedPod implements SimulatedMember.Supervisor {
                         real.applier(),
                         real.parts());
         startedAt = time.now();
-        member.keepUp(this::startAgain);
+
         Stewardship.Staff staff;
         try {
             process().opened(opened);
@@ -298,6 +298,7 @@ final class SimulatedPod implements SimulatedMember.Supervisor {
         routes = staff.routes();
         departure = staff.departure();
         Steward steward = staff.steward();
+        member.keepUp(this::startAgain, steward::fitToLead);
         steward.wakeWith(() ->
                 soon(() -> {
                     var _ = steward.doWork();
