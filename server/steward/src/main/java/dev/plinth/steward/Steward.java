@@ -1,5 +1,6 @@
 package dev.plinth.steward;
 
+import dev.plinth.walio.io.Clock;
 import dev.plinth.server.shared.agent.Agent;
 import dev.plinth.server.state.cluster.ClusterMember;
 import dev.plinth.server.state.result.RefusedException;
@@ -63,7 +64,7 @@ public final class Steward implements Agent {
     private final Controls controls;
     private final Peers peers;
     private final Times times;
-    private final LongSupplier nanoClock;
+    private final Clock clock;
     private final long startNanos;
 
     /** The one that was served last comes last. */
@@ -92,13 +93,13 @@ public final class Steward implements Agent {
             Peers peers,
             List<Duty> duties,
             Times times,
-            LongSupplier nanoClock) {
+            Clock clock) {
         this.controls = controls;
         this.peers = peers;
         this.duties = new ArrayList<>(duties);
         this.times = times;
-        this.nanoClock = nanoClock;
-        this.startNanos = nanoClock.getAsLong();
+        this.clock = clock;
+        this.startNanos = clock.monotonicNanos();
     }
 
     /** Without duties it only reports, and needs no turns. */
@@ -314,6 +315,6 @@ public final class Steward implements Agent {
     }
 
     private long now() {
-        return nanoClock.getAsLong() - startNanos;
+        return clock.monotonicNanos() - startNanos;
     }
 }

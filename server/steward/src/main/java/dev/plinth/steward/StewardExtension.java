@@ -2,6 +2,8 @@ package dev.plinth.steward;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 
+import java.util.concurrent.Semaphore;
+import java.util.concurrent.CompletableFuture;
 import dev.plinth.server.boot.extension.MemberExtension;
 import dev.plinth.server.boot.extension.OpenedMember;
 import dev.plinth.server.boot.extension.RunningMember;
@@ -40,7 +42,7 @@ import org.jspecify.annotations.Nullable;
 
 /** Connects a {@link Stewardship} with the sockets and threads of a server. */
 final class StewardExtension implements MemberExtension {
-    private static final long POLL_MILLIS = 10;
+    
     private static final int REQUEST_BYTES_MAX = 64 << 10;
     private static final int RESPONSE_BYTES_MAX = 1 << 20;
 
@@ -92,16 +94,22 @@ final class StewardExtension implements MemberExtension {
                 config.listeners().metrics().stream().filter(url -> !url.isSecure()).toList();
         try (StartingMember.Listening _ = member.listen(config.listeners().peer(), peerPort);
                 StartingMember.Listening _ = member.listen(probed, probes)) {
-            StartPlan plan;
-            while ((plan = arrival.turn()) == null) {
-                TimeUnit.MILLISECONDS.sleep(POLL_MILLIS);
+            Semaphore mayContinue = new Semaphore(0);
+StartPlan plan;
+while ((plan = arrival.turn()) == null) {
+                var _ = arrival.nextTurn(StewardExtension::after).whenComplete((_, _) -> mayContinue.release());
+mayContinue.acquire();
             }
             return plan;
         }
     }
 
-    @Override
-    public void opened(OpenedMember member) throws StartException {
+    private static CompletableFuture<?> after(long nanos) {
+ return new CompletableFuture<>().completeOnTimeout(null, nanos, TimeUnit.NANOSECONDS);
+}
+
+@Override
+public void opened(OpenedMember member) throws StartException {
         try {
             stewardship.opened(member);
         } catch (IOException e) {

@@ -196,7 +196,7 @@ public final class Stewardship {
                         Math.min(TURN_NANOS_MAX, pace.intervalNanos() / TURNS_PER_INTERVAL),
                         TimeUnit.MILLISECONDS.toNanos(config.raft().electionMillis()),
                         config.raft().requestTimeoutNanos());
-        Steward steward = new Steward(controls, peers, duties, times, clock::monotonicNanos);
+        Steward steward = new Steward(controls, peers, duties, times, clock);
         Supplier<Report> reports =
                 () -> {
                     Situation here = controls.look();

@@ -1,5 +1,6 @@
 package dev.plinth.steward.repair;
 
+import java.util.function.LongFunction;
 import com.google.gson.Gson;
 import com.google.gson.JsonObject;
 import dev.plinth.server.boot.extension.StartPlan;
@@ -159,7 +160,12 @@ public final class Rejoin implements Arrival {
         return response == null ? null : responded(url, response);
     }
 
-    private CompletableFuture<Peers.Response> list(String url) {
+    @Override
+public CompletableFuture<?> nextTurn(LongFunction<CompletableFuture<?>> timer) {
+ return call != null ? call : timer.apply(callAtNanos - clock.monotonicNanos());
+}
+
+private CompletableFuture<Peers.Response> list(String url) {
         return peers.send(url, PeerRoute.MEMBERS, null, Reports.TIMEOUT_NANOS)
                 .thenApply(listing -> {
                     if (listing.status() == 200) {

@@ -1,5 +1,7 @@
 package dev.plinth.steward.rules;
 
+import java.util.function.LongFunction;
+import java.util.concurrent.CompletableFuture;
 import dev.plinth.server.boot.extension.StartPlan;
 import dev.plinth.server.shared.lifecycle.StartException;
 import dev.plinth.steward.survey.Report;
@@ -12,9 +14,16 @@ public interface Arrival {
     Report report();
 
     /**
-     * Continues where it is possible, without waiting for others. Call it every few milliseconds.
+     * Continues where it is possible, without waiting for others.
      *
      * @return null until the member can start
      */
     @Nullable StartPlan turn() throws StartException, IOException;
+
+/**
+ * Completes or fails when the next turn can continue: after the response to the open request, or after the pause before the next one.
+ *
+ * @param timer completes after so many nanoseconds
+ */
+CompletableFuture<?> nextTurn(LongFunction<CompletableFuture<?>> timer);
 }

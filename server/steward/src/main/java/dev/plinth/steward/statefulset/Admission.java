@@ -1,5 +1,6 @@
 package dev.plinth.steward.statefulset;
 
+import java.util.function.LongFunction;
 import dev.plinth.server.boot.extension.StartPlan;
 import dev.plinth.server.boot.formation.ClusterPlan;
 import dev.plinth.server.boot.formation.NewCluster;
@@ -100,7 +101,12 @@ public final class Admission implements Arrival {
         return null;
     }
 
-    /** The token is random, so that no member of an earlier cluster fits into this one. */
+    @Override
+public CompletableFuture<?> nextTurn(LongFunction<CompletableFuture<?>> timer) {
+ return round != null ? round.reports() : timer.apply(askAtNanos - clock.monotonicNanos());
+}
+
+/** The token is random, so that no member of an earlier cluster fits into this one. */
     private @Nullable StartPlan found(ClusterRecord record, String earlierToken)
             throws IOException, StartException {
         String token = earlierToken.isEmpty() ? MemberIds.text(newId(random)) : earlierToken;

@@ -1,5 +1,6 @@
 package dev.plinth.steward.autopilot;
 
+import dev.plinth.server.testing.TestClock;
 import dev.plinth.api.etcdserverpb.AlarmType;
 import dev.plinth.server.replication.peer.endpoints.PeerRoute;
 import dev.plinth.server.shared.observe.Log;
@@ -74,7 +75,7 @@ final class FakeMember implements Controls, Peers {
                         new Log(sink, ""));
         var times =
                 new Steward.Times(FakeCluster.SECOND, FakeCluster.SECOND, 7 * FakeCluster.SECOND);
-        steward = new Steward(this, this, List.of(autopilot), times, cluster::now);
+        steward = new Steward(this, this, List.of(autopilot), times, TestClock.ofNanos(cluster::now));
     }
 
     void turn() {

@@ -1,5 +1,6 @@
 package dev.plinth.server.sim.steward;
 
+import java.util.concurrent.CompletableFuture;
 import dev.plinth.raft.Message;
 import dev.plinth.server.boot.WholeMember;
 import dev.plinth.server.boot.extension.OpenedMember;
@@ -42,7 +43,7 @@ import org.jspecify.annotations.Nullable;
  * does around its member, and what the kubelet does around that process.
  */
 final class SimulatedPod implements SimulatedMember.Supervisor {
-    private static final long POLL_NANOS = 20 * SimulationOptions.MILLI;
+    private static final long TURN_NANOS_MIN = 5 * SimulationOptions.MILLI;
     private static final long GRACE_NANOS = 60 * SimulationOptions.SECOND;
     private static final long RESTART_NANOS_MAX = 6 * SimulationOptions.SECOND;
 
@@ -219,13 +220,20 @@ final class SimulatedPod implements SimulatedMember.Supervisor {
     private void awaitPlan() throws StartException, IOException {
         StartPlan plan = Objects.requireNonNull(arrival).turn();
         if (plan == null) {
-            later(POLL_NANOS, () -> orExit(this::awaitPlan));
+            var _ = arrival.nextTurn(this::after).whenComplete((_, _) -> later(0, () -> orExit(this::awaitPlan)));
         } else {
             open(plan);
         }
     }
 
-    private interface Start {
+    private CompletableFuture<?> after(long nanos) {
+ CompletableFuture<Void> passed = new CompletableFuture<>();
+ // The pod's clock may be slower than the timeline.
+ later(Math.max(TURN_NANOS_MIN, nanos), () -> passed.complete(null));
+ return passed;
+}
+
+private interface Start {
         void run() throws StartException, IOException;
     }
 
@@ -309,7 +317,7 @@ final class SimulatedPod implements SimulatedMember.Supervisor {
 
     private void keepTurning(Agent agent) {
         later(
-                Math.max(POLL_NANOS / 4, agent.idleNanosMax()),
+                Math.max(TURN_NANOS_MIN, agent.idleNanosMax()),
                 () ->
                         slot.call(
                                 slot.life(),
