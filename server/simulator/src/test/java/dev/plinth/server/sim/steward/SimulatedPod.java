@@ -1,5 +1,7 @@
 package dev.plinth.server.sim.steward;
 
+import java.util.concurrent.TimeUnit;
+import dev.plinth.server.boot.formation.NewCluster;
 import java.util.concurrent.CompletableFuture;
 import dev.plinth.raft.Message;
 import dev.plinth.server.boot.WholeMember;
@@ -157,7 +159,15 @@ final class SimulatedPod implements SimulatedMember.Supervisor {
         }
     }
 
-    void loseVolume() {
+    /** Cuts the power for a while. */
+void stayDown(long nanos) {
+ time.tell(() -> name + ": loses power");
+ kill(SimulatedMember.End.POWER_LOSS);
+ slot.enroll(false);
+ restartAt = Math.max(restartAt, time.now() + nanos);
+}
+
+void loseVolume() {
         time.tell(() -> name + ": loses its volume");
         kill(SimulatedMember.End.POWER_LOSS);
         slot.replaceDisk();
@@ -185,7 +195,7 @@ final class SimulatedPod implements SimulatedMember.Supervisor {
             return;
         }
         try {
-            Pod pod = new Pod(slot.config(), world.api, task -> soon(task::run), log);
+            Pod pod = world.isStatefulSet ? new Pod(slot.config(), world.api, task -> soon(task::run), log) : null;
             process = new Stewardship(slot.config(), pod, slot.clock(), random, log);
         } catch (ConfigException e) {
             throw new Violation("start", e);
@@ -208,8 +218,10 @@ final class SimulatedPod implements SimulatedMember.Supervisor {
         DataDir dir = new DataDir(slot.disk(), slot.config().identity().dataDir(), null, log);
         orExit(() -> {
             arrival = process().arrival(slot.disk(), dir, world.peers.of(this), damage);
-            if (arrival == null) {
-                open(process().usualPlan());
+            if (arrival == null && volumeId == 0 && !world.isStatefulSet) {
+open(new StartPlan(new NewCluster(slot.config()).founded(), false));
+} else if (arrival == null) {
+open(process().usualPlan());
             } else {
                 routes = process().routes(arrival);
                 awaitPlan();
@@ -345,9 +357,10 @@ private interface Start {
 
     @Override
     public void removed() {
-        if (process().removed()) {
-            startAgain();
-        }
+        if (process().removed()) { startAgain(); } else {
+// The exit code is 0, so a service manager does not start it again.
+later(0, () -> stayDown(TimeUnit.DAYS.toNanos(1)));
+}
     }
 
     @Override

@@ -206,7 +206,7 @@ final class StepCheck {
     void replacesFiles(SimulatedPod pod, ClusterPlan plan) {
         boolean isFounding = plan.existing().isEmpty();
         count(isFounding ? "found" : pod.isInjured ? "repair" : "join");
-        if (isFounding && !world.cluster().members().isEmpty()) {
+        if (isFounding && world.isStatefulSet && !world.cluster().members().isEmpty()) {
             violated("one cluster", pod.name + " founds a second cluster");
         }
         if (world.cluster().members().containsKey(pod.volumeId)) {
@@ -255,7 +255,12 @@ final class StepCheck {
             @Override
             public CompletionStage<List<ClusterMember>> remove(long id) {
                 removes(by, id);
-                return change(by, "remove", () -> calls.remove(id));
+                ClusterMember member = world.cluster().members().get(id);
+CompletionStage<List<ClusterMember>> result = change(by, "remove", () -> calls.remove(id));
+if (member != null) {
+ var _ = result.thenRun(() -> world.api.removedForRepair(by, world.podAt(member.peerUrls().getFirst())));
+}
+return result;
             }
 
             @Override

@@ -2,6 +2,7 @@ package dev.plinth.server.sim.steward;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 
+import java.util.stream.Collectors;
 import dev.plinth.server.shared.observe.Log;
 import dev.plinth.server.shared.observe.LogLevel;
 import dev.plinth.server.shared.observe.LogSink;
@@ -39,6 +40,8 @@ import org.jspecify.annotations.Nullable;
  * the autopilot. It serves clients under the faults of both nemeses, and {@link StepCheck} watches
  * each step. Afterwards the set must heal by itself, unless the faults have left no intact
  * majority. In any case, no acknowledged write may be lost.
+ *
+ * <p>Or the members run on machines, with {@code --initial-cluster}. Nobody replaces a lost volume there or scales the cluster, so only repairs change it.
  */
 public final class StewardSimulation {
     static final int VOTERS_MAX = 5;
@@ -60,7 +63,8 @@ public final class StewardSimulation {
     record Totals(long hash, int responses, SortedMap<String, Integer> steps) {}
 
     final SimulationOptions options;
-    final Timeline time;
+    final boolean isStatefulSet;
+final Timeline time;
     final CommittedLog committed = new CommittedLog();
     final SimulatedNetwork network;
     final List<SimulatedPod> pods = new ArrayList<>();
@@ -75,7 +79,8 @@ public final class StewardSimulation {
     /**
      * @param trace receives the readable trace, with the stewards' logs; null for none
      */
-    StewardSimulation(long seed, @Nullable Consumer<String> trace) {
+    StewardSimulation(long seed, boolean isStatefulSet, @Nullable Consumer<String> trace) {
+this.isStatefulSet = isStatefulSet;
         this.options = SimulationOptions.draw(seed).slowedDown(4);
         this.trace = trace;
         this.time = new Timeline(trace);
@@ -108,7 +113,7 @@ public final class StewardSimulation {
                 List.of(
                         "--name=" + name(index),
                         "--initial-advertise-peer-urls=" + SimulatedPod.url(name(index)),
-                        "--stateful-set",
+                        isStatefulSet ? "--stateful-set" : "--initial-cluster=" + founders(),
                         "--replica=" + (index == VOTERS_MAX),
                         "--max-learners=10",
                         "--autopilot",
@@ -118,7 +123,11 @@ public final class StewardSimulation {
         return flags;
     }
 
-    /** The log of a pod's steward. It goes to the trace, and not into the hash. */
+    private String founders() {
+ return IntStream.range(0, api.voters).mapToObj(i -> name(i) + "=" + SimulatedPod.url(name(i))).collect(Collectors.joining(","));
+}
+
+/** The log of a pod's steward. It goes to the trace, and not into the hash. */
     Log log(String name) {
         Consumer<String> sink = trace;
         if (sink == null) {
@@ -302,7 +311,7 @@ public final class StewardSimulation {
     public static String firstViolation(long first, int count) {
         for (long seed = first; seed < first + count; seed++) {
             try {
-                var _ = new StewardSimulation(seed, null).run();
+                var _ = new StewardSimulation(seed, true, null).run();
             } catch (Violation e) {
                 return "seed " + seed + ": " + e.getMessage();
             }

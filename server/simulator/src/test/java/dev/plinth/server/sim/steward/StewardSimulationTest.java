@@ -29,7 +29,7 @@ import org.junit.jupiter.params.provider.EnumSource;
 
 /**
  * Runs a few seeds in each build. {@code -Dplinth.steward.sim.seeds=N} runs more, and {@code
- * -Dplinth.steward.sim.seed=N} writes the trace of one to {@code target}.
+ * -Dplinth.steward.sim.seed=N} writes the trace of one to {@code target}; add {@code -Dplinth.steward.sim.machines=true} for a run without a StatefulSet.
  */
 class StewardSimulationTest {
     private static final long FIRST = Long.getLong("plinth.steward.sim.first", 3);
@@ -93,13 +93,12 @@ class StewardSimulationTest {
         ServerSimulationCampaign.usualLog();
     }
 
-    @Test
-    void noStepLosesTheQuorumOrTheLastCopy() {
-        SortedMap<String, Integer> steps = new TreeMap<>();
+    private static SortedMap<String, Integer> run(boolean isStatefulSet, long first, int seeds) {
+SortedMap<String, Integer> steps = new TreeMap<>();
         List<String> violations = new ArrayList<>();
-        for (long seed = FIRST; seed < FIRST + SEEDS; seed++) {
+        for (long seed = first; seed < first + seeds; seed++) {
             try {
-                StewardSimulation.Totals run = new StewardSimulation(seed, null).run();
+                StewardSimulation.Totals run = new StewardSimulation(seed, isStatefulSet, null).run();
                 run.steps().forEach((kind, count) -> steps.merge(kind, count, Integer::sum));
                 System.out.println("seed " + seed + " " + run);
             } catch (Violation e) {
@@ -109,7 +108,19 @@ class StewardSimulationTest {
         }
         System.out.println(steps);
         assertThat(violations).isEmpty();
-        assertThat(steps).containsKeys("add", "promote", "remove");
+return steps;
+}
+
+@Test
+void repairOnMachinesEndsAlthoughItsHelperFails() {
+ SortedMap<String, Integer> steps = run(false, FIRST, Math.ceilDiv(SEEDS, 2));
+ assertThat(steps).containsKeys("helper fails", "repair", "healed");
+}
+
+@Test
+void noStepLosesTheQuorumOrTheLastCopy() {
+SortedMap<String, Integer> steps = run(true, FIRST, SEEDS);
+assertThat(steps).containsKeys("add", "promote", "remove");
         if (SEEDS >= 20) {
             assertThat(steps)
                     .containsKeys(
@@ -121,8 +132,8 @@ class StewardSimulationTest {
     @Test
     @EnabledIfSystemProperty(named = Sizes.FULL, matches = ".*")
     void theSameSeedGivesTheSameRun() {
-        assertThat(new StewardSimulation(FIRST, null).run())
-                .isEqualTo(new StewardSimulation(FIRST, null).run());
+        assertThat(new StewardSimulation(FIRST, true, null).run())
+                .isEqualTo(new StewardSimulation(FIRST, true, null).run());
     }
 
     @ParameterizedTest
@@ -156,7 +167,7 @@ class StewardSimulationTest {
         long seed = Long.getLong("plinth.steward.sim.seed");
         List<String> trace = new ArrayList<>();
         try {
-            trace.add(new StewardSimulation(seed, trace::add).run().toString());
+            trace.add(new StewardSimulation(seed, !Boolean.getBoolean("plinth.steward.sim.machines"), trace::add).run().toString());
         } finally {
             Files.write(Path.of("target", "steward-simulation-" + seed + ".txt"), trace);
         }
