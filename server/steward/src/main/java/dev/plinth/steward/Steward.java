@@ -1,6 +1,5 @@
 package dev.plinth.steward;
 
-import dev.plinth.walio.io.Clock;
 import dev.plinth.server.shared.agent.Agent;
 import dev.plinth.server.state.cluster.ClusterMember;
 import dev.plinth.server.state.result.RefusedException;
@@ -12,6 +11,7 @@ import dev.plinth.steward.survey.Report;
 import dev.plinth.steward.survey.Reports;
 import dev.plinth.steward.survey.Situation;
 import dev.plinth.steward.survey.Survey;
+import dev.plinth.walio.io.Clock;
 import java.util.ArrayList;
 import java.util.EnumSet;
 import java.util.List;
@@ -22,7 +22,6 @@ import java.util.concurrent.CompletionStage;
 import java.util.concurrent.ConcurrentLinkedQueue;
 import java.util.concurrent.TimeoutException;
 import java.util.function.Consumer;
-import java.util.function.LongSupplier;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
@@ -88,12 +87,7 @@ public final class Steward implements Agent {
     private long recentIndex;
 
     /** Creates a steward, which does nothing until its first turn. */
-    public Steward(
-            Controls controls,
-            Peers peers,
-            List<Duty> duties,
-            Times times,
-            Clock clock) {
+    public Steward(Controls controls, Peers peers, List<Duty> duties, Times times, Clock clock) {
         this.controls = controls;
         this.peers = peers;
         this.duties = new ArrayList<>(duties);

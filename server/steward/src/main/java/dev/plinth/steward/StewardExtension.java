@@ -2,8 +2,6 @@ package dev.plinth.steward;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 
-import java.util.concurrent.Semaphore;
-import java.util.concurrent.CompletableFuture;
 import dev.plinth.server.boot.extension.MemberExtension;
 import dev.plinth.server.boot.extension.OpenedMember;
 import dev.plinth.server.boot.extension.RunningMember;
@@ -35,14 +33,16 @@ import java.io.IOException;
 import java.util.List;
 import java.util.Objects;
 import java.util.Set;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.Executor;
+import java.util.concurrent.Semaphore;
 import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
 
 /** Connects a {@link Stewardship} with the sockets and threads of a server. */
 final class StewardExtension implements MemberExtension {
-    
+
     private static final int REQUEST_BYTES_MAX = 64 << 10;
     private static final int RESPONSE_BYTES_MAX = 1 << 20;
 
@@ -95,21 +95,23 @@ final class StewardExtension implements MemberExtension {
         try (StartingMember.Listening _ = member.listen(config.listeners().peer(), peerPort);
                 StartingMember.Listening _ = member.listen(probed, probes)) {
             Semaphore mayContinue = new Semaphore(0);
-StartPlan plan;
-while ((plan = arrival.turn()) == null) {
-                var _ = arrival.nextTurn(StewardExtension::after).whenComplete((_, _) -> mayContinue.release());
-mayContinue.acquire();
+            StartPlan plan;
+            while ((plan = arrival.turn()) == null) {
+                var _ =
+                        arrival.nextTurn(StewardExtension::after)
+                                .whenComplete((_, _) -> mayContinue.release());
+                mayContinue.acquire();
             }
             return plan;
         }
     }
 
     private static CompletableFuture<?> after(long nanos) {
- return new CompletableFuture<>().completeOnTimeout(null, nanos, TimeUnit.NANOSECONDS);
-}
+        return new CompletableFuture<>().completeOnTimeout(null, nanos, TimeUnit.NANOSECONDS);
+    }
 
-@Override
-public void opened(OpenedMember member) throws StartException {
+    @Override
+    public void opened(OpenedMember member) throws StartException {
         try {
             stewardship.opened(member);
         } catch (IOException e) {

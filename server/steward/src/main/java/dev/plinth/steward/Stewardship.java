@@ -82,7 +82,8 @@ public final class Stewardship {
     private final Clock clock;
     private final RandomGenerator random;
     private final Log log;
-    private int repairAttempts;
+    private volatile int repairAttempts;
+    private volatile boolean isRemoved;
 
     /**
      * @param pod null without {@code --stateful-set}
@@ -104,6 +105,8 @@ public final class Stewardship {
      */
     public @Nullable Arrival arrival(Disk disk, DataDir dir, Peers peers, @Nullable String damage)
             throws StartException, IOException {
+        boolean wasRemoved = isRemoved;
+        isRemoved = false;
         if (pod != null && pod.needsAdmission(dir)) {
             return new Admission(pod, peers, disk, dir, clock, random);
         }
@@ -119,12 +122,12 @@ public final class Stewardship {
         } else if (reason == null && dir.hasWal() && mark.isSet()) {
             reason = mark.text();
             // The last member could still work with these files, unless some are moved aside.
-            ifRefused = hasBegun ? null : usualPlan();
+            ifRefused = hasBegun || wasRemoved ? null : usualPlan();
         }
+        repairAttempts = reason == null ? 0 : repairAttempts + 1;
         if (reason == null) {
             return null;
         }
-        repairAttempts++;
         List<String> others = pod == null ? NewCluster.otherUrls(config) : pod.otherUrls();
         return new Rejoin(
                 new Rejoin.Cause(reason, ifRefused),
@@ -179,7 +182,14 @@ public final class Stewardship {
         repairAttempts = damage.text() == null ? 0 : repairAttempts;
         Repairs repairs =
                 config.steward().repairsItself() || mark.isSet()
-                        ? new Repairs(config, controls::look, damage, mark, repairAttempts, log)
+                        ? new Repairs(
+                                config,
+                                controls::look,
+                                damage,
+                                mark,
+                                MarkFile.ofOwedRepairs(around.disk(), around.dir()),
+                                repairAttempts,
+                                log)
                         : null;
         Departure departure = pod == null ? null : new Departure(pod);
         List<Duty> duties =
@@ -218,7 +228,9 @@ public final class Stewardship {
         if (pod != null) {
             pod.removed();
         }
-        return pod != null;
+        // A request for a repair may take effect after the member has given up on it.
+        isRemoved = repairAttempts > 0;
+        return pod != null || isRemoved;
     }
 
     private @Nullable String podUrl() {

@@ -1,6 +1,5 @@
 package dev.plinth.steward.repair;
 
-import java.util.function.LongFunction;
 import com.google.gson.Gson;
 import com.google.gson.JsonObject;
 import dev.plinth.server.boot.extension.StartPlan;
@@ -24,12 +23,14 @@ import dev.plinth.steward.survey.Reports;
 import dev.plinth.walio.io.Clock;
 import dev.plinth.walio.io.Disk;
 import java.io.IOException;
+import java.io.UncheckedIOException;
 import java.nio.file.Path;
 import java.time.Instant;
 import java.time.ZoneOffset;
 import java.time.format.DateTimeFormatter;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
+import java.util.function.LongFunction;
 import java.util.random.RandomGenerator;
 import org.jspecify.annotations.Nullable;
 
@@ -161,11 +162,11 @@ public final class Rejoin implements Arrival {
     }
 
     @Override
-public CompletableFuture<?> nextTurn(LongFunction<CompletableFuture<?>> timer) {
- return call != null ? call : timer.apply(callAtNanos - clock.monotonicNanos());
-}
+    public CompletableFuture<?> nextTurn(LongFunction<CompletableFuture<?>> timer) {
+        return call != null ? call : timer.apply(callAtNanos - clock.monotonicNanos());
+    }
 
-private CompletableFuture<Peers.Response> list(String url) {
+    private CompletableFuture<Peers.Response> list(String url) {
         return peers.send(url, PeerRoute.MEMBERS, null, Reports.TIMEOUT_NANOS)
                 .thenApply(listing -> {
                     if (listing.status() == 200) {
@@ -178,11 +179,26 @@ private CompletableFuture<Peers.Response> list(String url) {
     private void listedAs(@Nullable ClusterMember self) {
         long id = self == null ? 0 : self.id();
         if (wasLearner == null) {
-            // An earlier repair has added a learner that has no name.
-            wasLearner = self != null && self.isLearner() && !self.name().isEmpty();
+            wasLearner = recallRole(self);
             formerId = id;
         } else if (formerId != 0 && id != formerId) {
             isRemoved = true;
+        }
+    }
+
+    /** Whether this is a learner. Once a repair has removed it, the cluster no longer knows. */
+    private boolean recallRole(@Nullable ClusterMember self) {
+        MarkFile learner = MarkFile.ofDamagedLearner(disk, dir);
+        try {
+            if (self != null && !self.isLearner()) {
+                learner.clear();
+            } else if (self != null && !self.name().isEmpty()) {
+                // A learner without a name is from an earlier repair.
+                learner.set(cause.damage());
+            }
+            return learner.isSet();
+        } catch (IOException e) {
+            throw new UncheckedIOException(e);
         }
     }
 
@@ -230,6 +246,7 @@ private CompletableFuture<Peers.Response> list(String url) {
             putAside(dir.wal(), suffix);
             putAside(dir.snap(), suffix);
             MarkFile.ofDamage(disk, dir).clear();
+            MarkFile.ofDamagedLearner(disk, dir).clear();
         } catch (IOException e) {
             throw new StartException("cannot put damaged files aside: " + e.getMessage(), e);
         }

@@ -9,12 +9,14 @@ import dev.plinth.server.shared.observe.Log;
 import dev.plinth.server.state.cluster.ClusterMember;
 import dev.plinth.server.state.cluster.MemberIds;
 import dev.plinth.server.state.cluster.MemberJson;
+import dev.plinth.server.state.storage.MarkFile;
 import dev.plinth.server.state.storage.RejoinMark;
 import dev.plinth.steward.rules.Duty;
 import dev.plinth.steward.rules.Notice;
 import dev.plinth.steward.rules.Safety;
 import dev.plinth.steward.rules.Step;
 import dev.plinth.steward.survey.Peers;
+import dev.plinth.steward.survey.Report;
 import dev.plinth.steward.survey.Situation;
 import dev.plinth.steward.survey.Survey;
 import java.io.IOException;
@@ -23,13 +25,12 @@ import java.util.Comparator;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
-import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
-import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.ConcurrentSkipListMap;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Supplier;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -47,17 +48,16 @@ public final class Repairs implements Duty {
     private final Supplier<Situation> situation;
     private final FoundDamage damage;
     private final RejoinMark mark;
+    private final OwedRepairs owed;
     private final Log log;
     private final Notice unsafe;
     private final Notice postponed;
     private final Notice unmarked;
+    private final Notice unforgotten;
 
     /** There is at most one of each kind for a member, however often it asks. */
     private final Map<RepairRules.Request, CompletableFuture<Peers.Response>> requests =
             new ConcurrentSkipListMap<>(Comparator.comparing(RepairRules.Request::toString));
-
-    /** The peer URLs of members that were removed here, and are not added again yet. */
-    private final Set<List<String>> owed = ConcurrentHashMap.newKeySet();
 
     /** The requests from before the present survey, which has asked at their URLs. */
     private List<RepairRules.Request> surveyed = List.of();
@@ -78,12 +78,14 @@ public final class Repairs implements Duty {
             Supplier<Situation> situation,
             FoundDamage damage,
             RejoinMark mark,
+            MarkFile owed,
             int refusals,
             Log log)
             throws IOException {
         this.situation = situation;
         this.damage = damage;
         this.mark = mark;
+        this.owed = new OwedRepairs(owed);
         this.log = log;
         this.unsafe =
                 notice("damaged files are not repaired, since the data may be on this disk alone");
@@ -91,6 +93,7 @@ public final class Repairs implements Duty {
         this.unmarked =
                 notice(
                         "damaged files are not repaired yet, since the member cannot be marked for it");
+        this.unforgotten = new Notice("cannot note the end of another member's repair", log::warn);
         this.wantsVote = mark.wantsVote() && !config.steward().isReplica();
         if (!wantsVote) {
             mark.clear();
@@ -150,7 +153,7 @@ public final class Repairs implements Duty {
     }
 
     private boolean isKnown(List<String> urls, Situation here) {
-        return owed.contains(urls) || RepairRules.find(here.members(), urls) != null;
+        return owed.all().contains(urls) || RepairRules.find(here.members(), urls) != null;
     }
 
     private static String unknown(List<String> urls) {
@@ -170,7 +173,28 @@ public final class Repairs implements Duty {
         if (wantsVote && here.member(here.selfId()) != null && !here.isLearner()) {
             endRepair();
         }
-        return now >= surveyAt && (!requests.isEmpty() || wantsVote || damage.text() != null);
+        return now >= surveyAt
+                && (!requests.isEmpty()
+                        || wantsVote
+                        || damage.text() != null
+                        || listedDebts(here).findAny().isPresent());
+    }
+
+    private Stream<List<String>> listedDebts(Situation here) {
+        return owed.all().stream().filter(urls -> RepairRules.find(here.members(), urls) != null);
+    }
+
+    /** A member that is listed and no longer asks was added again, or has never been removed. */
+    private void forgetDebts(Survey survey) {
+        for (List<String> urls : listedDebts(survey.here()).toList()) {
+            try {
+                if (survey.hasQuorum() && !(survey.reports().at(urls) instanceof Report.Damaged)) {
+                    owed.remove(urls);
+                }
+            } catch (IOException e) {
+                unforgotten.because(String.valueOf(e.getMessage()));
+            }
+        }
     }
 
     private void endRepair() {
@@ -189,7 +213,7 @@ public final class Repairs implements Duty {
         return CompletableFuture.completedStage(
                 surveyed.stream()
                         .map(RepairRules.Request::urls)
-                        .filter(owed::contains)
+                        .filter(owed.all()::contains)
                         .flatMap(List::stream)
                         .toList());
     }
@@ -197,7 +221,7 @@ public final class Repairs implements Duty {
     @Override
     public Step decide(Survey survey, long now) {
         served = null;
-
+        forgetDebts(survey);
         for (RepairRules.Request request : surveyed) {
             Step step = serve(request, survey);
             if (step != null) {
@@ -230,7 +254,14 @@ public final class Repairs implements Duty {
                         ? reason
                         : new Safety(survey).objection(step);
         if (refusal == null) {
-            return step;
+            try {
+                if (step instanceof Step.Remove) {
+                    owed.add(request.urls());
+                }
+                return step;
+            } catch (IOException e) {
+                refusal = "cannot note the repair: " + e.getMessage();
+            }
         }
         if (refusal.isEmpty()) {
             grant(request, survey.here());
@@ -272,16 +303,14 @@ public final class Repairs implements Duty {
         if (step instanceof Step.Restart) {
             restartAt = Long.MAX_VALUE;
         }
-        if (request != null && step instanceof Step.Remove(ClusterMember member, _)) {
-            // A removal that has timed out may still take effect.
-            owed.add(request.urls());
-            if (outcome.hasSucceeded()) {
-                log.warn(
-                        "removed a member that has asked for a repair",
-                        "removed-member-id",
-                        MemberIds.text(member.id()));
-                return;
-            }
+        if (request != null
+                && outcome.hasSucceeded()
+                && step instanceof Step.Remove(ClusterMember member, _)) {
+            log.warn(
+                    "removed a member that has asked for a repair",
+                    "removed-member-id",
+                    MemberIds.text(member.id()));
+            return;
         }
         surveyAt = now + PAUSE_NANOS;
         if (request != null && outcome.hasSucceeded()) {
@@ -292,7 +321,7 @@ public final class Repairs implements Duty {
     }
 
     private void grant(RepairRules.Request request, Situation here) {
-        owed.remove(request.urls());
+
         String clusterId = MemberIds.text(here.own().clusterId());
         respond(request, new Peers.Response(200, MemberJson.writeList(here.members()), clusterId));
     }

@@ -1,11 +1,11 @@
 package dev.plinth.steward.rules;
 
-import java.util.function.LongFunction;
-import java.util.concurrent.CompletableFuture;
 import dev.plinth.server.boot.extension.StartPlan;
 import dev.plinth.server.shared.lifecycle.StartException;
 import dev.plinth.steward.survey.Report;
 import java.io.IOException;
+import java.util.concurrent.CompletableFuture;
+import java.util.function.LongFunction;
 import org.jspecify.annotations.Nullable;
 
 /** How a process without usable files gets a member. One thread calls {@link #turn}. */
@@ -20,10 +20,11 @@ public interface Arrival {
      */
     @Nullable StartPlan turn() throws StartException, IOException;
 
-/**
- * Completes or fails when the next turn can continue: after the response to the open request, or after the pause before the next one.
- *
- * @param timer completes after so many nanoseconds
- */
-CompletableFuture<?> nextTurn(LongFunction<CompletableFuture<?>> timer);
+    /**
+     * Completes or fails when the next turn can continue: after the response to the open request,
+     * or after the pause before the next one.
+     *
+     * @param timer completes after so many nanoseconds
+     */
+    CompletableFuture<?> nextTurn(LongFunction<CompletableFuture<?>> timer);
 }

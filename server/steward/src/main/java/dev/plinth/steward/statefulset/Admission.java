@@ -1,6 +1,5 @@
 package dev.plinth.steward.statefulset;
 
-import java.util.function.LongFunction;
 import dev.plinth.server.boot.extension.StartPlan;
 import dev.plinth.server.boot.formation.ClusterPlan;
 import dev.plinth.server.boot.formation.NewCluster;
@@ -21,6 +20,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
+import java.util.function.LongFunction;
 import java.util.random.RandomGenerator;
 import org.jspecify.annotations.Nullable;
 
@@ -102,11 +102,11 @@ public final class Admission implements Arrival {
     }
 
     @Override
-public CompletableFuture<?> nextTurn(LongFunction<CompletableFuture<?>> timer) {
- return round != null ? round.reports() : timer.apply(askAtNanos - clock.monotonicNanos());
-}
+    public CompletableFuture<?> nextTurn(LongFunction<CompletableFuture<?>> timer) {
+        return round != null ? round.reports() : timer.apply(askAtNanos - clock.monotonicNanos());
+    }
 
-/** The token is random, so that no member of an earlier cluster fits into this one. */
+    /** The token is random, so that no member of an earlier cluster fits into this one. */
     private @Nullable StartPlan found(ClusterRecord record, String earlierToken)
             throws IOException, StartException {
         String token = earlierToken.isEmpty() ? MemberIds.text(newId(random)) : earlierToken;

@@ -74,9 +74,13 @@ final class FakeCluster {
     }
 
     /** Lets all that is under way happen, and gives no steward a turn. */
-void deliverAll() { while (!events.isEmpty()) { events.remove().done().complete(null); } }
+    void deliverAll() {
+        while (!events.isEmpty()) {
+            events.remove().done().complete(null);
+        }
+    }
 
-void pass(long seconds) {
+    void pass(long seconds) {
         long end = now + seconds * SECOND;
         while (now < end) {
             now += TURN;

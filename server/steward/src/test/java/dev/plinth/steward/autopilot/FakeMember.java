@@ -1,6 +1,5 @@
 package dev.plinth.steward.autopilot;
 
-import dev.plinth.server.testing.TestClock;
 import dev.plinth.api.etcdserverpb.AlarmType;
 import dev.plinth.server.replication.peer.endpoints.PeerRoute;
 import dev.plinth.server.shared.observe.Log;
@@ -9,6 +8,7 @@ import dev.plinth.server.shared.observe.LogSink;
 import dev.plinth.server.shared.observe.Metrics;
 import dev.plinth.server.state.cluster.ClusterMember;
 import dev.plinth.server.testing.AwaitedLines;
+import dev.plinth.server.testing.TestClock;
 import dev.plinth.steward.Controls;
 import dev.plinth.steward.Routes;
 import dev.plinth.steward.Steward;
@@ -75,7 +75,8 @@ final class FakeMember implements Controls, Peers {
                         new Log(sink, ""));
         var times =
                 new Steward.Times(FakeCluster.SECOND, FakeCluster.SECOND, 7 * FakeCluster.SECOND);
-        steward = new Steward(this, this, List.of(autopilot), times, TestClock.ofNanos(cluster::now));
+        steward =
+                new Steward(this, this, List.of(autopilot), times, TestClock.ofNanos(cluster::now));
     }
 
     void turn() {

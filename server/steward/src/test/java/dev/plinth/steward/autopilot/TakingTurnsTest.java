@@ -2,9 +2,9 @@ package dev.plinth.steward.autopilot;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import java.util.Set;
 import dev.plinth.api.etcdserverpb.AlarmType;
 import java.util.List;
+import java.util.Set;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
@@ -97,15 +97,15 @@ class TakingTurnsTest {
                 .isEqualTo(wantsVote ? List.of("m4 promotes itself") : List.of());
     }
 
-@Test
-void leaderThatMustGoLearnsWhoIsFitWithoutATurnOfItsSteward() {
- FakeCluster five = new FakeCluster(1, 0, 0, 0, 0, 0);
- var _ = five.addLearner(false);
- five.member(2).steward.stop();
- five.member(3).isUp = false;
- five.member(4).isEtcd = true;
- var fit = five.member(1).steward.fitToLead();
- five.deliverAll();
- assertThat(fit).isCompletedWithValue(Set.of(4L, 5L));
-}
+    @Test
+    void leaderThatMustGoLearnsWhoIsFitWithoutATurnOfItsSteward() {
+        FakeCluster five = new FakeCluster(1, 0, 0, 0, 0, 0);
+        var _ = five.addLearner(false);
+        five.member(2).steward.stop();
+        five.member(3).isUp = false;
+        five.member(4).isEtcd = true;
+        var fit = five.member(1).steward.fitToLead();
+        five.deliverAll();
+        assertThat(fit).isCompletedWithValue(Set.of(4L, 5L));
+    }
 }

@@ -12,6 +12,7 @@ import dev.plinth.server.shared.lifecycle.StartException;
 import dev.plinth.server.state.cluster.ClusterMember;
 import dev.plinth.server.state.cluster.MemberJson;
 import dev.plinth.server.state.storage.DataDir;
+import dev.plinth.server.state.storage.RejoinMark;
 import dev.plinth.server.testing.QuietLog;
 import dev.plinth.server.testing.TestClock;
 import dev.plinth.steward.survey.Peers;
@@ -19,6 +20,7 @@ import dev.plinth.walio.io.LinuxDisk;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
+import java.util.Collections;
 import java.util.List;
 import java.util.Random;
 import java.util.concurrent.CompletableFuture;
@@ -27,6 +29,8 @@ import java.util.concurrent.TimeoutException;
 import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 
 /** A member asks for a repair, and the helper takes longer than the member is ready to wait. */
 class RejoinTest {
@@ -99,6 +103,22 @@ class RejoinTest {
         var _ = rejoin();
 
         assertThat(members).extracting(ClusterMember::id).containsExactly(2L, 3L);
+    }
+
+    @ParameterizedTest
+    @ValueSource(booleans = {true, false})
+    void keepsItsRoleIfItRestartsAfterItsRemoval(boolean isLearner) throws Exception {
+        members.set(0, member(1, "own", OWN, isLearner));
+        slowSteps.add(members::removeFirst);
+        slowSteps.addAll(Collections.nCopies(1000, () -> {}));
+        assertThatThrownBy(this::rejoin).isInstanceOf(StartException.class);
+        slowSteps.clear();
+
+        var _ = rejoin();
+
+        LinuxDisk disk = new LinuxDisk();
+        RejoinMark mark = new RejoinMark(disk, new DataDir(disk, root, null, QuietLog.create()));
+        assertThat(mark.wantsVote()).isEqualTo(!isLearner);
     }
 
     @Test

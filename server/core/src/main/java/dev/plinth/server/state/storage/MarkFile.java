@@ -47,6 +47,18 @@ public final class MarkFile {
         return new MarkFile(disk, dir.member(), "founding");
     }
 
+    /**
+     * The mark of a member that has removed others for their repair. It contains their peer URLs.
+     */
+    public static MarkFile ofOwedRepairs(Disk disk, DataDir dir) {
+        return new MarkFile(disk, dir.member(), "owed-repairs");
+    }
+
+    /** The mark of a damaged member that the cluster has listed as a learner. */
+    public static MarkFile ofDamagedLearner(Disk disk, DataDir dir) {
+        return new MarkFile(disk, dir.member(), "damaged-learner");
+    }
+
     /** Whether the file exists. */
     public boolean isSet() throws IOException {
         return disk.exists(path);

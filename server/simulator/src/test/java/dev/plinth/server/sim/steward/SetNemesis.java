@@ -47,14 +47,14 @@ final class SetNemesis implements Kubernetes.Api {
         this.random = SimulationOptions.generator(world.options.seed(), 601);
         this.pauseNanosMax = (2 + random.nextInt(5)) * SimulationOptions.SECOND;
         if (world.isStatefulSet) {
-this.voters = random.nextInt(4) == 0 ? anySize() : 3;
-this.replicas = random.nextInt(2);
-} else {
-this.voters = random.nextInt(4) == 0 ? 5 : 3;
-}
-}
+            this.voters = random.nextInt(4) == 0 ? anySize() : 3;
+            this.replicas = random.nextInt(2);
+        } else {
+            this.voters = random.nextInt(4) == 0 ? 5 : 3;
+        }
+    }
 
-int anySize() {
+    int anySize() {
         return 1 + random.nextInt(StewardSimulation.VOTERS_MAX);
     }
 
@@ -80,8 +80,8 @@ int anySize() {
         }
         SimulatedPod victim = running.get(random.nextInt(running.size()));
         int fault = random.nextInt(12);
-boolean needsSet = fault < 2 || (fault >= 5 && fault <= 7);
-switch (needsSet && !world.isStatefulSet ? -1 : fault) {
+        boolean needsSet = fault < 2 || (fault >= 5 && fault <= 7);
+        switch (needsSet && !world.isStatefulSet ? -1 : fault) {
             case 0, 1 -> {
                 voters = random.nextBoolean() ? 3 : anySize();
                 replicas = random.nextInt(2);
@@ -112,18 +112,18 @@ switch (needsSet && !world.isStatefulSet ? -1 : fault) {
     }
 
     /** A repair has removed a member, and has not added it yet. Either side may fail just then. */
-void removedForRepair(SimulatedPod helper, SimulatedPod damaged) {
- for (SimulatedPod victim : List.of(helper, damaged)) {
-  if (!world.isStatefulSet && !isOver && random.nextInt(victim == helper ? 2 : 4) == 0) {
-    long nanos = random.nextLong(40 * SimulationOptions.SECOND);
-    time.after(0, () -> victim.stayDown(nanos));
-    world.steps.count(victim == helper ? "helper fails" : "repaired member fails");
-  }
- }
-}
+    void removedForRepair(SimulatedPod helper, SimulatedPod damaged) {
+        for (SimulatedPod victim : List.of(helper, damaged)) {
+            if (!world.isStatefulSet && !isOver && random.nextInt(victim == helper ? 2 : 4) == 0) {
+                long nanos = random.nextLong(40 * SimulationOptions.SECOND);
+                time.after(0, () -> victim.stayDown(nanos));
+                world.steps.count(victim == helper ? "helper fails" : "repaired member fails");
+            }
+        }
+    }
 
-/**
- * Mostly the cluster can bear it. Otherwise the stewards must refuse, and the run cannot heal.
+    /**
+     * Mostly the cluster can bear it. Otherwise the stewards must refuse, and the run cannot heal.
      */
     private boolean mayHurt(SimulatedPod victim, int oddsOfTooMuch) {
         return world.hasIntactMajorityWithout(victim) || random.nextInt(oddsOfTooMuch) == 0;

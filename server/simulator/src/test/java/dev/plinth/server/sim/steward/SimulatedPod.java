@@ -1,13 +1,11 @@
 package dev.plinth.server.sim.steward;
 
-import java.util.concurrent.TimeUnit;
-import dev.plinth.server.boot.formation.NewCluster;
-import java.util.concurrent.CompletableFuture;
 import dev.plinth.raft.Message;
 import dev.plinth.server.boot.WholeMember;
 import dev.plinth.server.boot.extension.OpenedMember;
 import dev.plinth.server.boot.extension.StartPlan;
 import dev.plinth.server.boot.formation.ClusterPlan;
+import dev.plinth.server.boot.formation.NewCluster;
 import dev.plinth.server.replication.consensus.PeerTransport;
 import dev.plinth.server.replication.member.ClusterCalls;
 import dev.plinth.server.shared.agent.Agent;
@@ -36,7 +34,9 @@ import java.util.List;
 import java.util.Objects;
 import java.util.OptionalLong;
 import java.util.Set;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Executor;
+import java.util.concurrent.TimeUnit;
 import java.util.random.RandomGenerator;
 import org.jspecify.annotations.Nullable;
 
@@ -160,14 +160,14 @@ final class SimulatedPod implements SimulatedMember.Supervisor {
     }
 
     /** Cuts the power for a while. */
-void stayDown(long nanos) {
- time.tell(() -> name + ": loses power");
- kill(SimulatedMember.End.POWER_LOSS);
- slot.enroll(false);
- restartAt = Math.max(restartAt, time.now() + nanos);
-}
+    void stayDown(long nanos) {
+        time.tell(() -> name + ": loses power");
+        kill(SimulatedMember.End.POWER_LOSS);
+        slot.enroll(false);
+        restartAt = Math.max(restartAt, time.now() + nanos);
+    }
 
-void loseVolume() {
+    void loseVolume() {
         time.tell(() -> name + ": loses its volume");
         kill(SimulatedMember.End.POWER_LOSS);
         slot.replaceDisk();
@@ -195,7 +195,10 @@ void loseVolume() {
             return;
         }
         try {
-            Pod pod = world.isStatefulSet ? new Pod(slot.config(), world.api, task -> soon(task::run), log) : null;
+            Pod pod =
+                    world.isStatefulSet
+                            ? new Pod(slot.config(), world.api, task -> soon(task::run), log)
+                            : null;
             process = new Stewardship(slot.config(), pod, slot.clock(), random, log);
         } catch (ConfigException e) {
             throw new Violation("start", e);
@@ -219,9 +222,9 @@ void loseVolume() {
         orExit(() -> {
             arrival = process().arrival(slot.disk(), dir, world.peers.of(this), damage);
             if (arrival == null && volumeId == 0 && !world.isStatefulSet) {
-open(new StartPlan(new NewCluster(slot.config()).founded(), false));
-} else if (arrival == null) {
-open(process().usualPlan());
+                open(new StartPlan(new NewCluster(slot.config()).founded(), false));
+            } else if (arrival == null) {
+                open(process().usualPlan());
             } else {
                 routes = process().routes(arrival);
                 awaitPlan();
@@ -232,20 +235,22 @@ open(process().usualPlan());
     private void awaitPlan() throws StartException, IOException {
         StartPlan plan = Objects.requireNonNull(arrival).turn();
         if (plan == null) {
-            var _ = arrival.nextTurn(this::after).whenComplete((_, _) -> later(0, () -> orExit(this::awaitPlan)));
+            var _ =
+                    arrival.nextTurn(this::after)
+                            .whenComplete((_, _) -> later(0, () -> orExit(this::awaitPlan)));
         } else {
             open(plan);
         }
     }
 
     private CompletableFuture<?> after(long nanos) {
- CompletableFuture<Void> passed = new CompletableFuture<>();
- // The pod's clock may be slower than the timeline.
- later(Math.max(TURN_NANOS_MIN, nanos), () -> passed.complete(null));
- return passed;
-}
+        CompletableFuture<Void> passed = new CompletableFuture<>();
+        // The pod's clock may be slower than the timeline.
+        later(Math.max(TURN_NANOS_MIN, nanos), () -> passed.complete(null));
+        return passed;
+    }
 
-private interface Start {
+    private interface Start {
         void run() throws StartException, IOException;
     }
 
@@ -357,10 +362,12 @@ private interface Start {
 
     @Override
     public void removed() {
-        if (process().removed()) { startAgain(); } else {
-// The exit code is 0, so a service manager does not start it again.
-later(0, () -> stayDown(TimeUnit.DAYS.toNanos(1)));
-}
+        if (process().removed()) {
+            startAgain();
+        } else {
+            // The exit code is 0, so a service manager does not start it again.
+            later(0, () -> stayDown(TimeUnit.DAYS.toNanos(1)));
+        }
     }
 
     @Override

@@ -256,11 +256,15 @@ final class StepCheck {
             public CompletionStage<List<ClusterMember>> remove(long id) {
                 removes(by, id);
                 ClusterMember member = world.cluster().members().get(id);
-CompletionStage<List<ClusterMember>> result = change(by, "remove", () -> calls.remove(id));
-if (member != null) {
- var _ = result.thenRun(() -> world.api.removedForRepair(by, world.podAt(member.peerUrls().getFirst())));
-}
-return result;
+                CompletionStage<List<ClusterMember>> result =
+                        change(by, "remove", () -> calls.remove(id));
+                if (member != null) {
+                    var _ =
+                            result.thenRun(() ->
+                                    world.api.removedForRepair(
+                                            by, world.podAt(member.peerUrls().getFirst())));
+                }
+                return result;
             }
 
             @Override

@@ -2,7 +2,6 @@ package dev.plinth.server.sim.steward;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 
-import java.util.stream.Collectors;
 import dev.plinth.server.shared.observe.Log;
 import dev.plinth.server.shared.observe.LogLevel;
 import dev.plinth.server.shared.observe.LogSink;
@@ -31,6 +30,7 @@ import java.util.List;
 import java.util.SortedMap;
 import java.util.function.BooleanSupplier;
 import java.util.function.Consumer;
+import java.util.stream.Collectors;
 import java.util.stream.IntStream;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
@@ -41,7 +41,8 @@ import org.jspecify.annotations.Nullable;
  * each step. Afterwards the set must heal by itself, unless the faults have left no intact
  * majority. In any case, no acknowledged write may be lost.
  *
- * <p>Or the members run on machines, with {@code --initial-cluster}. Nobody replaces a lost volume there or scales the cluster, so only repairs change it.
+ * <p>Or the members run on machines, with {@code --initial-cluster}. Nobody replaces a lost volume
+ * there or scales the cluster, so only repairs change it.
  */
 public final class StewardSimulation {
     static final int VOTERS_MAX = 5;
@@ -64,7 +65,7 @@ public final class StewardSimulation {
 
     final SimulationOptions options;
     final boolean isStatefulSet;
-final Timeline time;
+    final Timeline time;
     final CommittedLog committed = new CommittedLog();
     final SimulatedNetwork network;
     final List<SimulatedPod> pods = new ArrayList<>();
@@ -80,7 +81,7 @@ final Timeline time;
      * @param trace receives the readable trace, with the stewards' logs; null for none
      */
     StewardSimulation(long seed, boolean isStatefulSet, @Nullable Consumer<String> trace) {
-this.isStatefulSet = isStatefulSet;
+        this.isStatefulSet = isStatefulSet;
         this.options = SimulationOptions.draw(seed).slowedDown(4);
         this.trace = trace;
         this.time = new Timeline(trace);
@@ -124,10 +125,12 @@ this.isStatefulSet = isStatefulSet;
     }
 
     private String founders() {
- return IntStream.range(0, api.voters).mapToObj(i -> name(i) + "=" + SimulatedPod.url(name(i))).collect(Collectors.joining(","));
-}
+        return IntStream.range(0, api.voters)
+                .mapToObj(i -> name(i) + "=" + SimulatedPod.url(name(i)))
+                .collect(Collectors.joining(","));
+    }
 
-/** The log of a pod's steward. It goes to the trace, and not into the hash. */
+    /** The log of a pod's steward. It goes to the trace, and not into the hash. */
     Log log(String name) {
         Consumer<String> sink = trace;
         if (sink == null) {

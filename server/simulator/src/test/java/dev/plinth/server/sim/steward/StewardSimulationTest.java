@@ -29,7 +29,8 @@ import org.junit.jupiter.params.provider.EnumSource;
 
 /**
  * Runs a few seeds in each build. {@code -Dplinth.steward.sim.seeds=N} runs more, and {@code
- * -Dplinth.steward.sim.seed=N} writes the trace of one to {@code target}; add {@code -Dplinth.steward.sim.machines=true} for a run without a StatefulSet.
+ * -Dplinth.steward.sim.seed=N} writes the trace of one to {@code target}; add {@code
+ * -Dplinth.steward.sim.machines=true} for a run without a StatefulSet.
  */
 class StewardSimulationTest {
     private static final long FIRST = Long.getLong("plinth.steward.sim.first", 3);
@@ -94,11 +95,12 @@ class StewardSimulationTest {
     }
 
     private static SortedMap<String, Integer> run(boolean isStatefulSet, long first, int seeds) {
-SortedMap<String, Integer> steps = new TreeMap<>();
+        SortedMap<String, Integer> steps = new TreeMap<>();
         List<String> violations = new ArrayList<>();
         for (long seed = first; seed < first + seeds; seed++) {
             try {
-                StewardSimulation.Totals run = new StewardSimulation(seed, isStatefulSet, null).run();
+                StewardSimulation.Totals run =
+                        new StewardSimulation(seed, isStatefulSet, null).run();
                 run.steps().forEach((kind, count) -> steps.merge(kind, count, Integer::sum));
                 System.out.println("seed " + seed + " " + run);
             } catch (Violation e) {
@@ -108,19 +110,19 @@ SortedMap<String, Integer> steps = new TreeMap<>();
         }
         System.out.println(steps);
         assertThat(violations).isEmpty();
-return steps;
-}
+        return steps;
+    }
 
-@Test
-void repairOnMachinesEndsAlthoughItsHelperFails() {
- SortedMap<String, Integer> steps = run(false, FIRST, Math.ceilDiv(SEEDS, 2));
- assertThat(steps).containsKeys("helper fails", "repair", "healed");
-}
+    @Test
+    void repairOnMachinesEndsAlthoughItsHelperFails() {
+        SortedMap<String, Integer> steps = run(false, FIRST, Math.ceilDiv(SEEDS, 2));
+        assertThat(steps).containsKeys("helper fails", "repair", "healed");
+    }
 
-@Test
-void noStepLosesTheQuorumOrTheLastCopy() {
-SortedMap<String, Integer> steps = run(true, FIRST, SEEDS);
-assertThat(steps).containsKeys("add", "promote", "remove");
+    @Test
+    void noStepLosesTheQuorumOrTheLastCopy() {
+        SortedMap<String, Integer> steps = run(true, FIRST, SEEDS);
+        assertThat(steps).containsKeys("add", "promote", "remove");
         if (SEEDS >= 20) {
             assertThat(steps)
                     .containsKeys(
@@ -167,7 +169,13 @@ assertThat(steps).containsKeys("add", "promote", "remove");
         long seed = Long.getLong("plinth.steward.sim.seed");
         List<String> trace = new ArrayList<>();
         try {
-            trace.add(new StewardSimulation(seed, !Boolean.getBoolean("plinth.steward.sim.machines"), trace::add).run().toString());
+            trace.add(
+                    new StewardSimulation(
+                                    seed,
+                                    !Boolean.getBoolean("plinth.steward.sim.machines"),
+                                    trace::add)
+                            .run()
+                            .toString());
         } finally {
             Files.write(Path.of("target", "steward-simulation-" + seed + ".txt"), trace);
         }
