@@ -1,5 +1,6 @@
 package dev.plinth.server.clients.api;
 
+import dev.plinth.server.shared.observe.Metrics;
 import dev.plinth.server.clients.budget.MemoryBudget;
 import dev.plinth.server.clients.budget.MemoryBudget.Use;
 import dev.plinth.server.clients.budget.ReceivedBytes;
@@ -39,7 +40,7 @@ public class ChargedCallStress {
                     new RecordedCall(),
                     new Metadata(),
                     null,
-                    new SlowCalls(new SystemClock(), Long.MAX_VALUE, null),
+                    new SlowCalls(new SystemClock(), Long.MAX_VALUE, new Metrics(), null),
                     memory);
 
     /** The call's work. */

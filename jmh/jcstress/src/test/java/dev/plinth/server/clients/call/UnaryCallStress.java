@@ -1,5 +1,6 @@
 package dev.plinth.server.clients.call;
 
+import dev.plinth.server.shared.observe.Metrics;
 import dev.plinth.server.clients.api.RecordedCall;
 import dev.plinth.server.clients.budget.MemoryBudget;
 import dev.plinth.server.clients.encoding.EncodedResponse;
@@ -34,7 +35,7 @@ public class UnaryCallStress {
                     recorded,
                     new Metadata(),
                     null,
-                    new SlowCalls(new SystemClock(), Long.MAX_VALUE, null),
+                    new SlowCalls(new SystemClock(), Long.MAX_VALUE, new Metrics(), null),
                     MemoryBudget.unbounded());
 
     /** The response. */

@@ -101,17 +101,8 @@ final class AuthService {
     /** First catches up with the other members, because the password may just have changed. */
     void authenticate(AuthenticateRequest request, UnaryCall call) {
         member.readBarrier(
-                new Barrier() {
-                    @Override
-                    public void passed() {
-                        slowly(call, () -> checkThenPropose(request, call));
-                    }
-
-                    @Override
-                    public void failed(RefusedException reason) {
-                        call.refuse(reason);
-                    }
-                });
+                Barrier.of(
+                        () -> slowly(call, () -> checkThenPropose(request, call)), call::refuse));
     }
 
     private void checkThenPropose(AuthenticateRequest request, UnaryCall call)

@@ -3,7 +3,6 @@ package dev.plinth.server.clients.api;
 import dev.plinth.mvcc.lease.Lessor;
 import dev.plinth.server.replication.member.Barrier;
 import dev.plinth.server.replication.member.LocalMember;
-import dev.plinth.server.state.result.RefusedException;
 import java.util.concurrent.CompletableFuture;
 
 /** Lets a leader catch up with followers that have learned of a commit before it. */
@@ -48,17 +47,7 @@ final class EarlyCommits {
         member.awaitApplied(
                 visible,
                 WAIT_NANOS,
-                new Barrier() {
-                    @Override
-                    public void passed() {
-                        done.complete(null);
-                    }
-
-                    @Override
-                    public void failed(RefusedException reason) {
-                        done.complete(null);
-                    }
-                });
+                Barrier.of(() -> done.complete(null), _ -> done.complete(null)));
         return done;
     }
 }

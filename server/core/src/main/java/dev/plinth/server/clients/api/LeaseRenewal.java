@@ -77,19 +77,7 @@ final class LeaseRenewal {
 
     private void renewOnceApplied(long id, long index, Result result) {
         member.awaitApplied(
-                index,
-                APPLIED_WAIT_NANOS,
-                new Barrier() {
-                    @Override
-                    public void passed() {
-                        attempt(id, result);
-                    }
-
-                    @Override
-                    public void failed(RefusedException reason) {
-                        result.failed(reason);
-                    }
-                });
+                index, APPLIED_WAIT_NANOS, Barrier.of(() -> attempt(id, result), result::failed));
     }
 
     private void attempt(long id, Result result) {

@@ -45,18 +45,7 @@ final class NamespaceGate {
             proposal.run();
             return;
         }
-        member.readBarrier(
-                new Barrier() {
-                    @Override
-                    public void passed() {
-                        checkAgain(call, check, proposal);
-                    }
-
-                    @Override
-                    public void failed(RefusedException reason) {
-                        call.refuse(reason);
-                    }
-                });
+        member.readBarrier(Barrier.of(() -> checkAgain(call, check, proposal), call::refuse));
     }
 
     private void checkAgain(UnaryCall call, Check check, Proposal proposal) {

@@ -51,10 +51,6 @@ public final class CallGuard {
 
     private final boolean servesAsLearner;
 
-    public CallGuard(LocalMember member) {
-        this(member, /* servesAsLearner= */ false);
-    }
-
     /**
      * @param servesAsLearner whether the member is a replica
      */

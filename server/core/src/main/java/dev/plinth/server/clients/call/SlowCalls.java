@@ -67,15 +67,9 @@ public final class SlowCalls {
     }
 
     /**
-     * Creates the log of slow calls.
-     *
      * @param thresholdNanos log calls that take longer than this
+     * @param metrics get the durations of all calls
      */
-    public SlowCalls(Clock clock, long thresholdNanos, Log log) {
-        this(clock, thresholdNanos, new Metrics(), log);
-    }
-
-    /** The same, which also records the durations of all calls in these metrics. */
     public SlowCalls(Clock clock, long thresholdNanos, Metrics metrics, Log log) {
         this.seconds = new RequestSeconds(metrics);
         this.clock = clock;

@@ -7,6 +7,7 @@ import io.netty.handler.codec.http.HttpResponseStatus;
 import io.netty.handler.codec.http.QueryStringDecoder;
 import java.util.ArrayDeque;
 import java.util.Deque;
+import java.util.HexFormat;
 
 /**
  * Redirects clients if their path contains empty, {@code .} or {@code ..} segments, like Go's HTTP
@@ -75,9 +76,7 @@ public final class CleanPath {
             if (each > 0 && (Character.isLetterOrDigit(ascii) || PLAIN.indexOf(ascii) >= 0)) {
                 text.append(ascii);
             } else {
-                text.append('%')
-                        .append(Character.toUpperCase(Character.forDigit(ascii >> 4, 16)))
-                        .append(Character.toUpperCase(Character.forDigit(ascii & 0xF, 16)));
+                text.append('%').append(HexFormat.of().withUpperCase().toHexDigits(each));
             }
         }
         return text.toString();

@@ -199,17 +199,9 @@ public final class StatusEndpoints {
             return;
         }
         member.readBarrier(
-                new Barrier() {
-                    @Override
-                    public void passed() {
-                        result.accept(read());
-                    }
-
-                    @Override
-                    public void failed(RefusedException reason) {
-                        result.accept(ErrorMapping.text(reason));
-                    }
-                });
+                Barrier.of(
+                        () -> result.accept(read()),
+                        reason -> result.accept(ErrorMapping.text(reason))));
     }
 
     private @Nullable String read() {

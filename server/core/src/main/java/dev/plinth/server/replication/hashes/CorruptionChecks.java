@@ -11,7 +11,6 @@ import dev.plinth.server.replication.member.LocalMember;
 import dev.plinth.server.shared.config.GoDuration;
 import dev.plinth.server.shared.observe.Log;
 import dev.plinth.server.state.cluster.MemberIds;
-import dev.plinth.server.state.result.RefusedException;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
@@ -202,18 +201,7 @@ public final class CorruptionChecks {
      */
     private boolean isUpToDate() throws InterruptedException {
         CompletableFuture<Boolean> reached = new CompletableFuture<>();
-        member.readBarrier(
-                new Barrier() {
-                    @Override
-                    public void passed() {
-                        reached.complete(true);
-                    }
-
-                    @Override
-                    public void failed(RefusedException reason) {
-                        reached.complete(false);
-                    }
-                });
+        member.readBarrier(Barrier.of(() -> reached.complete(true), _ -> reached.complete(false)));
         try {
             return reached.get(timeoutNanos, TimeUnit.NANOSECONDS);
         } catch (ExecutionException | TimeoutException _) {

@@ -52,18 +52,7 @@ public final class OwnProposals {
     /** Completes once the member has applied all that is committed now. */
     public CompletionStage<Void> afterBarrier() {
         CompletableFuture<Void> done = new CompletableFuture<>();
-        member.readBarrier(
-                new Barrier() {
-                    @Override
-                    public void passed() {
-                        done.complete(null);
-                    }
-
-                    @Override
-                    public void failed(RefusedException reason) {
-                        done.completeExceptionally(reason);
-                    }
-                });
+        member.readBarrier(Barrier.of(() -> done.complete(null), done::completeExceptionally));
         return done;
     }
 

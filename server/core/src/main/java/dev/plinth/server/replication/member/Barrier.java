@@ -1,6 +1,7 @@
 package dev.plinth.server.replication.member;
 
 import dev.plinth.server.state.result.RefusedException;
+import java.util.function.Consumer;
 
 /**
  * Receives the result of waiting for something. One of the methods is called exactly once, on a
@@ -12,4 +13,19 @@ public interface Barrier {
 
     /** The awaited event will not happen. */
     void failed(RefusedException reason);
+
+    /** For rare waits: it costs three objects, where a class of its own costs one. */
+    static Barrier of(Runnable onPassed, Consumer<RefusedException> onFailed) {
+        return new Barrier() {
+            @Override
+            public void passed() {
+                onPassed.run();
+            }
+
+            @Override
+            public void failed(RefusedException reason) {
+                onFailed.accept(reason);
+            }
+        };
+    }
 }

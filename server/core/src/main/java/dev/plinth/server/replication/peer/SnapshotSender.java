@@ -4,6 +4,7 @@ import dev.plinth.pagestore.error.DatabaseException;
 import dev.plinth.raft.Message;
 import dev.plinth.server.shared.config.GoDuration;
 import dev.plinth.server.shared.observe.ByteSizes;
+import dev.plinth.server.shared.observe.Log;
 import dev.plinth.server.state.cluster.MemberIds;
 import dev.plinth.server.state.snapshot.SnapshotSource.PinnedSnapshot;
 import java.io.IOException;
@@ -117,56 +118,28 @@ final class SnapshotSender {
             long bytes = pinned.databaseBytes();
             String size = ByteSizes.text(bytes);
             String from = MemberIds.text(surroundings.self().memberId());
-            log.info(
-                    "sending database snapshot",
-                    "snapshot-index",
-                    index,
-                    "remote-peer-id",
-                    MemberIds.text(memberId),
-                    "bytes",
-                    bytes,
-                    "size",
-                    size);
-            log.info(
-                    "sending merged snapshot",
-                    "from",
-                    from,
-                    "to",
-                    MemberIds.text(memberId),
-                    "bytes",
-                    bytes,
-                    "size",
-                    size);
+            String to = MemberIds.text(memberId);
+            Log database =
+                    log.with(
+                            "snapshot-index",
+                            index,
+                            "remote-peer-id",
+                            to,
+                            "bytes",
+                            bytes,
+                            "size",
+                            size);
+            Log merged = log.with("from", from, "to", to, "bytes", bytes, "size", size);
+            database.info("sending database snapshot");
+            merged.info("sending merged snapshot");
             SnapshotTransfer started = new SnapshotTransfer(memberId, urls, surroundings, pinned);
             transfer = started;
             started.send();
             metrics.sent(pinned.databaseBytes());
             status.activate();
             long nanos = surroundings.clock().monotonicNanos() - start;
-            log.info(
-                    "sent database snapshot",
-                    "snapshot-index",
-                    index,
-                    "remote-peer-id",
-                    MemberIds.text(memberId),
-                    "bytes",
-                    bytes,
-                    "size",
-                    size,
-                    "took-ms",
-                    nanos / 1_000_000);
-            log.info(
-                    "sent merged snapshot",
-                    "from",
-                    from,
-                    "to",
-                    MemberIds.text(memberId),
-                    "bytes",
-                    bytes,
-                    "size",
-                    size,
-                    "took",
-                    GoDuration.format(nanos));
+            database.info("sent database snapshot", "took-ms", nanos / 1_000_000);
+            merged.info("sent merged snapshot", "took", GoDuration.format(nanos));
             return true;
         } catch (DatabaseException.Corrupted e) {
             // The receiver is not to blame, so its status stays.

@@ -9,6 +9,7 @@ import dev.plinth.server.replication.peer.codec.StreamKind;
 import dev.plinth.server.replication.peer.http.PeerHeaders;
 import dev.plinth.server.replication.peer.http.PeerIdentity;
 import dev.plinth.server.replication.peer.http.PeerUrl;
+import dev.plinth.server.shared.observe.Log;
 import dev.plinth.server.state.cluster.MemberIds;
 import io.netty.buffer.ByteBuf;
 import io.netty.channel.Channel;
@@ -234,16 +235,7 @@ final class StreamReader {
             if (code == 200) {
                 decoder = kind.newDecoder(memberId, surroundings.self().memberId());
                 status.activate();
-                surroundings
-                        .log()
-                        .info(
-                                "established TCP streaming connection with remote peer",
-                                "stream-reader-type",
-                                kind.path(),
-                                "local-member-id",
-                                MemberIds.text(surroundings.self().memberId()),
-                                "remote-peer-id",
-                                MemberIds.text(memberId));
+                streamLog().info("established TCP streaming connection with remote peer");
             } else {
                 refusedWith = code;
             }
@@ -373,18 +365,7 @@ final class StreamReader {
             channel = null;
             if (decoder != null && !isStopped) {
                 status.deactivate(kind.path() + " stream reader", "connection closed");
-                surroundings
-                        .log()
-                        .warn(
-                                "lost TCP streaming connection with remote peer",
-                                "stream-reader-type",
-                                kind.path(),
-                                "local-member-id",
-                                MemberIds.text(surroundings.self().memberId()),
-                                "remote-peer-id",
-                                MemberIds.text(memberId),
-                                "error",
-                                "EOF");
+                streamLog().warn("lost TCP streaming connection with remote peer", "error", "EOF");
             }
             redial();
         }
@@ -416,5 +397,17 @@ final class StreamReader {
             }
             redial();
         }
+    }
+
+    private Log streamLog() {
+        return surroundings
+                .log()
+                .with(
+                        "stream-reader-type",
+                        kind.path(),
+                        "local-member-id",
+                        MemberIds.text(surroundings.self().memberId()),
+                        "remote-peer-id",
+                        MemberIds.text(memberId));
     }
 }

@@ -4,6 +4,7 @@ import dev.plinth.raft.Message;
 import dev.plinth.server.replication.peer.codec.StreamEncoder;
 import dev.plinth.server.replication.peer.codec.StreamKind;
 import dev.plinth.server.replication.peer.http.StreamChunks;
+import dev.plinth.server.shared.observe.Log;
 import dev.plinth.server.state.cluster.MemberIds;
 import io.netty.buffer.ByteBuf;
 import io.netty.channel.Channel;
@@ -239,29 +240,11 @@ final class StreamWriter {
         }
         channel.pipeline().addLast(added);
         if (replaced != null) {
-            surroundings
-                    .log()
-                    .warn(
-                            "closed TCP streaming connection with remote peer",
-                            "stream-writer-type",
-                            kind.path(),
-                            "local-member-id",
-                            MemberIds.text(surroundings.self().memberId()),
-                            "remote-peer-id",
-                            MemberIds.text(memberId));
+            streamLog().warn("closed TCP streaming connection with remote peer");
             replaced.channel.eventLoop().execute(replaced::close);
         }
         status.activate();
-        surroundings
-                .log()
-                .info(
-                        "established TCP streaming connection with remote peer",
-                        "stream-writer-type",
-                        kind.path(),
-                        "local-member-id",
-                        MemberIds.text(surroundings.self().memberId()),
-                        "remote-peer-id",
-                        MemberIds.text(memberId));
+        streamLog().info("established TCP streaming connection with remote peer");
         added.start();
     }
 
@@ -284,18 +267,7 @@ final class StreamWriter {
         if (hadMessages) {
             metrics.sendFailed();
         }
-        surroundings
-                .log()
-                .warn(
-                        "lost TCP streaming connection with remote peer",
-                        "stream-writer-type",
-                        kind.path(),
-                        "local-member-id",
-                        MemberIds.text(surroundings.self().memberId()),
-                        "remote-peer-id",
-                        MemberIds.text(memberId),
-                        "error",
-                        reason);
+        streamLog().warn("lost TCP streaming connection with remote peer", "error", reason);
     }
 
     /** Closes the connection and accepts no new one. */
@@ -310,5 +282,17 @@ final class StreamWriter {
         if (current != null) {
             current.channel.eventLoop().execute(current::close);
         }
+    }
+
+    private Log streamLog() {
+        return surroundings
+                .log()
+                .with(
+                        "stream-writer-type",
+                        kind.path(),
+                        "local-member-id",
+                        MemberIds.text(surroundings.self().memberId()),
+                        "remote-peer-id",
+                        MemberIds.text(memberId));
     }
 }

@@ -2,6 +2,7 @@ package dev.plinth.server.shared.observe;
 
 import java.text.MessageFormat;
 import java.util.ArrayList;
+import java.util.Arrays;
 import java.util.List;
 import java.util.ResourceBundle;
 import java.util.regex.Matcher;
@@ -28,6 +29,7 @@ public final class Log implements System.Logger {
     private final LogSink sink;
     private final String name;
     private final @Nullable String shownName;
+    private final @Nullable Object[] firstFields;
 
     /**
      * @param sink receives the lines
@@ -35,6 +37,11 @@ public final class Log implements System.Logger {
      *     package {@code dev.plinth.raft}, which appears as {@code raft}, as in etcd
      */
     public Log(LogSink sink, String name) {
+        this(sink, name, NO_FIELDS);
+    }
+
+    private Log(LogSink sink, String name, @Nullable Object[] firstFields) {
+        this.firstFields = firstFields;
         this.sink = sink;
         this.name = name;
         this.shownName = shownName(name);
@@ -53,34 +60,48 @@ public final class Log implements System.Logger {
         return new Log(sink, otherName);
     }
 
+    /** A logger whose lines from {@link #debug} to {@link #fatal} begin with these fields. */
+    public Log with(@Nullable Object... keysAndValues) {
+        return new Log(sink, name, fields(keysAndValues));
+    }
+
+    private @Nullable Object[] fields(@Nullable Object[] more) {
+        if (firstFields.length == 0) {
+            return more;
+        }
+        @Nullable Object[] all = Arrays.copyOf(firstFields, firstFields.length + more.length);
+        System.arraycopy(more, 0, all, firstFields.length, more.length);
+        return all;
+    }
+
     /** Logs details for developers. */
     public void debug(String message, @Nullable Object... keysAndValues) {
-        sink.write(LogLevel.DEBUG, shownName, message, keysAndValues, null);
+        sink.write(LogLevel.DEBUG, shownName, message, fields(keysAndValues), null);
     }
 
     /** Logs a normal event. */
     public void info(String message, @Nullable Object... keysAndValues) {
-        sink.write(LogLevel.INFO, shownName, message, keysAndValues, null);
+        sink.write(LogLevel.INFO, shownName, message, fields(keysAndValues), null);
     }
 
     /** Logs something that an operator should look at. */
     public void warn(String message, @Nullable Object... keysAndValues) {
-        sink.write(LogLevel.WARN, shownName, message, keysAndValues, null);
+        sink.write(LogLevel.WARN, shownName, message, fields(keysAndValues), null);
     }
 
     /** Logs a failure. */
     public void error(String message, @Nullable Object... keysAndValues) {
-        sink.write(LogLevel.ERROR, shownName, message, keysAndValues, null);
+        sink.write(LogLevel.ERROR, shownName, message, fields(keysAndValues), null);
     }
 
     /** Logs a failure with its cause and stack trace. */
     public void error(String message, Throwable cause, @Nullable Object... keysAndValues) {
-        sink.write(LogLevel.ERROR, shownName, message, keysAndValues, cause);
+        sink.write(LogLevel.ERROR, shownName, message, fields(keysAndValues), cause);
     }
 
     /** Logs the last line before the process ends. The caller must end the process. */
     public void fatal(String message, @Nullable Object... keysAndValues) {
-        sink.write(LogLevel.FATAL, shownName, message, keysAndValues, null);
+        sink.write(LogLevel.FATAL, shownName, message, fields(keysAndValues), null);
     }
 
     @Override

@@ -150,7 +150,7 @@ public enum TextForm {
         if (Double.isInfinite(value)) {
             return value > 0 ? "+Inf" : "-Inf";
         }
-        String text = shortest(value);
+        String text = shortest(value, PLAIN_EXPONENT_MAX);
         boolean isWhole = text.indexOf('.') < 0 && text.indexOf('e') < 0;
         return this == OPEN_METRICS && isWhole ? text + ".0" : text;
     }
@@ -158,14 +158,16 @@ public enum TextForm {
     /**
      * Formats a number with as few digits as possible, and with an exponent where Go's 'g' format
      * uses one.
+     *
+     * @param plainExponentMax numbers with a larger decimal exponent are written with it
      */
-    private static String shortest(double value) {
+    public static String shortest(double value, int plainExponentMax) {
         if (value == 0) {
             return "0";
         }
         BigDecimal digits = new BigDecimal(Double.toString(value)).stripTrailingZeros();
         int exponent = digits.precision() - digits.scale() - 1;
-        if (exponent >= PLAIN_EXPONENT_MIN && exponent <= PLAIN_EXPONENT_MAX) {
+        if (exponent >= PLAIN_EXPONENT_MIN && exponent <= plainExponentMax) {
             return digits.toPlainString();
         }
         String mantissa = digits.unscaledValue().abs().toString();

@@ -88,21 +88,26 @@ public final class Membership implements ClusterState {
         view = read(backend);
     }
 
+    private Log logWithIds() {
+        return log.with(
+                "cluster-id",
+                MemberIds.text(clusterId),
+                "local-member-id",
+                MemberIds.text(localId));
+    }
+
     /** Logs the members and the version that a restart has found. */
     public void logRecovered() {
         for (ClusterMember member : view.members().values()) {
-            log.info(
-                    "recovered/added member from store",
-                    "cluster-id",
-                    MemberIds.text(clusterId),
-                    "local-member-id",
-                    MemberIds.text(localId),
-                    "recovered-remote-peer-id",
-                    MemberIds.text(member.id()),
-                    "recovered-remote-peer-urls",
-                    member.peerUrls(),
-                    "recovered-remote-peer-is-learner",
-                    member.isLearner());
+            logWithIds()
+                    .info(
+                            "recovered/added member from store",
+                            "recovered-remote-peer-id",
+                            MemberIds.text(member.id()),
+                            "recovered-remote-peer-urls",
+                            member.peerUrls(),
+                            "recovered-remote-peer-is-learner",
+                            member.isLearner());
         }
         String version = view.version();
         if (version != null) {
@@ -237,48 +242,35 @@ public final class Membership implements ClusterState {
 
     private void add(ClusterMember member) {
         store(member);
-        log.info(
-                "added member",
-                "cluster-id",
-                MemberIds.text(clusterId),
-                "local-member-id",
-                MemberIds.text(localId),
-                "added-peer-id",
-                MemberIds.text(member.id()),
-                "added-peer-peer-urls",
-                member.peerUrls(),
-                "added-peer-is-learner",
-                member.isLearner());
+        logWithIds()
+                .info(
+                        "added member",
+                        "added-peer-id",
+                        MemberIds.text(member.id()),
+                        "added-peer-peer-urls",
+                        member.peerUrls(),
+                        "added-peer-is-learner",
+                        member.isLearner());
     }
 
     private void promote(long id) {
         ClusterMember old = required(id);
         store(new ClusterMember(id, old.name(), old.peerUrls(), old.clientUrls(), false));
-        log.info(
-                "promote member",
-                "cluster-id",
-                MemberIds.text(clusterId),
-                "local-member-id",
-                MemberIds.text(localId),
-                "promoted-member-id",
-                MemberIds.text(id));
+        logWithIds().info("promote member", "promoted-member-id", MemberIds.text(id));
     }
 
     private void update(long id, List<String> peerUrls) {
         ClusterMember old = required(id);
         store(new ClusterMember(id, old.name(), peerUrls, old.clientUrls(), old.isLearner()));
-        log.info(
-                "updated member",
-                "cluster-id",
-                MemberIds.text(clusterId),
-                "local-member-id",
-                MemberIds.text(localId),
-                "updated-remote-peer-id",
-                MemberIds.text(id),
-                "updated-remote-peer-urls",
-                peerUrls,
-                "updated-remote-peer-is-learner",
-                old.isLearner());
+        logWithIds()
+                .info(
+                        "updated member",
+                        "updated-remote-peer-id",
+                        MemberIds.text(id),
+                        "updated-remote-peer-urls",
+                        peerUrls,
+                        "updated-remote-peer-is-learner",
+                        old.isLearner());
     }
 
     private void remove(long id) {
@@ -286,18 +278,15 @@ public final class Membership implements ClusterState {
         view = view.withoutMember(id);
         backend.delete(SchemaBucket.MEMBERS, utf8(MemberIds.text(id)));
         backend.put(SchemaBucket.MEMBERS_REMOVED, utf8(MemberIds.text(id)), REMOVED);
-        log.info(
-                "removed member",
-                "cluster-id",
-                MemberIds.text(clusterId),
-                "local-member-id",
-                MemberIds.text(localId),
-                "removed-remote-peer-id",
-                MemberIds.text(id),
-                "removed-remote-peer-urls",
-                old.peerUrls(),
-                "removed-remote-peer-is-learner",
-                old.isLearner());
+        logWithIds()
+                .info(
+                        "removed member",
+                        "removed-remote-peer-id",
+                        MemberIds.text(id),
+                        "removed-remote-peer-urls",
+                        old.peerUrls(),
+                        "removed-remote-peer-is-learner",
+                        old.isLearner());
     }
 
     @Override
@@ -306,14 +295,11 @@ public final class Membership implements ClusterState {
         ClusterMember old = view.members().get(memberId);
         if (old == null) {
             if (view.removed().contains(memberId)) {
-                log.warn(
-                        "skipped attributes update of removed member",
-                        "cluster-id",
-                        MemberIds.text(clusterId),
-                        "local-member-id",
-                        MemberIds.text(localId),
-                        "updated-peer-id",
-                        MemberIds.text(memberId));
+                logWithIds()
+                        .warn(
+                                "skipped attributes update of removed member",
+                                "updated-peer-id",
+                                MemberIds.text(memberId));
                 return;
             }
             throw new IllegalStateException(
@@ -338,25 +324,9 @@ public final class Membership implements ClusterState {
             backend.put(SchemaBucket.CLUSTER, VERSION_KEY, utf8(version));
         }
         if (old == null) {
-            log.info(
-                    "set initial cluster version",
-                    "cluster-id",
-                    MemberIds.text(clusterId),
-                    "local-member-id",
-                    MemberIds.text(localId),
-                    "cluster-version",
-                    minor(version));
+            logWithIds().info("set initial cluster version", "cluster-version", minor(version));
         } else if (!old.equals(version)) {
-            log.info(
-                    "updated cluster version",
-                    "cluster-id",
-                    MemberIds.text(clusterId),
-                    "local-member-id",
-                    MemberIds.text(localId),
-                    "from",
-                    minor(old),
-                    "to",
-                    minor(version));
+            logWithIds().info("updated cluster version", "from", minor(old), "to", minor(version));
         }
         log.info("enabled capabilities for version", "cluster-version", minor(version));
     }

@@ -6,6 +6,7 @@ import dev.plinth.server.clients.budget.MemoryBudget;
 import dev.plinth.server.clients.call.SlowCalls;
 import dev.plinth.server.clients.call.UnaryCall;
 import dev.plinth.server.clients.encoding.EncodedResponse;
+import dev.plinth.server.shared.observe.Metrics;
 import dev.plinth.server.testing.FakeMember;
 import dev.plinth.server.testing.QuietLog;
 import dev.plinth.server.testing.TestClock;
@@ -30,7 +31,7 @@ final class AwaitedCallTest {
                 new Call(),
                 new Metadata(),
                 new FakeMember(),
-                new SlowCalls(TestClock.STOPPED, Long.MAX_VALUE, QuietLog.create()),
+                new SlowCalls(TestClock.STOPPED, Long.MAX_VALUE, new Metrics(), QuietLog.create()),
                 MemoryBudget.unbounded());
     }
 

@@ -99,7 +99,7 @@ final class LateTokenTest {
     /** Opens a stream and requests a watch on it. */
     private ServerCall.Listener<ReceivedMessage<WatchRequest>> watch(
             FakeCall<ReceivedMessage<WatchRequest>> call) {
-        CallGuard guard = new CallGuard(member);
+        CallGuard guard = new CallGuard(member, false);
         ServerCall.Listener<ReceivedMessage<WatchRequest>> stream =
                 new WatchHandler(
                                 around.context,

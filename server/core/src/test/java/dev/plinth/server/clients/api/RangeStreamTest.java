@@ -55,7 +55,7 @@ final class RangeStreamTest {
             Metadata headers) {
         ServerCall.Listener<ReceivedMessage<RangeRequest>> stream =
                 new ServerStreamHandler<>(
-                                new CallGuard(around.member),
+                                new CallGuard(around.member, false),
                                 false,
                                 around.callers,
                                 Runnable::run,

@@ -138,7 +138,11 @@ final class ServiceSurroundings implements AutoCloseable {
                                         new SystemClock(),
                                         Long.MAX_VALUE,
                                         QuietLog.create()),
-                                new SlowCalls(new SystemClock(), Long.MAX_VALUE, QuietLog.create()),
+                                new SlowCalls(
+                                        new SystemClock(),
+                                        Long.MAX_VALUE,
+                                        new Metrics(),
+                                        QuietLog.create()),
                                 new CallObservers(
                                         headers -> Callers.userOf(auth, headers),
                                         QuietLog.create()),

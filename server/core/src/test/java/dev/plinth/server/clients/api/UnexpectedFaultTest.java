@@ -54,7 +54,7 @@ final class UnexpectedFaultTest {
         ServerCall.Listener<ReceivedMessage<WatchRequest>> stream =
                 new WatchHandler(
                                 around.context,
-                                new CallGuard(around.member),
+                                new CallGuard(around.member, false),
                                 new LeaderWatch(around.member, QuietLog.create()),
                                 around.callers)
                         .startCall(call, new Metadata());

@@ -13,7 +13,7 @@ final class CallGuardTest {
     void callThatRequiresALeaderIsRefusedOnlyWhenOneIsOverdue() {
         FakeMember member = new FakeMember();
         member.leader = 0;
-        CallGuard guard = new CallGuard(member);
+        CallGuard guard = new CallGuard(member, false);
         Metadata headers = new Metadata();
         headers.put(CallGuard.HAS_LEADER, "true");
 

@@ -10,6 +10,7 @@ import dev.plinth.api.etcdserverpb.RangeRequest;
 import dev.plinth.api.etcdserverpb.RequestOp;
 import dev.plinth.api.etcdserverpb.TxnRequest;
 import dev.plinth.server.clients.encoding.ProposedTxn;
+import dev.plinth.server.shared.observe.Metrics;
 import dev.plinth.server.state.apply.EntryWriter;
 import dev.plinth.server.testing.CapturedLog;
 import dev.plinth.server.testing.TestClock;
@@ -23,7 +24,7 @@ class SlowCallsTest {
     private final CapturedLog log = new CapturedLog();
     private long now;
     private final SlowCalls calls =
-            new SlowCalls(TestClock.ofNanos(() -> now), 300 * MILLI, log.log());
+            new SlowCalls(TestClock.ofNanos(() -> now), 300 * MILLI, new Metrics(), log.log());
 
     @Test
     void readHasSeparateSteps() {

@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.plinth.server.clients.budget.MemoryBudget;
 import dev.plinth.server.clients.encoding.EncodedResponse;
+import dev.plinth.server.shared.observe.Metrics;
 import dev.plinth.server.state.result.ResponseBody;
 import dev.plinth.server.testing.FakeMember;
 import dev.plinth.server.testing.QuietLog;
@@ -95,7 +96,11 @@ final class UnreadResponsesTest {
                         this,
                         new Metadata(),
                         new FakeMember(),
-                        new SlowCalls(TestClock.STOPPED, Long.MAX_VALUE, QuietLog.create()),
+                        new SlowCalls(
+                                TestClock.STOPPED,
+                                Long.MAX_VALUE,
+                                new Metrics(),
+                                QuietLog.create()),
                         MemoryBudget.unbounded());
 
         boolean isPutOff() {

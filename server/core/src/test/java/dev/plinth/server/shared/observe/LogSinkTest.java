@@ -51,6 +51,12 @@ class LogSinkTest {
     }
 
     @Test
+    void fieldsOfTheLoggerComeBeforeThoseOfTheLine() {
+        json().with("a", 1).with("b", 2).warn("x", "c", 3);
+        assertThat(written()).endsWith("\"msg\":\"x\",\"a\":1,\"b\":2,\"c\":3}\n");
+    }
+
+    @Test
     void errorCarriesCauseAndStackTrace() {
         json().error("failed", new IllegalStateException("why"), "file", "f");
         assertThat(written())

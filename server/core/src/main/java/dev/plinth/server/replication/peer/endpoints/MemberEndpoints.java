@@ -7,7 +7,6 @@ import dev.plinth.server.replication.peer.http.PeerHeaders;
 import dev.plinth.server.replication.peer.http.RequestBody;
 import dev.plinth.server.state.cluster.MemberIds;
 import dev.plinth.server.state.cluster.MemberJson;
-import dev.plinth.server.state.result.RefusedException;
 import dev.plinth.walio.io.Clock;
 import java.time.Instant;
 
@@ -67,20 +66,15 @@ public final class MemberEndpoints implements PeerRouter.Endpoint {
 
     private void downgradeEnabled(PeerExchange exchange) {
         member.readBarrier(
-                new Barrier() {
-                    @Override
-                    public void passed() {
-                        exchange.respond(
-                                200,
-                                "text/plain",
-                                Boolean.toString(member.downgradeTarget() != null));
-                    }
-
-                    @Override
-                    public void failed(RefusedException reason) {
-                        exchange.refuse(500, "failed linearized read: " + reason.getMessage());
-                    }
-                });
+                Barrier.of(
+                        () ->
+                                exchange.respond(
+                                        200,
+                                        "text/plain",
+                                        Boolean.toString(member.downgradeTarget() != null)),
+                        reason ->
+                                exchange.refuse(
+                                        500, "failed linearized read: " + reason.getMessage())));
     }
 
     private String version() {
