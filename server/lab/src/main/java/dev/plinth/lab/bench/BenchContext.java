@@ -51,10 +51,8 @@ record BenchContext(
     static void guard(Step step) throws ToolFailure {
         try {
             step.run();
-        } catch (CallFailure e) {
-            throw ToolFailure.error(e.text());
-        } catch (IOException e) {
-            throw ToolFailure.error(String.valueOf(e.getMessage()));
+        } catch (CallFailure | IOException e) {
+            throw ToolFailure.of(e);
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt();
             throw ToolFailure.error("interrupted");

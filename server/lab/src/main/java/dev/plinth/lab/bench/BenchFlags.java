@@ -70,7 +70,7 @@ final class BenchFlags {
         try {
             credentials = Credentials.of(flags.text("user"), "", console);
         } catch (IOException e) {
-            throw ToolFailure.error(String.valueOf(e.getMessage()));
+            throw ToolFailure.of(e);
         }
         boolean probesIdle = false;
         int defaultSize = 0; // For the largest message in each direction.

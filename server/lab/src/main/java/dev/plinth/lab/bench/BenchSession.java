@@ -126,15 +126,17 @@ final class BenchSession implements AutoCloseable {
         return run;
     }
 
-    /** Makes calls of one kind and prints their report. */
-    void measure(String name, long total, GrpcCaller.Requests requests)
+    /** Makes {@code --total} calls of one kind and prints their report. */
+    void measure(String name, GrpcCaller.Requests requests)
             throws ToolFailure, InterruptedException {
+        int total = BenchFlags.count(flags, "total", 1);
         report.add("", new Section(name, start(total, pace(), requests).await(waiting())));
     }
 
     /** Likewise, for clients that need several requests for a call. */
-    void measureBlocking(String name, long total, LoadRun.BlockingCall call)
+    void measureBlocking(String name, LoadRun.BlockingCall call)
             throws ToolFailure, InterruptedException {
+        int total = BenchFlags.count(flags, "total", 1);
         LoadRun run = new LoadRun(clock(), pace(), clients, total).startBlocking(call);
         report.add("", new Section(name, run.await(waiting())));
     }

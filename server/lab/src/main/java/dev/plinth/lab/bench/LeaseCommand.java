@@ -16,16 +16,10 @@ import java.util.List;
  * {@code bench lease-keepalive}: renews leases. Each renewal opens a new stream, as clients do to
  * renew a lease once.
  */
-final class LeaseCommand {
+record LeaseCommand(BenchContext context) {
     private static final long TTL_SECONDS = 100;
     private static final MethodDescriptor<LeaseKeepAliveRequest, Boolean> KEEP_ALIVE =
             SkippedResponses.of(LeaseGrpc.getLeaseKeepAliveMethod());
-
-    private final BenchContext context;
-
-    LeaseCommand(BenchContext context) {
-        this.context = context;
-    }
 
     Command command() {
         return new Command("lease-keepalive", "Benchmark lease keepalive")
@@ -48,9 +42,6 @@ final class LeaseCommand {
                             LeaseKeepAliveRequest.newBuilder().setID(lease).build(),
                             0));
         }
-        session.measure(
-                "lease-keepalive",
-                BenchFlags.count(session.flags(), "total", 1),
-                (client, _, _) -> renewals.get(client));
+        session.measure("lease-keepalive", (client, _, _) -> renewals.get(client));
     }
 }

@@ -11,13 +11,13 @@ import dev.plinth.api.etcdserverpb.RangeRequest;
 import dev.plinth.api.etcdserverpb.StatusRequest;
 import dev.plinth.lab.load.SkippedResponses;
 import dev.plinth.server.shared.config.GoDuration;
+import dev.plinth.server.shared.observe.ByteSizes;
 import dev.plinth.tools.cli.Command;
 import dev.plinth.tools.cli.Flag;
 import dev.plinth.tools.cli.ParsedFlags;
 import dev.plinth.tools.cli.ToolFailure;
 import dev.plinth.tools.client.CallFailure;
 import dev.plinth.tools.client.EtcdClient;
-import dev.plinth.tools.print.Rows;
 import io.grpc.MethodDescriptor;
 import java.util.SplittableRandom;
 import java.util.concurrent.Executors;
@@ -25,15 +25,9 @@ import java.util.concurrent.ScheduledExecutorService;
 import java.util.concurrent.TimeUnit;
 
 /** {@code plinth bench put}: measures puts. */
-final class PutCommand {
+record PutCommand(BenchContext context) {
     private static final MethodDescriptor<PutRequest, Boolean> PUT =
             SkippedResponses.of(KVGrpc.getPutMethod());
-
-    private final BenchContext context;
-
-    PutCommand(BenchContext context) {
-        this.context = context;
-    }
 
     Command command() {
         return new Command("put", "Benchmark put")
@@ -68,7 +62,7 @@ final class PutCommand {
         boolean isSequential = flags.isOn("sequential-keys");
         ByteString value =
                 Keys.random(BenchFlags.count(flags, "val-size", 0), new SplittableRandom());
-        int total = BenchFlags.count(flags, "total", 1);
+
         long interval = flags.nanos("compact-interval");
         try (ScheduledExecutorService timer =
                 Executors.newSingleThreadScheduledExecutor(Thread.ofVirtual().factory())) {
@@ -83,7 +77,6 @@ final class PutCommand {
             }
             session.measure(
                     "put",
-                    total,
                     (_, number, random) -> {
                         long key = isSequential ? number % keySpace : random.nextInt(keySpace);
                         return put(Keys.key(key, keyBytes), value);
@@ -147,6 +140,6 @@ final class PutCommand {
                                         Integer.toUnsignedString(hash.getHash()),
                                         client.settings().endpoints().getFirst(),
                                         GoDuration.format(took),
-                                        Rows.size(bytes)));
+                                        ByteSizes.text(bytes)));
     }
 }

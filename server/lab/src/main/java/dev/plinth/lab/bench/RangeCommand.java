@@ -17,18 +17,12 @@ import io.grpc.MethodDescriptor;
 import java.util.List;
 
 /** {@code plinth bench range}: measures reads of a key or a range. */
-final class RangeCommand {
+record RangeCommand(BenchContext context) {
     private static final int PAGE_KEYS = 10_000;
     private static final MethodDescriptor<RangeRequest, Boolean> RANGE =
             SkippedResponses.of(KVGrpc.getRangeMethod());
     private static final MethodDescriptor<RangeRequest, Boolean> STREAM =
             SkippedResponses.of(KVGrpc.getRangeStreamMethod());
-
-    private final BenchContext context;
-
-    RangeCommand(BenchContext context) {
-        this.context = context;
-    }
 
     Command command() {
         return new Command("range key [end-range]", "Benchmark range")
@@ -82,18 +76,17 @@ final class RangeCommand {
             throw ToolFailure.error("--stream and --paginate cannot be combined");
         }
         RangeRequest request = request(flags, arguments, isSerializable(session));
-        int total = BenchFlags.count(flags, "total", 1);
+
         if (flags.isOn("paginate")) {
             session.measureBlocking(
                     "range",
-                    total,
                     (client, _) ->
                             readPages(session.connections().connection(client).client(), request));
             return;
         }
         BenchCall<RangeRequest> call =
                 new BenchCall<>(flags.isOn("stream") ? STREAM : RANGE, request, 0);
-        session.measure("range", total, (_, _, _) -> call);
+        session.measure("range", (_, _, _) -> call);
     }
 
     private static RangeRequest request(

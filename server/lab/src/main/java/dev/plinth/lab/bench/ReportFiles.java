@@ -10,23 +10,14 @@ import java.time.temporal.ChronoUnit;
 import java.util.List;
 import java.util.Locale;
 
-/** Writes the results to files, for other programs and for browsers. */
-final class ReportFiles {
+/**
+ * Writes the results to files, for other programs and for browsers.
+ *
+ * @param command the names of the program and the command, without flags: {@code benchmark put}
+ */
+record ReportFiles(String command, List<Section> sections) {
     private static final double MILLI = 1e6;
     private static final double[] PERCENTS = {10, 25, 50, 75, 90, 95, 99, 99.9, 99.99, 100};
-
-    private final String command;
-    private final List<Section> sections;
-
-    /**
-     * Creates a report.
-     *
-     * @param command the names of the program and the command, without flags: {@code benchmark put}
-     */
-    ReportFiles(String command, List<Section> sections) {
-        this.command = command;
-        this.sections = sections;
-    }
 
     /** Writes one line per figure: section, figure, value, unit. */
     void writeCsv(Path file) throws IOException {

@@ -14,7 +14,7 @@ import java.util.Map;
  * The report as a self-contained HTML page with the figures, a percentile curve and the throughput
  * of each second. It follows the reader's light or dark theme.
  */
-final class ReportPage {
+record ReportPage(String command, List<Section> sections) {
     private static final double MILLI = 1e6;
     private static final double[] TILE_PERCENTS = {50, 99, 99.9};
 
@@ -23,14 +23,6 @@ final class ReportPage {
 
     /** The curve ends at 99.999%. */
     private static final double NINES_MAX = 5;
-
-    private final String command;
-    private final List<Section> sections;
-
-    ReportPage(String command, List<Section> sections) {
-        this.command = command;
-        this.sections = sections;
-    }
 
     String html() {
         StringBuilder body = new StringBuilder();

@@ -1,39 +1,26 @@
 package dev.plinth.lab.bench;
 
 import dev.plinth.server.shared.config.GoDuration;
+import dev.plinth.server.shared.observe.TextForm;
 import dev.plinth.tools.load.Latencies;
 import dev.plinth.tools.load.SecondSeries;
-import java.math.BigDecimal;
 import java.util.Locale;
 
-/** Prints the report in the format of etcd's benchmark tool. */
-final class ReportText {
+/**
+ * Prints the report in the format of etcd's benchmark tool.
+ *
+ * @param isPrecise whether to print all digits instead of four decimals
+ * @param isSampled whether to list each second
+ * @param epochOffsetNanos add this to the clock of the calls to get the time since 1970
+ */
+record ReportText(boolean isPrecise, boolean isSampled, long epochOffsetNanos) {
     private static final double NANOS = 1e9;
     private static final int BUCKETS = 10;
     private static final int BAR_CELLS = 40;
     private static final double[] PERCENTS = {10, 25, 50, 75, 90, 95, 99, 99.9};
 
-    /** Numbers with a decimal exponent in this range are printed without one, like in Go. */
-    private static final int PLAIN_EXPONENT_MIN = -4;
-
+    /** Numbers with a larger decimal exponent are printed with it, like in Go. */
     private static final int PLAIN_EXPONENT_MAX = 20;
-
-    private final boolean isPrecise;
-    private final boolean isSampled;
-    private final long epochOffsetNanos;
-
-    /**
-     * Creates a printer.
-     *
-     * @param isPrecise whether to print all digits instead of four decimals
-     * @param isSampled whether to list each second
-     * @param epochOffsetNanos add this to the clock of the calls to get the time since 1970
-     */
-    ReportText(boolean isPrecise, boolean isSampled, long epochOffsetNanos) {
-        this.isPrecise = isPrecise;
-        this.isSampled = isSampled;
-        this.epochOffsetNanos = epochOffsetNanos;
-    }
 
     /** Formats the report of one kind of call. */
     String of(Section section) {
@@ -136,19 +123,6 @@ final class ReportText {
 
     /** Formats a number with as few digits as possible, like Go's {@code %g}. */
     static String shortest(double value) {
-        if (value == 0) {
-            return "0";
-        }
-        BigDecimal digits = new BigDecimal(Double.toString(value)).stripTrailingZeros();
-        int exponent = digits.precision() - digits.scale() - 1;
-        if (exponent >= PLAIN_EXPONENT_MIN && exponent <= PLAIN_EXPONENT_MAX) {
-            return digits.toPlainString();
-        }
-        return String.format(
-                Locale.ROOT,
-                "%se%s%02d",
-                digits.movePointLeft(exponent).toPlainString(),
-                exponent < 0 ? "-" : "+",
-                Math.abs(exponent));
+        return TextForm.shortest(value, PLAIN_EXPONENT_MAX);
     }
 }

@@ -33,7 +33,7 @@ import java.util.random.RandomGenerator;
  * {@code bench stm}: measures transactions in the style of software transactional memory (STM). A
  * client reads and writes some keys, and starts again if another client has changed them.
  */
-final class StmCommand {
+record StmCommand(BenchContext context) {
     private static final int KEY_BYTES = 16;
     private static final int PERCENT = 100;
     private static final ByteString LOCK = ByteString.copyFromUtf8("stmlock");
@@ -101,12 +101,6 @@ final class StmCommand {
         }
     }
 
-    private final BenchContext context;
-
-    StmCommand(BenchContext context) {
-        this.context = context;
-    }
-
     Command command() {
         return new Command("stm", "Benchmark STM")
                 .flags(
@@ -154,7 +148,6 @@ final class StmCommand {
             }
             session.measureBlocking(
                     "stm",
-                    BenchFlags.count(flags, "total", 1),
                     (index, _) -> {
                         Release release = guards.get(index).lock();
                         try {

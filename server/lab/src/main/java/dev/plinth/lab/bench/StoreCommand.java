@@ -28,16 +28,8 @@ import java.util.concurrent.TimeUnit;
  * network. If a flush or checkpoint of the database is due, the next call does it, and its latency
  * includes it.
  */
-final class StoreCommand {
+record StoreCommand(BenchContext context, Disk disk) {
     private static final long NO_LEASE = 0;
-
-    private final BenchContext context;
-    private final Disk disk;
-
-    StoreCommand(BenchContext context, Disk disk) {
-        this.context = context;
-        this.disk = disk;
-    }
 
     Command command() {
         return new Command("mvcc", "Benchmark mvcc")

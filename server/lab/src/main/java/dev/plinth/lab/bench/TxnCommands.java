@@ -24,7 +24,7 @@ import java.util.SplittableRandom;
  * {@code plinth bench txn-put} and {@code txn-mixed}: measure transactions that write, and a mix of
  * reading and writing ones.
  */
-final class TxnCommands {
+record TxnCommands(BenchContext context) {
     /** The kinds of calls in the mix, which are reported separately. */
     private static final int READ = 0;
 
@@ -32,12 +32,6 @@ final class TxnCommands {
 
     private static final MethodDescriptor<TxnRequest, Boolean> TXN =
             SkippedResponses.of(KVGrpc.getTxnMethod());
-
-    private final BenchContext context;
-
-    TxnCommands(BenchContext context) {
-        this.context = context;
-    }
 
     /** The writes of both commands. */
     private record Writes(int keyBytes, ByteString value, int operations, int keySpace) {
@@ -90,10 +84,7 @@ final class TxnCommands {
 
     private static void runPut(BenchSession session) throws ToolFailure, InterruptedException {
         Writes writes = Writes.of(session.flags());
-        session.measure(
-                "txn-put",
-                BenchFlags.count(session.flags(), "total", 1),
-                (_, number, _) -> writes.call(number * writes.operations(), 0));
+        session.measure("txn-put", (_, number, _) -> writes.call(number * writes.operations(), 0));
     }
 
     // ---------------------------------------------------------------- txn-mixed

@@ -8,14 +8,8 @@ import java.util.concurrent.TimeUnit;
 import java.util.function.LongSupplier;
 
 /** Waits for a run to finish, and shows a progress bar on a terminal. */
-final class Waiting implements LoadRun.Progress {
+record Waiting(Console console) implements LoadRun.Progress {
     private static final long REDRAW_MILLIS = 100;
-
-    private final Console console;
-
-    Waiting(Console console) {
-        this.console = console;
-    }
 
     @Override
     public void await(CountDownLatch latch, LongSupplier done, long total)

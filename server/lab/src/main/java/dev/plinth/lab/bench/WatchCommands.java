@@ -26,14 +26,8 @@ import java.util.SplittableRandom;
 import java.util.concurrent.atomic.AtomicLongArray;
 
 /** {@code bench watch}, {@code watch-latency} and {@code watch-get}. */
-final class WatchCommands {
+record WatchCommands(BenchContext context) {
     private static final ByteString VALUE = ByteString.copyFromUtf8("data");
-
-    private final BenchContext context;
-
-    WatchCommands(BenchContext context) {
-        this.context = context;
-    }
 
     // ---------------------------------------------------------------- watch
 

@@ -23,12 +23,10 @@ final class ComparisonPage {
                         "<p class=\"quiet\">Median (lowest-highest) of the rounds, and its ratio to the"
                                 + " first server's.</p>\n");
         for (ComparisonTable<FirstRequests> table : firstRequests) {
-            body.append("<section>\n<h2>").append(HtmlPage.escape(table.title())).append("</h2>\n");
             append(body, table);
             body.append("</section>\n");
         }
         for (ComparisonTable<ThroughputRound> table : tables) {
-            body.append("<section>\n<h2>").append(HtmlPage.escape(table.title())).append("</h2>\n");
             append(body, table);
             if (table.rounds().values().iterator().next().size() > 1) {
                 body.append(chart("Calls per second, by round", table, ThroughputRound::perSecond));
@@ -39,7 +37,9 @@ final class ComparisonPage {
         return HtmlPage.of("Servers compared", body.toString());
     }
 
+    /** Begins a section with the table. */
     private static <T> void append(StringBuilder body, ComparisonTable<T> table) {
+        body.append("<section>\n<h2>").append(HtmlPage.escape(table.title())).append("</h2>\n");
         body.append("<div class=\"scroll\"><table>\n<tr><th></th>");
         table.rounds()
                 .keySet()

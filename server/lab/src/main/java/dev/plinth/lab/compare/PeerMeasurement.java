@@ -15,8 +15,6 @@ import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Locale;
 import java.util.Map;
-import java.util.concurrent.CountDownLatch;
-import java.util.concurrent.TimeUnit;
 
 /**
  * A measurement of servers, which it calls peers. It prints tables to the standard output and
@@ -80,7 +78,7 @@ abstract class PeerMeasurement {
 
     /** Waits while the servers and their load continue. */
     static void runFor(Duration time) throws InterruptedException {
-        var _ = new CountDownLatch(1).await(time.toNanos(), TimeUnit.NANOSECONDS);
+        Thread.sleep(time);
     }
 
     /** How a choice is written on the command line. */

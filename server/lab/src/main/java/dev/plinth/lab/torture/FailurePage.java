@@ -10,28 +10,17 @@ import java.util.List;
 import java.util.Locale;
 import java.util.Set;
 
-/** The HTML report of a round in which a promise was broken. */
-final class FailurePage {
+/**
+ * The HTML report of a round in which a promise was broken.
+ *
+ * @param command that repeats the same faults
+ * @param members their names, in the order of the rows
+ */
+record FailurePage(TortureRound.Result result, String command, List<String> members) {
     private static final int DRAWN_MAX = 10;
     private static final int CALLS_DRAWN_MAX = 3_000;
     private static final long BEFORE_NANOS = 3_000_000_000L;
     private static final long AFTER_NANOS = 500_000_000L;
-
-    private final TortureRound.Result result;
-    private final String command;
-    private final List<String> members;
-
-    /**
-     * Creates the page of a round.
-     *
-     * @param command that repeats the same faults
-     * @param members their names, in the order of the rows
-     */
-    FailurePage(TortureRound.Result result, String command, List<String> members) {
-        this.result = result;
-        this.command = command;
-        this.members = members;
-    }
 
     String html() {
         RoundPlan plan = result.plan();

@@ -115,7 +115,7 @@ public final class TortureTool {
                     new TortureCampaign(settings, new ShutdownCleanup(guardian, console))
                             .run(guardian);
         } catch (IOException e) {
-            throw ToolFailure.error(String.valueOf(e.getMessage()));
+            throw ToolFailure.of(e);
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt();
             throw ToolFailure.error("interrupted");
@@ -332,7 +332,7 @@ public final class TortureTool {
         try {
             return MemberProgram.of(name, command);
         } catch (IOException e) {
-            throw ToolFailure.error(String.valueOf(e.getMessage()));
+            throw ToolFailure.of(e);
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt();
             throw ToolFailure.error("interrupted");

@@ -11,15 +11,7 @@ import java.util.HexFormat;
 import java.util.Locale;
 
 /** Prints a page in readable form. The page and its overflow pages are called a run. */
-final class PagePrinter {
-    private final PrintStream out;
-    private final String format;
-
-    PagePrinter(PrintStream out, String format) {
-        this.out = out;
-        this.format = format;
-    }
-
+record PagePrinter(PrintStream out, String format) {
     void print(RawRun run) throws CommandFailure {
         out.println("Page ID:    " + Long.toUnsignedString(PageHeader.id(run.segment(), 0)));
         out.println("Page Type:  " + run.type());

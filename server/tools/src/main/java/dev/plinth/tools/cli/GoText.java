@@ -1,6 +1,7 @@
 package dev.plinth.tools.cli;
 
 import dev.plinth.pagestore.format.KeyText;
+import dev.plinth.server.json.JsonStrings;
 import dev.plinth.tools.text.RawText;
 import java.nio.charset.StandardCharsets;
 import java.util.Locale;
@@ -62,39 +63,17 @@ public final class GoText {
 
     /** Formats a JSON string like Go's {@code encoding/json}, which also escapes HTML. */
     public static String json(byte[] bytes) {
-        StringBuilder json = new StringBuilder(bytes.length + 2).append('"');
-        int at = 0;
-        while (at < bytes.length) {
-            int length = RawText.sequenceLength(bytes, at, bytes.length);
-            if (length == 0) {
+        StringBuilder json = new StringBuilder(bytes.length + 2);
+        String quoted =
+                JsonStrings.appendAsGo(new StringBuilder(), RawText.decode(bytes)).toString();
+        for (int codePoint : quoted.codePoints().toArray()) {
+            // A lone surrogate stands for a byte that is not valid UTF-8.
+            if (Character.getType(codePoint) == Character.SURROGATE) {
                 json.append("\\ufffd");
-                at++;
-                continue;
+            } else {
+                json.appendCodePoint(codePoint);
             }
-            int codePoint = new String(bytes, at, length, StandardCharsets.UTF_8).codePointAt(0);
-            switch (codePoint) {
-                case '"' -> json.append("\\\"");
-                case '\\' -> json.append("\\\\");
-                case '\b' -> json.append("\\b");
-                case '\f' -> json.append("\\f");
-                case '\n' -> json.append("\\n");
-                case '\r' -> json.append("\\r");
-                case '\t' -> json.append("\\t");
-                default -> {
-                    if (codePoint < ' '
-                            || codePoint == '<'
-                            || codePoint == '>'
-                            || codePoint == '&'
-                            || codePoint == 0x2028
-                            || codePoint == 0x2029) {
-                        json.append(String.format(Locale.ROOT, "\\u%04x", codePoint));
-                    } else {
-                        json.appendCodePoint(codePoint);
-                    }
-                }
-            }
-            at += length;
         }
-        return json.append('"').toString();
+        return json.toString();
     }
 }

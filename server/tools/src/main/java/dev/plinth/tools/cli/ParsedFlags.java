@@ -303,6 +303,21 @@ public final class ParsedFlags {
         return arguments;
     }
 
+    /** The only argument. If there are more or none, the command fails with the complaint. */
+    public String onlyArgument(String complaint) throws ToolFailure {
+        if (arguments.size() != 1) {
+            throw ToolFailure.arguments(complaint);
+        }
+        return arguments.getFirst();
+    }
+
+    /** Fails with the complaint if there is an argument. */
+    public void requireNoArguments(String complaint) throws ToolFailure {
+        if (!arguments.isEmpty()) {
+            throw ToolFailure.arguments(complaint);
+        }
+    }
+
     /** The number of arguments before {@code --}; -1 if the command line has no {@code --}. */
     public int separator() {
         return separator;

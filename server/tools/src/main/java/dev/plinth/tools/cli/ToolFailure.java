@@ -49,6 +49,11 @@ public final class ToolFailure extends Exception {
         return new ToolFailure(ERROR, message);
     }
 
+    /** {@link #ERROR} with the message of an exception. */
+    public static ToolFailure of(Exception cause) {
+        return error(String.valueOf(cause.getMessage()));
+    }
+
     /** {@link #BAD_ARGUMENTS} with the given message. */
     public static ToolFailure arguments(String message) {
         return new ToolFailure(BAD_ARGUMENTS, message);

@@ -25,7 +25,6 @@ import java.util.List;
 import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
-import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.TimeUnit;
 import java.util.random.RandomGenerator;
@@ -220,8 +219,7 @@ public final class EtcdClient implements AutoCloseable {
      */
     public static void pause(long nanos) {
         try {
-            boolean ended = new CountDownLatch(1).await(nanos, TimeUnit.NANOSECONDS);
-            assert !ended : "nobody counts it down";
+            TimeUnit.NANOSECONDS.sleep(nanos);
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt();
         }

@@ -11,16 +11,11 @@ import dev.plinth.tools.cli.Command;
 import dev.plinth.tools.cli.ParsedFlags;
 import dev.plinth.tools.cli.ToolFailure;
 import dev.plinth.tools.client.CallFailure;
+import dev.plinth.tools.print.Printer;
 
 /** The commands {@code auth enable}, {@code disable} and {@code status}. */
-final class AuthCommand {
+record AuthCommand(CtlContext context) {
     private static final String ROOT = "root";
-
-    private final CtlContext context;
-
-    AuthCommand(CtlContext context) {
-        this.context = context;
-    }
 
     Command command() {
         return new Command("auth <enable, disable or status>", "Manage authentication")
@@ -31,10 +26,8 @@ final class AuthCommand {
     }
 
     private static void requireNoWords(ParsedFlags flags) throws ToolFailure {
-        if (!flags.arguments().isEmpty()) {
-            throw ToolFailure.arguments(
-                    "auth " + flags.command().name() + " command does not accept any arguments");
-        }
+        flags.requireNoArguments(
+                "auth " + flags.command().name() + " command does not accept any arguments");
     }
 
     private void enable(ParsedFlags flags) throws ToolFailure {
@@ -83,13 +76,10 @@ final class AuthCommand {
 
     private void status(ParsedFlags flags) throws ToolFailure {
         requireNoWords(flags);
-        context.connected(
+        context.call(
                 flags,
-                session ->
-                        session.printer()
-                                .authStatus(
-                                        session.call(
-                                                AuthGrpc.getAuthStatusMethod(),
-                                                AuthStatusRequest.getDefaultInstance())));
+                AuthGrpc.getAuthStatusMethod(),
+                AuthStatusRequest.getDefaultInstance(),
+                Printer::authStatus);
     }
 }

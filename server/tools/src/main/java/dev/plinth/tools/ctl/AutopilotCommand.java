@@ -7,13 +7,7 @@ import dev.plinth.tools.cli.ToolFailure;
 import dev.plinth.tools.insight.AutopilotControl;
 
 /** Declares {@code autopilot}. Every start of the tool runs this, so it has no lambdas. */
-final class AutopilotCommand implements Command.Action {
-    private final CtlContext context;
-
-    AutopilotCommand(CtlContext context) {
-        this.context = context;
-    }
-
+record AutopilotCommand(CtlContext context) implements Command.Action {
     Command command() {
         return new Command("autopilot <subcommand>", "Shows, pauses and resumes the autopilot")
                 .fullNameOnly()

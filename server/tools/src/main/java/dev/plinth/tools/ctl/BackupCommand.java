@@ -8,13 +8,7 @@ import dev.plinth.tools.cli.ToolFailure;
 import dev.plinth.tools.insight.BackupControl;
 
 /** Declares {@code backup}. Every start of the tool runs this, so it has no lambdas. */
-final class BackupCommand implements Command.Action {
-    private final CtlContext context;
-
-    BackupCommand(CtlContext context) {
-        this.context = context;
-    }
-
+record BackupCommand(CtlContext context) implements Command.Action {
     Command command() {
         return new Command("backup <subcommand>", "Shows and hurries the continuous backup")
                 .fullNameOnly()

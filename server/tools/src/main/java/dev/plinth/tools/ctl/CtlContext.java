@@ -1,7 +1,6 @@
 package dev.plinth.tools.ctl;
 
 import com.google.protobuf.Message;
-import dev.plinth.api.etcdserverpb.ResponseHeader;
 import dev.plinth.server.boot.discovery.DiscoveryException;
 import dev.plinth.server.boot.discovery.DnsNameService;
 import dev.plinth.server.boot.discovery.SrvClients;
@@ -14,6 +13,7 @@ import dev.plinth.tools.client.ClientSettings;
 import dev.plinth.tools.client.Credentials;
 import dev.plinth.tools.client.EtcdClient;
 import dev.plinth.tools.print.OutputFormat;
+import dev.plinth.tools.print.Printer;
 import dev.plinth.tools.text.Console;
 import io.grpc.MethodDescriptor;
 import java.io.IOException;
@@ -21,7 +21,6 @@ import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
-import java.util.function.Function;
 
 /**
  * What the commands need from the process.
@@ -36,40 +35,55 @@ record CtlContext(
     /** The part of a command that needs a connection. */
     @FunctionalInterface
     interface Work {
-        void run(CtlSession session) throws ToolFailure, CallFailure;
+        void run(CtlSession session) throws ToolFailure, CallFailure, InterruptedException;
     }
 
     /**
      * Connects to the cluster and runs a command. If a call fails, the command fails with exit code
-     * 1.
+     * 1. An interrupt ends it without a message.
      */
     void connected(ParsedFlags flags, Work work) throws ToolFailure {
         try (CtlSession session = connect(flags)) {
             work.run(session);
         } catch (CallFailure e) {
-            throw ToolFailure.error(e.text());
+            throw ToolFailure.of(e);
+        } catch (InterruptedException _) {
+            Thread.currentThread().interrupt();
         }
     }
 
-    /**
-     * Makes a call without a time limit, and prints the result.
-     *
-     * @param header extracts the header from the response
-     * @param sentence printed in simple output
-     */
-    <Q, A extends Message> void told(
-            ParsedFlags flags,
-            MethodDescriptor<Q, A> method,
-            Q request,
-            Function<A, ResponseHeader> header,
-            String sentence)
+    /** Prints a response. */
+    @FunctionalInterface
+    interface Printing<A> {
+        void print(Printer printer, A response) throws ToolFailure;
+    }
+
+    /** Makes a call within the command's time limit, and prints the response. */
+    <Q, A> void call(
+            ParsedFlags flags, MethodDescriptor<Q, A> method, Q request, Printing<A> printing)
+            throws ToolFailure {
+        connected(
+                flags, session -> printing.print(session.printer(), session.call(method, request)));
+    }
+
+    /** The same without a time limit. */
+    <Q, A> void patientCall(
+            ParsedFlags flags, MethodDescriptor<Q, A> method, Q request, Printing<A> printing)
             throws ToolFailure {
         connected(
                 flags,
-                session -> {
-                    A response = session.patientCall(method, request);
-                    session.printer().sentence(response, header.apply(response), sentence);
-                });
+                session -> printing.print(session.printer(), session.patientCall(method, request)));
+    }
+
+    /** The same for a response with only a header, for which simple output has the sentence. */
+    <Q, A extends Message> void told(
+            ParsedFlags flags, MethodDescriptor<Q, A> method, Q request, String sentence)
+            throws ToolFailure {
+        patientCall(
+                flags,
+                method,
+                request,
+                (printer, response) -> printer.sentence(response, sentence));
     }
 
     private CtlSession connect(ParsedFlags flags) throws ToolFailure {
@@ -134,7 +148,7 @@ record CtlContext(
             }
             return GlobalFlags.settings(flags, credentials, endpoints);
         } catch (IOException e) {
-            throw ToolFailure.error(String.valueOf(e.getMessage()));
+            throw ToolFailure.of(e);
         }
     }
 
@@ -163,7 +177,7 @@ record CtlContext(
                 }
             }
         } catch (DiscoveryException e) {
-            throw ToolFailure.error(String.valueOf(e.getMessage()));
+            throw ToolFailure.of(e);
         }
         return found.isEmpty() ? flags.texts("endpoints") : found;
     }

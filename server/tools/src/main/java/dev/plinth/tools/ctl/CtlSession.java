@@ -34,10 +34,6 @@ final class CtlSession implements AutoCloseable {
         this.deadline = Deadline.after(flags.nanos("command-timeout"), TimeUnit.NANOSECONDS);
     }
 
-    ParsedFlags flags() {
-        return flags;
-    }
-
     EtcdClient client() {
         return client;
     }

@@ -13,14 +13,8 @@ import dev.plinth.tools.client.QueueStore;
 import java.util.List;
 
 /** The command {@code elect}: campaigns in an election, or prints who leads. */
-final class ElectCommand {
+record ElectCommand(CtlContext context) {
     private static final long SESSION_TTL_SECONDS = 60;
-
-    private final CtlContext context;
-
-    ElectCommand(CtlContext context) {
-        this.context = context;
-    }
 
     Command command() {
         return new Command(
@@ -47,14 +41,10 @@ final class ElectCommand {
         context.connected(
                 flags,
                 session -> {
-                    try {
-                        if (isListening) {
-                            observe(session, name);
-                        } else {
-                            campaign(session, name, KeyFlags.bytes(words.get(1)));
-                        }
-                    } catch (InterruptedException e) {
-                        Thread.currentThread().interrupt();
+                    if (isListening) {
+                        observe(session, name);
+                    } else {
+                        campaign(session, name, KeyFlags.bytes(words.get(1)));
                     }
                 });
     }

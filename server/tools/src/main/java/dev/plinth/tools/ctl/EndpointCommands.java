@@ -27,13 +27,7 @@ import java.util.concurrent.LinkedBlockingQueue;
 import java.util.concurrent.TimeUnit;
 
 /** The commands {@code endpoint health}, {@code status} and {@code hashkv}. */
-final class EndpointCommands {
-    private final CtlContext context;
-
-    EndpointCommands(CtlContext context) {
-        this.context = context;
-    }
-
+record EndpointCommands(CtlContext context) {
     Command command() {
         return new Command("endpoint <subcommand>", "Endpoint related commands")
                 .inheritedFlags(List.of(ClusterEndpoints.CLUSTER))

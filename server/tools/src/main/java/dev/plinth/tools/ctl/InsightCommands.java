@@ -19,19 +19,13 @@ import dev.plinth.tools.text.Console;
  * runs this, so it has no lambdas, and their code is in classes that are loaded only when one of
  * them runs.
  */
-final class InsightCommands implements Command.Action {
+record InsightCommands(CtlContext context) implements Command.Action {
     private static final ArgumentCount PREFIX = new ArgumentCount(0, 1);
     private static final Flag DEPTH =
             Flag.count(
                     "depth",
                     InsightRequest.DEFAULT_DEPTH,
                     "levels below the prefix to tell apart; a slash ends a level");
-
-    private final CtlContext context;
-
-    InsightCommands(CtlContext context) {
-        this.context = context;
-    }
 
     Command du() {
         return command("du [PREFIX]", "Shows which key prefixes take the space")

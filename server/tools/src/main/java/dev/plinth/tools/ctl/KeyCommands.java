@@ -19,13 +19,7 @@ import dev.plinth.tools.decode.UndecodableException;
 import dev.plinth.tools.print.Printer;
 
 /** The commands {@code get}, {@code put}, {@code del} and {@code compaction}. */
-final class KeyCommands {
-    private final CtlContext context;
-
-    KeyCommands(CtlContext context) {
-        this.context = context;
-    }
-
+record KeyCommands(CtlContext context) {
     Command get() {
         return new Command("get [options] <key> [range_end]", "Gets the key or a range of keys")
                 .flags(KeyFlags.GET)
@@ -133,29 +127,20 @@ final class KeyCommands {
     private void runPut(ParsedFlags flags) throws ToolFailure {
         PutRequest request = KeyFlags.put(flags, context.console().in());
         KeyFlags.warnOfExtraWords(flags, context.console());
-        context.connected(
-                flags,
-                session -> session.printer().put(session.call(KVGrpc.getPutMethod(), request)));
+        context.call(flags, KVGrpc.getPutMethod(), request, Printer::put);
     }
 
     private void runDel(ParsedFlags flags) throws ToolFailure {
         DeleteRangeRequest request = KeyFlags.del(flags, context.console());
-        context.connected(
-                flags,
-                session ->
-                        session.printer()
-                                .delete(session.call(KVGrpc.getDeleteRangeMethod(), request)));
+        context.call(flags, KVGrpc.getDeleteRangeMethod(), request, Printer::delete);
     }
 
     private void runCompaction(ParsedFlags flags) throws ToolFailure {
-        if (flags.arguments().size() != 1) {
-            throw ToolFailure.arguments("compaction command needs 1 argument");
-        }
         long revision;
         try {
-            revision = Numbers.decimal(flags.arguments().getFirst());
+            revision = Numbers.decimal(flags.onlyArgument("compaction command needs 1 argument"));
         } catch (CommandFailure e) {
-            throw ToolFailure.error(String.valueOf(e.getMessage()));
+            throw ToolFailure.of(e);
         }
         CompactionRequest request =
                 CompactionRequest.newBuilder()

@@ -15,7 +15,6 @@ import java.io.IOException;
 import java.io.InputStream;
 import java.util.List;
 import java.util.Locale;
-import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.TimeUnit;
 
 /**
@@ -289,8 +288,7 @@ final class KeyFlags {
     /** Waits a moment, in which the user may still interrupt the command. */
     private static void awaitSecondThought() throws ToolFailure {
         try {
-            boolean ended = new CountDownLatch(1).await(SECOND_THOUGHT_SECONDS, TimeUnit.SECONDS);
-            assert !ended : "nobody counts it down";
+            TimeUnit.SECONDS.sleep(SECOND_THOUGHT_SECONDS);
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt();
             throw ToolFailure.error("interrupted");

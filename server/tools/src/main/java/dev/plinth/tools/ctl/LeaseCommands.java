@@ -18,14 +18,8 @@ import dev.plinth.tools.client.KeepAliveResponses;
  * The commands {@code lease grant}, {@code revoke}, {@code timetolive}, {@code list} and {@code
  * keep-alive}.
  */
-final class LeaseCommands {
+record LeaseCommands(CtlContext context) {
     private static final String BAD_ID = "bad lease ID arg (%s), expecting ID in Hex";
-
-    private final CtlContext context;
-
-    LeaseCommands(CtlContext context) {
-        this.context = context;
-    }
 
     Command command() {
         return new Command("lease <subcommand>", "Lease related commands")
@@ -42,12 +36,9 @@ final class LeaseCommands {
     }
 
     private void grant(ParsedFlags flags) throws ToolFailure {
-        if (flags.arguments().size() != 1) {
-            throw ToolFailure.arguments("lease grant command needs TTL argument");
-        }
         long ttl;
         try {
-            ttl = Numbers.decimal(flags.arguments().getFirst());
+            ttl = Numbers.decimal(flags.onlyArgument("lease grant command needs TTL argument"));
         } catch (CommandFailure e) {
             throw ToolFailure.arguments("bad TTL (" + e.getMessage() + ")");
         }
@@ -64,11 +55,12 @@ final class LeaseCommands {
                 });
     }
 
+    private static long onlyLease(ParsedFlags flags, String complaint) throws ToolFailure {
+        return Numbers.lease(flags.onlyArgument(complaint), BAD_ID);
+    }
+
     private void revoke(ParsedFlags flags) throws ToolFailure {
-        if (flags.arguments().size() != 1) {
-            throw ToolFailure.arguments("lease revoke command needs 1 argument");
-        }
-        long lease = Numbers.lease(flags.arguments().getFirst(), BAD_ID);
+        long lease = onlyLease(flags, "lease revoke command needs 1 argument");
         LeaseRevokeRequest request = LeaseRevokeRequest.newBuilder().setID(lease).build();
         context.connected(
                 flags,
@@ -85,15 +77,10 @@ final class LeaseCommands {
     }
 
     private void timeToLive(ParsedFlags flags) throws ToolFailure {
-        if (flags.arguments().size() != 1) {
-            throw ToolFailure.arguments("lease timetolive command needs lease ID as argument");
-        }
+        long lease = onlyLease(flags, "lease timetolive command needs lease ID as argument");
         boolean withKeys = flags.isOn("keys");
         LeaseTimeToLiveRequest request =
-                LeaseTimeToLiveRequest.newBuilder()
-                        .setID(Numbers.lease(flags.arguments().getFirst(), BAD_ID))
-                        .setKeys(withKeys)
-                        .build();
+                LeaseTimeToLiveRequest.newBuilder().setID(lease).setKeys(withKeys).build();
         context.connected(
                 flags,
                 session ->
@@ -133,10 +120,7 @@ final class LeaseCommands {
     }
 
     private void keepAlive(ParsedFlags flags) throws ToolFailure {
-        if (flags.arguments().size() != 1) {
-            throw ToolFailure.arguments("lease keep-alive command needs lease ID as argument");
-        }
-        long lease = Numbers.lease(flags.arguments().getFirst(), BAD_ID);
+        long lease = onlyLease(flags, "lease keep-alive command needs lease ID as argument");
         context.connected(
                 flags,
                 session -> {

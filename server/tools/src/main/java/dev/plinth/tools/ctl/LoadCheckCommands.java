@@ -28,6 +28,7 @@ import java.nio.charset.StandardCharsets;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Locale;
+import java.util.Map;
 import java.util.Random;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.locks.ReadWriteLock;
@@ -37,7 +38,7 @@ import java.util.concurrent.locks.ReentrantReadWriteLock;
  * The commands {@code check perf} and {@code check datascale}. They write to the cluster and judge
  * how it copes with a load that the user chooses by name.
  */
-final class LoadCheckCommands {
+record LoadCheckCommands(CtlContext context) {
     private static final long PERF_NANOS = TimeUnit.SECONDS.toNanos(60);
     private static final double SLOWEST_SECONDS_MAX = 0.5;
     private static final double STDDEV_SECONDS_MAX = 0.1;
@@ -58,12 +59,6 @@ final class LoadCheckCommands {
      * @param clients number of clients
      */
     private record Load(long size, int clients) {}
-
-    private final CtlContext context;
-
-    LoadCheckCommands(CtlContext context) {
-        this.context = context;
-    }
 
     Command command() {
         return new Command(
@@ -140,11 +135,7 @@ final class LoadCheckCommands {
     /** Prints the verdict with etcdctl's words, which is why some failures lack "FAIL:". */
     private static void judge(Console console, LoadResult outcome, long limit) throws ToolFailure {
         boolean isPassed = true;
-        outcome.latencies()
-                .errors()
-                .forEach((error, count) ->
-                        console.println("FAIL: ERROR(" + error + ") -> " + count));
-        if (!outcome.latencies().errors().isEmpty()) {
+        if (printErrors(console, outcome)) {
             console.println("FAIL: too many errors");
             isPassed = false;
         }
@@ -234,11 +225,7 @@ final class LoadCheckCommands {
                     } finally {
                         cleanUp(flags, session, range);
                     }
-                    outcome.latencies()
-                            .errors()
-                            .forEach((error, count) ->
-                                    console.println("FAIL: ERROR(" + error + ") -> " + count));
-                    if (!outcome.latencies().errors().isEmpty()) {
+                    if (printErrors(console, outcome)) {
                         throw ToolFailure.silent(ToolFailure.ERROR);
                     }
                     console.println(
@@ -250,6 +237,13 @@ final class LoadCheckCommands {
     }
 
     // ---------------------------------------------------------------- what both share
+
+    /** Returns whether there were any. */
+    private static boolean printErrors(Console console, LoadResult outcome) {
+        Map<String, Integer> errors = outcome.latencies().errors();
+        errors.forEach((error, count) -> console.println("FAIL: ERROR(" + error + ") -> " + count));
+        return !errors.isEmpty();
+    }
 
     /** Returns the range for the check's keys. Fails if it contains keys. */
     private static KeyFlags.Range freeRange(ParsedFlags flags, CtlSession session)

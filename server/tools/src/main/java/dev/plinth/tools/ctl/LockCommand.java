@@ -20,15 +20,9 @@ import java.util.concurrent.Semaphore;
 /**
  * The command {@code lock}: holds a lock while a program runs, or until the user ends the command.
  */
-final class LockCommand {
+record LockCommand(CtlContext context) {
     /** The exit code of etcdctl if a signal ended the program. */
     private static final int SIGNALLED_CODE = 255;
-
-    private final CtlContext context;
-
-    LockCommand(CtlContext context) {
-        this.context = context;
-    }
 
     Command command() {
         return new Command("lock <lockname> [exec-command arg1 arg2 ...]", "Acquires a named lock")
@@ -48,8 +42,6 @@ final class LockCommand {
                     try (LeaseSession lease =
                             LeaseSession.begin(session.client(), flags.number("ttl"))) {
                         hold(session, lease, words);
-                    } catch (InterruptedException e) {
-                        Thread.currentThread().interrupt();
                     }
                 });
     }
@@ -115,7 +107,7 @@ final class LockCommand {
         try {
             end = new ChildProcess(program, variables).run(session.console());
         } catch (IOException e) {
-            throw ToolFailure.error(String.valueOf(e.getMessage()));
+            throw ToolFailure.of(e);
         }
         if (!end.isSuccess()) {
             throw new ToolFailure(end.isSignalled() ? SIGNALLED_CODE : end.exitCode(), end.text());

@@ -28,13 +28,7 @@ import java.util.concurrent.TimeUnit;
  * The commands {@code alarm}, {@code defrag}, {@code move-leader}, {@code upgrade} and {@code
  * downgrade}.
  */
-final class MaintenanceCommands {
-    private final CtlContext context;
-
-    MaintenanceCommands(CtlContext context) {
-        this.context = context;
-    }
-
+record MaintenanceCommands(CtlContext context) {
     // ---------------------------------------------------------------- alarm
 
     Command alarm() {
@@ -45,9 +39,7 @@ final class MaintenanceCommands {
     }
 
     private void listAlarms(ParsedFlags flags) throws ToolFailure {
-        if (!flags.arguments().isEmpty()) {
-            throw ToolFailure.arguments("alarm list command accepts no arguments");
-        }
+        flags.requireNoArguments("alarm list command accepts no arguments");
         context.connected(flags, session -> session.printer().alarms(alarms(session)));
     }
 
@@ -56,9 +48,7 @@ final class MaintenanceCommands {
     }
 
     private void disarm(ParsedFlags flags) throws ToolFailure {
-        if (!flags.arguments().isEmpty()) {
-            throw ToolFailure.arguments("alarm disarm command accepts no arguments");
-        }
+        flags.requireNoArguments("alarm disarm command accepts no arguments");
         context.connected(
                 flags,
                 session -> {
@@ -133,12 +123,11 @@ final class MaintenanceCommands {
     }
 
     private void runMoveLeader(ParsedFlags flags) throws ToolFailure {
-        if (flags.arguments().size() != 1) {
-            throw ToolFailure.arguments("move-leader command needs 1 argument");
-        }
         long target;
         try {
-            target = GoNumbers.parseUint(flags.arguments().getFirst(), 16);
+            target =
+                    GoNumbers.parseUint(
+                            flags.onlyArgument("move-leader command needs 1 argument"), 16);
         } catch (CommandFailure e) {
             throw ToolFailure.arguments(String.valueOf(e.getMessage()));
         }

@@ -13,6 +13,7 @@ import dev.plinth.tools.cli.Command;
 import dev.plinth.tools.cli.Flag;
 import dev.plinth.tools.cli.ParsedFlags;
 import dev.plinth.tools.cli.ToolFailure;
+import dev.plinth.tools.print.Printer;
 import dev.plinth.tools.text.Console;
 import java.util.ArrayList;
 import java.util.List;
@@ -21,13 +22,7 @@ import java.util.List;
  * The commands {@code member add}, {@code list}, {@code promote}, {@code remove} and {@code
  * update}.
  */
-final class MemberCommands {
-    private final CtlContext context;
-
-    MemberCommands(CtlContext context) {
-        this.context = context;
-    }
-
+record MemberCommands(CtlContext context) {
     Command command() {
         return new Command("member <subcommand>", "Membership related commands")
                 .add(
@@ -85,12 +80,7 @@ final class MemberCommands {
                 };
         MemberListRequest request =
                 MemberListRequest.newBuilder().setLinearizable(!isSerializable).build();
-        context.connected(
-                flags,
-                session ->
-                        session.printer()
-                                .memberList(
-                                        session.call(ClusterGrpc.getMemberListMethod(), request)));
+        context.call(flags, ClusterGrpc.getMemberListMethod(), request, Printer::memberList);
     }
 
     private void add(ParsedFlags flags) throws ToolFailure {
@@ -134,7 +124,7 @@ final class MemberCommands {
         try {
             urls.forEach(ListenUrl::parse);
         } catch (IllegalArgumentException e) {
-            throw ToolFailure.error(String.valueOf(e.getMessage()));
+            throw ToolFailure.of(e);
         }
         return urls;
     }
@@ -157,36 +147,27 @@ final class MemberCommands {
     }
 
     private static long onlyMember(ParsedFlags flags) throws ToolFailure {
-        if (flags.arguments().size() != 1) {
-            throw ToolFailure.arguments("member ID is not provided");
-        }
-        return Numbers.member(flags.arguments().getFirst());
+        return Numbers.member(flags.onlyArgument("member ID is not provided"));
     }
 
     private void remove(ParsedFlags flags) throws ToolFailure {
         long id = onlyMember(flags);
         MemberRemoveRequest request = MemberRemoveRequest.newBuilder().setID(id).build();
-        context.connected(
+        context.call(
                 flags,
-                session ->
-                        session.printer()
-                                .memberRemove(
-                                        id,
-                                        session.call(
-                                                ClusterGrpc.getMemberRemoveMethod(), request)));
+                ClusterGrpc.getMemberRemoveMethod(),
+                request,
+                (printer, response) -> printer.memberRemove(id, response));
     }
 
     private void promote(ParsedFlags flags) throws ToolFailure {
         long id = onlyMember(flags);
         MemberPromoteRequest request = MemberPromoteRequest.newBuilder().setID(id).build();
-        context.connected(
+        context.call(
                 flags,
-                session ->
-                        session.printer()
-                                .memberPromote(
-                                        id,
-                                        session.call(
-                                                ClusterGrpc.getMemberPromoteMethod(), request)));
+                ClusterGrpc.getMemberPromoteMethod(),
+                request,
+                (printer, response) -> printer.memberPromote(id, response));
     }
 
     private void update(ParsedFlags flags) throws ToolFailure {

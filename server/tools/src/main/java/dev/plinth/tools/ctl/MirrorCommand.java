@@ -24,6 +24,7 @@ import dev.plinth.tools.client.EtcdClient;
 import dev.plinth.tools.client.Watch;
 import dev.plinth.tools.client.WatchUpdate;
 import java.io.IOException;
+import java.util.List;
 import java.util.concurrent.BlockingQueue;
 import java.util.concurrent.LinkedBlockingQueue;
 import java.util.concurrent.TimeUnit;
@@ -32,15 +33,9 @@ import java.util.concurrent.TimeUnit;
  * The command {@code make-mirror}: copies the keys below a prefix to another cluster, and then
  * copies every change.
  */
-final class MirrorCommand {
+record MirrorCommand(CtlContext context) {
     private static final int PAGE_KEYS = 1000;
     private static final long REPORT_NANOS = TimeUnit.SECONDS.toNanos(30);
-
-    private final CtlContext context;
-
-    MirrorCommand(CtlContext context) {
-        this.context = context;
-    }
 
     Command command() {
         return new Command(
@@ -87,9 +82,7 @@ final class MirrorCommand {
     }
 
     private void run(ParsedFlags flags) throws ToolFailure {
-        if (flags.arguments().size() != 1) {
-            throw ToolFailure.arguments("make-mirror takes one destination argument");
-        }
+        String endpoint = flags.onlyArgument("make-mirror takes one destination argument");
         if (flags.isOn("no-dest-prefix") && !flags.text("dest-prefix").isEmpty()) {
             throw ToolFailure.arguments(
                     "`--dest-prefix` and `--no-dest-prefix` cannot be set at the same time, choose"
@@ -98,15 +91,13 @@ final class MirrorCommand {
         context.connected(
                 flags,
                 session -> {
-                    try (EtcdClient destination = destination(flags, session)) {
+                    try (EtcdClient destination = destination(endpoint, flags, session)) {
                         new Mirror(session, destination, flags).run();
-                    } catch (InterruptedException e) {
-                        Thread.currentThread().interrupt();
                     }
                 });
     }
 
-    private EtcdClient destination(ParsedFlags flags, CtlSession session)
+    private EtcdClient destination(String endpoint, ParsedFlags flags, CtlSession session)
             throws ToolFailure, CallFailure {
         TlsFiles tls = GlobalFlags.tls(flags, "dest-");
         try {
@@ -118,10 +109,10 @@ final class MirrorCommand {
             return EtcdClient.connect(
                     session.client()
                             .settings()
-                            .withEndpoints(flags.arguments())
+                            .withEndpoints(List.of(endpoint))
                             .withIdentity(tls, credentials.user(), credentials.password()));
         } catch (IOException e) {
-            throw ToolFailure.error(String.valueOf(e.getMessage()));
+            throw ToolFailure.of(e);
         }
     }
 

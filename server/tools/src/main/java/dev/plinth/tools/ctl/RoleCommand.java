@@ -4,21 +4,18 @@ import com.google.protobuf.ByteString;
 import dev.plinth.api.authpb.Permission;
 import dev.plinth.api.etcdserverpb.AuthGrpc;
 import dev.plinth.api.etcdserverpb.AuthRoleAddRequest;
-import dev.plinth.api.etcdserverpb.AuthRoleAddResponse;
 import dev.plinth.api.etcdserverpb.AuthRoleDeleteRequest;
-import dev.plinth.api.etcdserverpb.AuthRoleDeleteResponse;
 import dev.plinth.api.etcdserverpb.AuthRoleGetRequest;
 import dev.plinth.api.etcdserverpb.AuthRoleGrantPermissionRequest;
-import dev.plinth.api.etcdserverpb.AuthRoleGrantPermissionResponse;
 import dev.plinth.api.etcdserverpb.AuthRoleListRequest;
 import dev.plinth.api.etcdserverpb.AuthRoleRevokePermissionRequest;
-import dev.plinth.api.etcdserverpb.AuthRoleRevokePermissionResponse;
 import dev.plinth.server.key.KeyBytes;
 import dev.plinth.tools.cli.Command;
 import dev.plinth.tools.cli.Flag;
 import dev.plinth.tools.cli.ParsedFlags;
 import dev.plinth.tools.cli.ToolFailure;
 import dev.plinth.tools.print.PermissionText;
+import dev.plinth.tools.print.Printer;
 import java.util.List;
 import java.util.Locale;
 
@@ -26,17 +23,11 @@ import java.util.Locale;
  * The commands {@code role add}, {@code delete}, {@code get}, {@code list}, {@code
  * grant-permission} and {@code revoke-permission}.
  */
-final class RoleCommand {
+record RoleCommand(CtlContext context) {
     private static final Flag[] RANGE = {
         Flag.bool("prefix", "the permission is about all keys that begin with the key"),
         Flag.bool("from-key", "the permission is about all keys from the key on")
     };
-
-    private final CtlContext context;
-
-    RoleCommand(CtlContext context) {
-        this.context = context;
-    }
 
     Command command() {
         return new Command("role <subcommand>", "Role related commands")
@@ -60,61 +51,39 @@ final class RoleCommand {
     }
 
     private static String onlyRole(ParsedFlags flags) throws ToolFailure {
-        if (flags.arguments().size() != 1) {
-            throw ToolFailure.arguments(
-                    "role "
-                            + flags.command().name()
-                            + " command requires role name as its argument");
-        }
-        return flags.arguments().getFirst();
+        String command = "role " + flags.command().name();
+        return flags.onlyArgument(command + " command requires role name as its argument");
     }
 
     private void add(ParsedFlags flags) throws ToolFailure {
         String role = onlyRole(flags);
         AuthRoleAddRequest request = AuthRoleAddRequest.newBuilder().setName(role).build();
-        context.told(
-                flags,
-                AuthGrpc.getRoleAddMethod(),
-                request,
-                AuthRoleAddResponse::getHeader,
-                "Role " + role + " created");
+        context.told(flags, AuthGrpc.getRoleAddMethod(), request, "Role " + role + " created");
     }
 
     private void delete(ParsedFlags flags) throws ToolFailure {
         String role = onlyRole(flags);
         AuthRoleDeleteRequest request = AuthRoleDeleteRequest.newBuilder().setRole(role).build();
-        context.told(
-                flags,
-                AuthGrpc.getRoleDeleteMethod(),
-                request,
-                AuthRoleDeleteResponse::getHeader,
-                "Role " + role + " deleted");
+        context.told(flags, AuthGrpc.getRoleDeleteMethod(), request, "Role " + role + " deleted");
     }
 
     private void get(ParsedFlags flags) throws ToolFailure {
         String role = onlyRole(flags);
         AuthRoleGetRequest request = AuthRoleGetRequest.newBuilder().setRole(role).build();
-        context.connected(
+        context.patientCall(
                 flags,
-                session ->
-                        session.printer()
-                                .roleGet(
-                                        role,
-                                        session.patientCall(AuthGrpc.getRoleGetMethod(), request)));
+                AuthGrpc.getRoleGetMethod(),
+                request,
+                (printer, response) -> printer.roleGet(role, response));
     }
 
     private void list(ParsedFlags flags) throws ToolFailure {
-        if (!flags.arguments().isEmpty()) {
-            throw ToolFailure.arguments("role list command requires no arguments");
-        }
-        context.connected(
+        flags.requireNoArguments("role list command requires no arguments");
+        context.patientCall(
                 flags,
-                session ->
-                        session.printer()
-                                .roleList(
-                                        session.patientCall(
-                                                AuthGrpc.getRoleListMethod(),
-                                                AuthRoleListRequest.getDefaultInstance())));
+                AuthGrpc.getRoleListMethod(),
+                AuthRoleListRequest.getDefaultInstance(),
+                Printer::roleList);
     }
 
     // ---------------------------------------------------------------- permissions
@@ -170,7 +139,6 @@ final class RoleCommand {
                 flags,
                 AuthGrpc.getRoleGrantPermissionMethod(),
                 request,
-                AuthRoleGrantPermissionResponse::getHeader,
                 "Role " + words.getFirst() + " updated");
     }
 
@@ -192,7 +160,6 @@ final class RoleCommand {
                 flags,
                 AuthGrpc.getRoleRevokePermissionMethod(),
                 request,
-                AuthRoleRevokePermissionResponse::getHeader,
                 "Permission of %s %s is revoked from role %s"
                         .formatted(
                                 range.end().isEmpty() ? "key" : "range",

@@ -29,7 +29,7 @@ final class ServerMemory {
             }
             throw ToolFailure.error(endpoint + "/metrics has no metric " + METRIC.strip());
         } catch (IOException | NumberFormatException e) {
-            throw ToolFailure.error(String.valueOf(e.getMessage()));
+            throw ToolFailure.of(e);
         }
     }
 }

@@ -30,17 +30,11 @@ import org.jspecify.annotations.Nullable;
  * checksum. The data goes to {@code NAME.part}. The file gets its name once it is complete and on
  * stable storage.
  */
-final class SnapshotCommand {
+record SnapshotCommand(CtlContext context) {
     /** The size of every page, and so of every database, is a multiple of this. */
     private static final int PAGE_GRAIN_BYTES = 512;
 
     private static final int CHECKSUM_BYTES = 32;
-
-    private final CtlContext context;
-
-    SnapshotCommand(CtlContext context) {
-        this.context = context;
-    }
 
     Command command() {
         return new Command("snapshot <subcommand>", "Manages etcd node snapshots")
@@ -81,10 +75,7 @@ final class SnapshotCommand {
     }
 
     private void save(ParsedFlags flags) throws ToolFailure {
-        if (flags.arguments().size() != 1) {
-            throw ToolFailure.arguments("snapshot save expects one argument <filename>");
-        }
-        String name = flags.arguments().getFirst();
+        String name = flags.onlyArgument("snapshot save expects one argument <filename>");
         context.connected(
                 flags,
                 session -> {

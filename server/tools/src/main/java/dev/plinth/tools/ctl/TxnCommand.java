@@ -7,13 +7,7 @@ import dev.plinth.tools.cli.ParsedFlags;
 import dev.plinth.tools.cli.ToolFailure;
 
 /** The command {@code txn}: reads a transaction from the input, and runs it. */
-final class TxnCommand {
-    private final CtlContext context;
-
-    TxnCommand(CtlContext context) {
-        this.context = context;
-    }
-
+record TxnCommand(CtlContext context) {
     Command command() {
         return new Command("txn [options]", "Txn processes all the requests in one transaction")
                 .flags(
@@ -23,9 +17,7 @@ final class TxnCommand {
     }
 
     private void run(ParsedFlags flags) throws ToolFailure {
-        if (!flags.arguments().isEmpty()) {
-            throw ToolFailure.arguments("txn command does not accept argument");
-        }
+        flags.requireNoArguments("txn command does not accept argument");
         context.connected(
                 flags,
                 session -> {

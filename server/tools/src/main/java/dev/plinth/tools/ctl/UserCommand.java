@@ -8,20 +8,18 @@ import dev.plinth.api.etcdserverpb.AuthUserAddResponse;
 import dev.plinth.api.etcdserverpb.AuthUserChangePasswordRequest;
 import dev.plinth.api.etcdserverpb.AuthUserChangePasswordResponse;
 import dev.plinth.api.etcdserverpb.AuthUserDeleteRequest;
-import dev.plinth.api.etcdserverpb.AuthUserDeleteResponse;
 import dev.plinth.api.etcdserverpb.AuthUserGetRequest;
 import dev.plinth.api.etcdserverpb.AuthUserGetResponse;
 import dev.plinth.api.etcdserverpb.AuthUserGrantRoleRequest;
-import dev.plinth.api.etcdserverpb.AuthUserGrantRoleResponse;
 import dev.plinth.api.etcdserverpb.AuthUserListRequest;
 import dev.plinth.api.etcdserverpb.AuthUserRevokeRoleRequest;
-import dev.plinth.api.etcdserverpb.AuthUserRevokeRoleResponse;
 import dev.plinth.tools.cli.Command;
 import dev.plinth.tools.cli.Flag;
 import dev.plinth.tools.cli.ParsedFlags;
 import dev.plinth.tools.cli.ToolFailure;
 import dev.plinth.tools.client.CallFailure;
 import dev.plinth.tools.client.PasswordPrompt;
+import dev.plinth.tools.print.Printer;
 import dev.plinth.tools.text.InputLines;
 import java.io.IOException;
 import java.util.List;
@@ -30,7 +28,7 @@ import java.util.List;
  * The commands {@code user add}, {@code delete}, {@code get}, {@code list}, {@code passwd}, {@code
  * grant-role} and {@code revoke-role}.
  */
-final class UserCommand {
+record UserCommand(CtlContext context) {
     /**
      * Asks for the password on the terminal. The description is etcdctl's, but says the opposite:
      * only {@code --interactive=false} reads from the standard input.
@@ -40,12 +38,6 @@ final class UserCommand {
                     "interactive",
                     true,
                     "Read password from stdin instead of interactive terminal");
-
-    private final CtlContext context;
-
-    UserCommand(CtlContext context) {
-        this.context = context;
-    }
 
     Command command() {
         return new Command("user <subcommand>", "User related commands")
@@ -84,13 +76,8 @@ final class UserCommand {
     }
 
     private static String onlyUser(ParsedFlags flags) throws ToolFailure {
-        if (flags.arguments().size() != 1) {
-            throw ToolFailure.arguments(
-                    "user "
-                            + flags.command().name()
-                            + " command requires user name as its argument");
-        }
-        return flags.arguments().getFirst();
+        String command = "user " + flags.command().name();
+        return flags.onlyArgument(command + " command requires user name as its argument");
     }
 
     // ---------------------------------------------------------------- passwords
@@ -103,11 +90,7 @@ final class UserCommand {
                     AuthUserAddRequest request = newUser(flags, word);
                     AuthUserAddResponse response =
                             session.patientCall(AuthGrpc.getUserAddMethod(), request);
-                    session.printer()
-                            .sentence(
-                                    response,
-                                    response.getHeader(),
-                                    "User " + request.getName() + " created");
+                    session.printer().sentence(response, "User " + request.getName() + " created");
                 });
     }
 
@@ -177,7 +160,7 @@ final class UserCommand {
                                     .build();
                     AuthUserChangePasswordResponse response =
                             session.patientCall(AuthGrpc.getUserChangePasswordMethod(), request);
-                    session.printer().sentence(response, response.getHeader(), "Password updated");
+                    session.printer().sentence(response, "Password updated");
                 });
     }
 
@@ -186,12 +169,7 @@ final class UserCommand {
     private void delete(ParsedFlags flags) throws ToolFailure {
         String user = onlyUser(flags);
         AuthUserDeleteRequest request = AuthUserDeleteRequest.newBuilder().setName(user).build();
-        context.told(
-                flags,
-                AuthGrpc.getUserDeleteMethod(),
-                request,
-                AuthUserDeleteResponse::getHeader,
-                "User " + user + " deleted");
+        context.told(flags, AuthGrpc.getUserDeleteMethod(), request, "User " + user + " deleted");
     }
 
     private void get(ParsedFlags flags) throws ToolFailure {
@@ -225,17 +203,12 @@ final class UserCommand {
     }
 
     private void list(ParsedFlags flags) throws ToolFailure {
-        if (!flags.arguments().isEmpty()) {
-            throw ToolFailure.arguments("user list command requires no arguments");
-        }
-        context.connected(
+        flags.requireNoArguments("user list command requires no arguments");
+        context.patientCall(
                 flags,
-                session ->
-                        session.printer()
-                                .userList(
-                                        session.patientCall(
-                                                AuthGrpc.getUserListMethod(),
-                                                AuthUserListRequest.getDefaultInstance())));
+                AuthGrpc.getUserListMethod(),
+                AuthUserListRequest.getDefaultInstance(),
+                Printer::userList);
     }
 
     private void grant(ParsedFlags flags) throws ToolFailure {
@@ -253,7 +226,6 @@ final class UserCommand {
                 flags,
                 AuthGrpc.getUserGrantRoleMethod(),
                 request,
-                AuthUserGrantRoleResponse::getHeader,
                 "Role %s is granted to user %s".formatted(words.get(1), words.get(0)));
     }
 
@@ -272,7 +244,6 @@ final class UserCommand {
                 flags,
                 AuthGrpc.getUserRevokeRoleMethod(),
                 request,
-                AuthUserRevokeRoleResponse::getHeader,
                 "Role %s is revoked from user %s".formatted(words.get(1), words.get(0)));
     }
 }

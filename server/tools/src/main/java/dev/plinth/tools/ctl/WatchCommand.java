@@ -21,7 +21,7 @@ import org.jspecify.annotations.Nullable;
  * The command {@code watch}: runs one watch from the command line or, with {@code -i}, one for each
  * line of input.
  */
-final class WatchCommand {
+record WatchCommand(CtlContext context) {
     private static final Flag[] FLAGS = {
         Flag.bool("interactive", "Interactive mode").withShorthand("i"),
         Flag.bool("prefix", "Watch on a prefix if prefix is set"),
@@ -29,12 +29,6 @@ final class WatchCommand {
         Flag.bool("prev-kv", "get the previous key-value pair before the event happens"),
         Flag.bool("progress-notify", "get periodic watch progress notification from server")
     };
-
-    private final CtlContext context;
-
-    WatchCommand(CtlContext context) {
-        this.context = context;
-    }
 
     Command command() {
         return new Command(

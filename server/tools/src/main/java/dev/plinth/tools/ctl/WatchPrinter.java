@@ -12,15 +12,7 @@ import java.util.Map;
 import java.util.StringJoiner;
 
 /** Prints the updates of a watch, and runs a program for each event. */
-final class WatchPrinter {
-    private final CtlSession session;
-    private final List<String> program;
-
-    WatchPrinter(CtlSession session, List<String> program) {
-        this.session = session;
-        this.program = program;
-    }
-
+record WatchPrinter(CtlSession session, List<String> program) {
     /** Prints an update. Returns false if it was the last one. */
     boolean print(WatchUpdate update) throws ToolFailure {
         WatchResponse response =

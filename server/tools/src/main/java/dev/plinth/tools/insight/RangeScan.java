@@ -18,20 +18,10 @@ import dev.plinth.tools.text.WorkProgress;
  * Measures live keys with nothing but etcd's API. It reads them at one revision, one page after the
  * other. A page is small at first, and grows while the values are small.
  */
-final class RangeScan {
+record RangeScan(EtcdClient client, ParsedFlags flags, WorkProgress progress) {
     private static final int PAGE_KEYS_MIN = 8;
     private static final int PAGE_KEYS_MAX = 2048;
     private static final long PAGE_BYTES = 4 << 20;
-
-    private final EtcdClient client;
-    private final ParsedFlags flags;
-    private final WorkProgress progress;
-
-    RangeScan(EtcdClient client, ParsedFlags flags, WorkProgress progress) {
-        this.client = client;
-        this.flags = flags;
-        this.progress = progress;
-    }
 
     Usage measure(InsightRequest request) throws CallFailure {
         ByteString prefix = ByteString.copyFrom(request.prefixBytes());

@@ -80,8 +80,9 @@ final class FieldsPrinter extends Printer {
     }
 
     @Override
-    public void sentence(Message response, ResponseHeader header, String sentence) {
-        header(header);
+    public void sentence(Message response, String sentence) {
+        var header = response.getDescriptorForType().findFieldByName("header");
+        header((ResponseHeader) response.getField(header));
     }
 
     // ---------------------------------------------------------------- keys

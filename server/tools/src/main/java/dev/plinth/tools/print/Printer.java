@@ -22,7 +22,6 @@ import dev.plinth.api.etcdserverpb.MemberUpdateResponse;
 import dev.plinth.api.etcdserverpb.MoveLeaderResponse;
 import dev.plinth.api.etcdserverpb.PutResponse;
 import dev.plinth.api.etcdserverpb.RangeResponse;
-import dev.plinth.api.etcdserverpb.ResponseHeader;
 import dev.plinth.api.etcdserverpb.TxnResponse;
 import dev.plinth.api.etcdserverpb.WatchResponse;
 import dev.plinth.tools.cli.ToolFailure;
@@ -50,8 +49,7 @@ public abstract class Printer {
     }
 
     /** A response with only a header. Simple output prints the sentence instead. */
-    public void sentence(Message response, ResponseHeader header, String sentence)
-            throws ToolFailure {
+    public void sentence(Message response, String sentence) throws ToolFailure {
         message(response);
     }
 

@@ -8,7 +8,7 @@ import java.util.ArrayList;
 import java.util.List;
 
 /** The columns of simple output and tables. */
-public final class Rows {
+final class Rows {
     static final List<String> MEMBER =
             List.of("ID", "Status", "Name", "Peer Addrs", "Client Addrs", "Is Learner");
     static final List<String> HEALTH = List.of("endpoint", "health", "took", "error");
@@ -66,10 +66,10 @@ public final class Rows {
         row.add(Long.toHexString(status.getHeader().getMemberId()));
         row.add(status.getVersion());
         row.add(storageVersion(status));
-        row.add(size(status.getDbSize()));
-        row.add(size(status.getDbSizeInUse()));
+        row.add(ByteSizes.text(status.getDbSize()));
+        row.add(ByteSizes.text(status.getDbSizeInUse()));
         row.add(percentageNotInUse(status.getDbSizeInUse(), status.getDbSize()) + "%");
-        row.add(size(status.getDbSizeQuota()));
+        row.add(ByteSizes.text(status.getDbSizeQuota()));
         row.add(String.valueOf(status.getLeader() == status.getHeader().getMemberId()));
         row.add(String.valueOf(status.getIsLearner()));
         row.add(Long.toUnsignedString(status.getRaftTerm()));
@@ -90,10 +90,5 @@ public final class Rows {
 
     private static long percentageNotInUse(long inUse, long size) {
         return size == 0 ? 0 : 100 - inUse * 100 / size;
-    }
-
-    /** A size in decimal units: {@code 20 kB}, {@code 2.1 GB}. */
-    public static String size(long bytes) {
-        return ByteSizes.text(bytes);
     }
 }

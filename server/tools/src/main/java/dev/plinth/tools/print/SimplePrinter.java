@@ -61,7 +61,7 @@ final class SimplePrinter extends Printer {
     }
 
     @Override
-    public void sentence(Message response, ResponseHeader header, String sentence) {
+    public void sentence(Message response, String sentence) {
         console.println(sentence);
     }
 

@@ -18,15 +18,7 @@ import java.util.List;
 import java.util.Map;
 
 /** {@code backup}: reads what {@code plinth server --backup-url} has written. */
-final class BackupCommands {
-    private final UtilContext context;
-    private final Map<String, String> environment;
-
-    BackupCommands(UtilContext context, Map<String, String> environment) {
-        this.context = context;
-        this.environment = environment;
-    }
-
+record BackupCommands(UtilContext context, Map<String, String> environment) {
     Command command() {
         return new Command(
                         "backup <subcommand>",

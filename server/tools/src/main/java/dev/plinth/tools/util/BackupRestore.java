@@ -16,13 +16,7 @@ import java.nio.file.Path;
 import java.util.Locale;
 
 /** {@code backup restore}: makes a data directory or a snapshot file from a backup. */
-final class BackupRestore {
-    private final UtilContext context;
-
-    BackupRestore(UtilContext context) {
-        this.context = context;
-    }
-
+record BackupRestore(UtilContext context) {
     static Command command() {
         return new Command("restore", "Makes a data directory or a snapshot file from the backup")
                 .describe(

@@ -5,9 +5,9 @@ import com.google.gson.JsonObject;
 import dev.plinth.server.backup.restore.ContentCheck;
 import dev.plinth.server.backup.restore.HistoryChoice.Extent;
 import dev.plinth.server.backup.restore.HistorySurvey;
+import dev.plinth.server.shared.observe.ByteSizes;
 import dev.plinth.tools.cli.ParsedFlags;
 import dev.plinth.tools.cli.ToolFailure;
-import dev.plinth.tools.print.Rows;
 import dev.plinth.tools.print.Table;
 import dev.plinth.tools.text.Console;
 import java.io.IOException;
@@ -15,7 +15,7 @@ import java.util.ArrayList;
 import java.util.List;
 
 /** {@code backup list} and {@code backup verify}. */
-final class BackupSurvey {
+record BackupSurvey(Console console) {
     private static final List<String> HEADERS =
             List.of(
                     "history",
@@ -28,12 +28,6 @@ final class BackupSurvey {
                     "cluster");
 
     private record Found(Extent extent, ContentCheck check, HistorySurvey survey) {}
-
-    private final Console console;
-
-    BackupSurvey(Console console) {
-        this.console = console;
-    }
 
     void list(BackupSource source, ParsedFlags flags) throws IOException, ToolFailure {
         var _ = show(source, flags, false);
@@ -95,7 +89,7 @@ final class BackupSurvey {
     private static String table(List<Found> all) {
         List<List<String>> rows = new ArrayList<>();
         for (Found found : all) {
-            String size = Rows.size(found.survey().bytes());
+            String size = ByteSizes.text(found.survey().bytes());
             for (HistorySurvey.Span span : found.survey().spans()) {
                 rows.add(
                         List.of(

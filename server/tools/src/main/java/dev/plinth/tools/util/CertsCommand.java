@@ -15,10 +15,6 @@ import dev.plinth.server.shared.tls.CertificateAudit.Level;
 import dev.plinth.tools.cli.Command;
 import dev.plinth.tools.cli.ParsedFlags;
 import dev.plinth.tools.cli.ToolFailure;
-import dev.plinth.tools.text.FileErrors;
-import java.io.IOException;
-import java.nio.file.Files;
-import java.nio.file.Path;
 import java.time.Instant;
 import java.util.ArrayList;
 import java.util.List;
@@ -26,16 +22,8 @@ import java.util.Locale;
 import java.util.Map;
 
 /** {@code certs}: says what is wrong with a member's TLS files before a restart does. */
-final class CertsCommand {
+record CertsCommand(UtilContext context, Map<String, String> environment) {
     private static final String NAME = "certs";
-
-    private final UtilContext context;
-    private final Map<String, String> environment;
-
-    CertsCommand(UtilContext context, Map<String, String> environment) {
-        this.context = context;
-        this.environment = environment;
-    }
 
     /** Makes arguments of the server's flags after {@code certs}, which this tool does not know. */
     static List<String> withFlagsAsArguments(List<String> words) {
@@ -94,19 +82,11 @@ final class CertsCommand {
             if (file.isEmpty()) {
                 var _ = Environment.apply(environment, values);
             } else {
-                values = ConfigFile.read(read(context.path(file)), values.table());
+                values = ConfigFile.read(context.read(file), values.table());
             }
             return ConfigRules.conclude(values);
         } catch (FlagException | ConfigException e) {
-            throw ToolFailure.error(String.valueOf(e.getMessage()));
-        }
-    }
-
-    private static byte[] read(Path file) throws ToolFailure {
-        try {
-            return Files.readAllBytes(file);
-        } catch (IOException e) {
-            throw ToolFailure.error(FileErrors.text("open", file, e));
+            throw ToolFailure.of(e);
         }
     }
 }

@@ -24,13 +24,7 @@ import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
 
 /** The commands {@code defrag} and {@code hashkv}, for the database of a stopped member. */
-final class DatabaseCommands {
-    private final UtilContext context;
-
-    DatabaseCommands(UtilContext context) {
-        this.context = context;
-    }
-
+record DatabaseCommands(UtilContext context) {
     /** The database file in a member's data directory. */
     static Path database(Path data) {
         return data.resolve("member").resolve("snap").resolve("db");
@@ -107,10 +101,7 @@ final class DatabaseCommands {
     }
 
     private void runHashKv(ParsedFlags flags) throws ToolFailure {
-        if (flags.arguments().size() != 1) {
-            throw ToolFailure.arguments("hashkv requires exactly one argument");
-        }
-        Path file = context.requireFile(flags.arguments().getFirst());
+        Path file = context.requireFile(flags.onlyArgument("hashkv requires exactly one argument"));
         // The store would take an empty file for a new database.
         if (Files.isDirectory(file) || file.toFile().length() == 0) {
             throw ToolFailure.error(
@@ -139,7 +130,7 @@ final class DatabaseCommands {
                 Files.delete(folder);
             }
         } catch (IOException e) {
-            throw UtilContext.failure(e);
+            throw ToolFailure.of(e);
         }
         context.print(
                 flags,
@@ -177,7 +168,7 @@ final class DatabaseCommands {
         } catch (MvccException e) {
             throw ToolFailure.error(text(e));
         } catch (DatabaseException | StoreCorruptedException e) {
-            throw ToolFailure.error(String.valueOf(e.getMessage()));
+            throw ToolFailure.of(e);
         }
     }
 

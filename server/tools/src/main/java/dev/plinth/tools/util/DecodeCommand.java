@@ -6,22 +6,13 @@ import dev.plinth.tools.cli.ParsedFlags;
 import dev.plinth.tools.cli.ToolFailure;
 import dev.plinth.tools.decode.KubernetesValue;
 import dev.plinth.tools.decode.UndecodableException;
-import dev.plinth.tools.text.FileErrors;
 import dev.plinth.tools.text.InputLines;
 import java.io.IOException;
-import java.nio.file.Files;
-import java.nio.file.Path;
 import java.util.Arrays;
 import java.util.Base64;
 
 /** {@code decode}: prints values that Kubernetes stores as JSON. */
-final class DecodeCommand {
-    private final UtilContext context;
-
-    DecodeCommand(UtilContext context) {
-        this.context = context;
-    }
-
+record DecodeCommand(UtilContext context) {
     Command command() {
         return new Command("decode", "Prints a value that Kubernetes has stored in readable form")
                 .describe(
@@ -47,9 +38,7 @@ final class DecodeCommand {
     }
 
     private void run(ParsedFlags flags) throws ToolFailure {
-        if (!flags.arguments().isEmpty()) {
-            throw ToolFailure.arguments("decode accepts no arguments");
-        }
+        flags.requireNoArguments("decode accepts no arguments");
         String output = flags.text("output");
         if (!output.equals("json") && !output.equals("proto")) {
             throw new ToolFailure(ToolFailure.BAD_FEATURE, "unsupported output format");
@@ -60,24 +49,15 @@ final class DecodeCommand {
             } else {
                 value(input(flags.text("file")), output);
             }
-        } catch (UndecodableException e) {
-            throw ToolFailure.error(String.valueOf(e.getMessage()));
-        } catch (IOException e) {
-            throw UtilContext.failure(e);
+        } catch (UndecodableException | IOException e) {
+            throw ToolFailure.of(e);
         }
     }
 
     private byte[] input(String file) throws IOException, ToolFailure {
-        if (file.isEmpty()) {
-            byte[] all = context.console().in().readAllBytes();
-            return withoutNewline(all);
-        }
-        Path path = context.path(file);
-        try {
-            return Files.readAllBytes(path);
-        } catch (IOException e) {
-            throw ToolFailure.error(FileErrors.text("open", path, e));
-        }
+        return file.isEmpty()
+                ? withoutNewline(context.console().in().readAllBytes())
+                : context.read(file);
     }
 
     /** Drops the newline that {@code get} prints after the value. */

@@ -19,13 +19,7 @@ import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 
 /** {@code recover}: advises a person whose cluster has lost its quorum. It changes no file. */
-final class RecoverCommand {
-    private final UtilContext context;
-
-    RecoverCommand(UtilContext context) {
-        this.context = context;
-    }
-
+record RecoverCommand(UtilContext context) {
     Command command() {
         return new Command(
                         "recover <data-dir>...",

@@ -39,7 +39,7 @@ record RestoredCluster(ClusterView members, long memberId, long clusterId) {
             requireOwn(name, initial, advertised);
             return of(name, initial, flags.text("initial-cluster-token"));
         } catch (IllegalArgumentException | ConfigException e) {
-            throw ToolFailure.error(String.valueOf(e.getMessage()));
+            throw ToolFailure.of(e);
         }
     }
 

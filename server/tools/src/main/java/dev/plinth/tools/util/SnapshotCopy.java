@@ -85,7 +85,7 @@ final class SnapshotCopy {
                             + " is a damaged or incomplete archive: "
                             + Objects.requireNonNullElse(e.getMessage(), "it ends too early"));
         } catch (IOException e) {
-            throw UtilContext.failure(e);
+            throw ToolFailure.of(e);
         }
     }
 

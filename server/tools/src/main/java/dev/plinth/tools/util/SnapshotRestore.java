@@ -33,7 +33,7 @@ import java.util.List;
  * {@code snapshot restore}: creates the data directory of a member of a new cluster from a
  * snapshot. It keeps the keys, leases, users, roles and alarms, and drops the old membership.
  */
-final class SnapshotRestore {
+record SnapshotRestore(UtilContext context) {
     private static final byte[] CLUSTER_VERSION =
             "clusterVersion".getBytes(StandardCharsets.US_ASCII);
 
@@ -95,12 +95,6 @@ final class SnapshotRestore {
         void writeTo(Path database) throws IOException, ToolFailure;
     }
 
-    private final UtilContext context;
-
-    SnapshotRestore(UtilContext context) {
-        this.context = context;
-    }
-
     Command command() {
         return new Command(
                         "restore <filename> --data-dir {output dir} [options]",
@@ -110,10 +104,7 @@ final class SnapshotRestore {
     }
 
     private void run(ParsedFlags flags) throws ToolFailure {
-        if (flags.arguments().size() != 1) {
-            throw ToolFailure.arguments("snapshot restore requires exactly one argument");
-        }
-        String file = flags.arguments().getFirst();
+        String file = flags.onlyArgument("snapshot restore requires exactly one argument");
         try {
             restore(
                     flags,
@@ -127,7 +118,7 @@ final class SnapshotRestore {
                         CopiedChecksums.require(context.disk(), context.path(file), database);
                     });
         } catch (IOException e) {
-            throw UtilContext.failure(e);
+            throw ToolFailure.of(e);
         }
     }
 
@@ -189,7 +180,7 @@ final class SnapshotRestore {
                 endPause(change);
             });
         } catch (DatabaseException e) {
-            throw ToolFailure.error(String.valueOf(e.getMessage()));
+            throw ToolFailure.of(e);
         }
     }
 

@@ -14,10 +14,10 @@ import dev.plinth.pagestore.ReadTransaction;
 import dev.plinth.pagestore.check.CheckOptions;
 import dev.plinth.pagestore.error.DatabaseException;
 import dev.plinth.server.shared.config.CompatVersion;
+import dev.plinth.server.shared.observe.ByteSizes;
 import dev.plinth.tools.cli.Command;
 import dev.plinth.tools.cli.ParsedFlags;
 import dev.plinth.tools.cli.ToolFailure;
-import dev.plinth.tools.print.Rows;
 import java.lang.foreign.MemorySegment;
 import java.lang.foreign.ValueLayout;
 import java.nio.charset.StandardCharsets;
@@ -34,13 +34,7 @@ import java.util.zip.CRC32C;
 import org.jspecify.annotations.Nullable;
 
 /** {@code snapshot status}: checks a snapshot file and prints a summary. */
-final class SnapshotSummary {
-    private final UtilContext context;
-
-    SnapshotSummary(UtilContext context) {
-        this.context = context;
-    }
-
+record SnapshotSummary(UtilContext context) {
     Command command() {
         return new Command("status <filename>", "Gets backend snapshot status of a given file")
                 .describe(
@@ -52,18 +46,16 @@ final class SnapshotSummary {
     }
 
     private void run(ParsedFlags flags) throws ToolFailure {
-        if (flags.arguments().size() != 1) {
-            throw ToolFailure.arguments("snapshot status requires exactly one argument");
-        }
+        String name = flags.onlyArgument("snapshot status requires exactly one argument");
         boolean isOldFormat = UtilContext.compat(flags) == CompatVersion.V3_5;
-        Path path = context.requireFile(flags.arguments().getFirst());
+        Path path = context.requireFile(name);
         Report report;
         try (Database database = context.openReadOnly(path, flags);
                 ReadTransaction read = database.beginRead()) {
             requireSound(read);
             report = isOldFormat ? oldReport(read) : report(read);
         } catch (DatabaseException | StoreCorruptedException e) {
-            throw ToolFailure.error(String.valueOf(e.getMessage()));
+            throw ToolFailure.of(e);
         } catch (InvalidProtocolBufferException e) {
             throw ToolFailure.error(
                     path + ": bucket key: a value is not a key-value pair: " + e.getMessage());
@@ -125,7 +117,12 @@ final class SnapshotSummary {
                 .number("hash", "Hash", "hash", Long.toHexString(hash), Long.toString(hash))
                 .number("revision", "Revision", "revision", revision(read))
                 .number("total keys", "Keys", "totalKey", keys)
-                .number("total size", "Size", "totalSize", Rows.size(size), Long.toString(size));
+                .number(
+                        "total size",
+                        "Size",
+                        "totalSize",
+                        ByteSizes.text(size),
+                        Long.toString(size));
     }
 
     private static long revision(ReadTransaction read) {

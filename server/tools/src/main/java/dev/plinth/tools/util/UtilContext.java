@@ -73,6 +73,15 @@ record UtilContext(Disk disk, Clock clock, Path directory, Console console, Log 
         return path;
     }
 
+    /** Reads a whole file. Fails like {@code open} if that is not possible. */
+    byte[] read(String name) throws ToolFailure {
+        try {
+            return Files.readAllBytes(path(name));
+        } catch (IOException e) {
+            throw ToolFailure.error(FileErrors.text("open", path(name), e));
+        }
+    }
+
     /** How long to wait for another process to release its lock. */
     LockWait lockWait(ParsedFlags flags) {
         long timeout = flags.nanos("timeout");
@@ -93,7 +102,7 @@ record UtilContext(Disk disk, Clock clock, Path directory, Console console, Log 
             return Database.open(
                     disk, path, Options.etcd().withReadOnly(true).withLockWait(lockWait(flags)));
         } catch (DatabaseException e) {
-            throw ToolFailure.error(String.valueOf(e.getMessage()));
+            throw ToolFailure.of(e);
         }
     }
 
@@ -103,7 +112,7 @@ record UtilContext(Disk disk, Clock clock, Path directory, Console console, Log 
             Database database = Database.open(disk, path, databaseOptions(flags));
             return Backend.open(database, BackendOptions.DEFAULT);
         } catch (DatabaseException e) {
-            throw ToolFailure.error(String.valueOf(e.getMessage()));
+            throw ToolFailure.of(e);
         }
     }
 
@@ -165,10 +174,5 @@ record UtilContext(Disk disk, Clock clock, Path directory, Console console, Log 
             }
         }
         throw ToolFailure.arguments("--compat-version must be 3.5, 3.6 or 3.7, not " + text);
-    }
-
-    /** Converts a file system error to an error of the command. */
-    static ToolFailure failure(IOException error) {
-        return ToolFailure.error(String.valueOf(error.getMessage()));
     }
 }

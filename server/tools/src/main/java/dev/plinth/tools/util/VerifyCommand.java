@@ -24,13 +24,7 @@ import java.util.Set;
  * {@code verify}: checks that a member's log and database are consistent with each other. etcd runs
  * the same check itself if {@code ETCD_VERIFY} is set.
  */
-final class VerifyCommand {
-    private final UtilContext context;
-
-    VerifyCommand(UtilContext context) {
-        this.context = context;
-    }
-
+record VerifyCommand(UtilContext context) {
     Command command() {
         return new Command(
                         "verify",
@@ -88,7 +82,7 @@ final class VerifyCommand {
             long snapshot = log.snapshot().index();
             require(index >= snapshot, "ConsistentIndex", index, ">=", "snapshot.index", snapshot);
         } catch (DatabaseException | StoreCorruptedException e) {
-            throw ToolFailure.error(String.valueOf(e.getMessage()));
+            throw ToolFailure.of(e);
         }
     }
 
