@@ -52,7 +52,7 @@ import org.jspecify.annotations.Nullable;
  * The command {@code etcd grpc-proxy start}: serves clients like a member, and gets the responses
  * from the members.
  */
-final class GrpcProxyCommand {
+record GrpcProxyCommand(ProxyContext context) {
     private static final long DIAL_NANOS = TimeUnit.SECONDS.toNanos(5);
 
     /**
@@ -60,12 +60,6 @@ final class GrpcProxyCommand {
      * --max-send-bytes} is higher. {@link UpstreamCalls} rejects those above that flag's limit.
      */
     private static final int REQUEST_BYTES_MAX = 4 << 20;
-
-    private final ProxyContext context;
-
-    GrpcProxyCommand(ProxyContext context) {
-        this.context = context;
-    }
 
     Command command() {
         return new Command("grpc-proxy <subcommand>", "grpc-proxy related command")

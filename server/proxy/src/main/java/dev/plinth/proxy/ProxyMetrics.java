@@ -4,53 +4,28 @@ import dev.plinth.server.shared.observe.Counter;
 import dev.plinth.server.shared.observe.Gauge;
 import dev.plinth.server.shared.observe.Metrics;
 
-/** The proxy's metrics, with etcd's names. */
-final class ProxyMetrics {
-    private final Gauge hits;
-    private final Gauge misses;
-    private final Gauge cached;
-    private final Gauge coalescedWatches;
-    private final Counter coalescedEvents;
-
+/**
+ * The proxy's metrics, with etcd's names.
+ *
+ * @param hits responses that came from the cache
+ * @param misses responses that were not in the cache
+ * @param cached responses in the cache
+ * @param coalescedWatches clients' watches that did not need another watch of the cluster
+ * @param coalescedEvents responses that the cluster did not have to send because watches are shared
+ */
+record ProxyMetrics(
+        Gauge hits, Gauge misses, Gauge cached, Gauge coalescedWatches, Counter coalescedEvents) {
     ProxyMetrics(Metrics metrics) {
-        hits = metrics.gauge("etcd_grpc_proxy_cache_hits_total", "Total number of cache hits");
-        misses =
-                metrics.gauge("etcd_grpc_proxy_cache_misses_total", "Total number of cache misses");
-        cached =
+        this(
+                metrics.gauge("etcd_grpc_proxy_cache_hits_total", "Total number of cache hits"),
+                metrics.gauge("etcd_grpc_proxy_cache_misses_total", "Total number of cache misses"),
                 metrics.gauge(
-                        "etcd_grpc_proxy_cache_keys_total", "Total number of keys/ranges cached");
-        coalescedWatches =
+                        "etcd_grpc_proxy_cache_keys_total", "Total number of keys/ranges cached"),
                 metrics.gauge(
                         "etcd_grpc_proxy_watchers_coalescing_total",
-                        "Total number of current watchers coalescing");
-        coalescedEvents =
+                        "Total number of current watchers coalescing"),
                 metrics.counter(
                         "etcd_grpc_proxy_events_coalescing_total",
-                        "Total number of events coalescing");
-    }
-
-    /** Number of responses that came from the cache. */
-    Gauge hits() {
-        return hits;
-    }
-
-    /** Number of responses that were not in the cache. */
-    Gauge misses() {
-        return misses;
-    }
-
-    /** Number of responses in the cache. */
-    Gauge cached() {
-        return cached;
-    }
-
-    /** Number of clients' watches that did not need another watch of the cluster. */
-    Gauge coalescedWatches() {
-        return coalescedWatches;
-    }
-
-    /** Number of responses that the cluster did not have to send because watches are shared. */
-    Counter coalescedEvents() {
-        return coalescedEvents;
+                        "Total number of events coalescing"));
     }
 }

@@ -24,29 +24,18 @@ import java.util.concurrent.Executor;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
 
-/** The proxy's HTTP pages: health and metrics, both of the cluster and of the proxy itself. */
-final class ProxyPages {
+/**
+ * The proxy's HTTP pages: health and metrics, both of the cluster and of the proxy itself.
+ *
+ * @param self connects to this proxy, like its clients do
+ * @param members reads the metrics of a member
+ * @param metrics the proxy's own metrics
+ */
+record ProxyPages(Channel cluster, Channel self, MemberMetricsReader members, Metrics metrics) {
     private static final String TEXT = "text/plain; charset=utf-8";
     private static final long READ_SECONDS = 1;
     private static final long WATCH_SECONDS = 3;
     private static final ByteString PROBE = ByteString.copyFromUtf8("a");
-
-    private final Channel cluster;
-    private final Channel self;
-    private final MemberMetricsReader members;
-    private final Metrics metrics;
-
-    /**
-     * @param self connects to this proxy, like its clients do
-     * @param members reads the metrics of a member
-     * @param metrics the proxy's own metrics
-     */
-    ProxyPages(Channel cluster, Channel self, MemberMetricsReader members, Metrics metrics) {
-        this.cluster = cluster;
-        this.self = self;
-        this.members = members;
-        this.metrics = metrics;
-    }
 
     GeneratedPages pages(Executor background) {
         return new GeneratedPages(

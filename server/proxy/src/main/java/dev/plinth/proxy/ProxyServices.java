@@ -23,6 +23,7 @@ import java.io.ByteArrayInputStream;
 import java.io.IOException;
 import java.io.InputStream;
 import java.io.UncheckedIOException;
+import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
@@ -94,23 +95,19 @@ final class ProxyServices {
     }
 
     private ServerServiceDefinition kv() {
-        Map<String, ServerMethodDefinition<?, ?>> own = new HashMap<>();
-        for (ServerMethodDefinition<?, ?> method :
-                new KvProxy(cluster, keys, order, cache).bindService().getMethods()) {
-            own.put(method.getMethodDescriptor().getFullMethodName(), method);
-        }
-        ServerMethodDefinition<?, ?> stream =
+        List<ServerMethodDefinition<?, ?>> own =
+                new ArrayList<>(
+                        new KvProxy(cluster, keys, order, cache).bindService().getMethods());
+        own.add(
                 relay(
                         KVGrpc.getRangeStreamMethod(),
                         keys::in,
                         response ->
                                 RangeStreamResponse.newBuilder()
                                         .setRangeResponse(keys.out(response.getRangeResponse()))
-                                        .build());
-        own.put(stream.getMethodDescriptor().getFullMethodName(), stream);
+                                        .build()));
         return service(
-                KVGrpc.getServiceDescriptor(),
-                own.values().toArray(ServerMethodDefinition<?, ?>[]::new));
+                KVGrpc.getServiceDescriptor(), own.toArray(ServerMethodDefinition<?, ?>[]::new));
     }
 
     /**
@@ -144,7 +141,10 @@ final class ProxyServices {
                 }));
     }
 
-    /** Defines a service. Passes all methods on unchanged, except the given ones. */
+    /**
+     * Defines a service. Passes all methods on unchanged, except the given ones. Of two with the
+     * same name, the later one counts.
+     */
     private ServerServiceDefinition service(
             ServiceDescriptor service, ServerMethodDefinition<?, ?>... own) {
         ServerServiceDefinition.Builder builder =

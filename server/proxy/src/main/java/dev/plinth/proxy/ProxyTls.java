@@ -61,19 +61,15 @@ record ProxyTls(@Nullable TlsFiles cluster, @Nullable ServerTls clients, @Nullab
                         !given.hasCertificate())); // nobody has signed a generated certificate
     }
 
-    private static @Nullable Path path(ParsedFlags flags, String name) {
-        return flags.text(name).isEmpty() ? null : Path.of(flags.text(name));
-    }
-
     private static TlsSettings ofListeners(ParsedFlags flags) {
-        Path authorities = path(flags, "trusted-ca-file");
+        Path authorities = flags.path("trusted-ca-file");
         return new TlsSettings(
-                path(flags, "cert-file"),
-                path(flags, "key-file"),
+                flags.path("cert-file"),
+                flags.path("key-file"),
                 null, // no other certificate for outgoing connections
                 null,
                 authorities,
-                path(flags, "client-crl-file"),
+                flags.path("client-crl-file"),
                 authorities != null,
                 List.of(), // accepts certificates with any name
                 List.of(),

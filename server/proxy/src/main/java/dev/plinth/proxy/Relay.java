@@ -9,6 +9,8 @@ import io.grpc.ServerCall;
 import io.grpc.ServerCallHandler;
 import io.grpc.Status;
 import io.grpc.StatusRuntimeException;
+import java.util.function.BooleanSupplier;
+import java.util.function.IntConsumer;
 import java.util.function.UnaryOperator;
 
 /**
@@ -53,27 +55,21 @@ final class Relay<Q, A> implements ServerCallHandler<Q, A> {
      */
     private static final class Pace {
         /** Whether the receiver has room for more messages. */
-        interface Room {
-            boolean isThere();
-        }
+        private final BooleanSupplier room;
 
-        /** The sender, from which to request messages. */
-        interface Source {
-            void request(int messages);
-        }
+        /** Requests messages from the sender. */
+        private final IntConsumer source;
 
-        private final Room room;
-        private final Source source;
         private boolean isHeldBack;
 
-        Pace(Room room, Source source) {
+        Pace(BooleanSupplier room, IntConsumer source) {
             this.room = room;
             this.source = source;
         }
 
         synchronized void passedOn() {
-            if (room.isThere()) {
-                source.request(1);
+            if (room.getAsBoolean()) {
+                source.accept(1);
             } else {
                 isHeldBack = true;
             }
@@ -82,7 +78,7 @@ final class Relay<Q, A> implements ServerCallHandler<Q, A> {
         synchronized void ready() {
             if (isHeldBack) {
                 isHeldBack = false;
-                source.request(1);
+                source.accept(1);
             }
         }
     }

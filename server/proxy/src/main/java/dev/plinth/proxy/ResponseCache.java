@@ -8,7 +8,6 @@ import dev.plinth.server.key.KeyBytes;
 import java.util.Comparator;
 import java.util.HashMap;
 import java.util.HashSet;
-import java.util.Iterator;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
@@ -152,8 +151,7 @@ final class ResponseCache {
                 }
             }
         }
-        for (Iterator<Question> held = List.copyOf(ofRanges).iterator(); held.hasNext(); ) {
-            Question question = held.next();
+        for (Question question : List.copyOf(ofRanges)) {
             RangeRequest range = question.request();
             if (overlap(range.getKey(), range.getRangeEnd(), key, rangeEnd)) {
                 remove(question);
