@@ -3,21 +3,17 @@ package dev.plinth.nativebench;
 import dev.plinth.tools.cli.CommandFailure;
 import dev.plinth.tools.cli.Flag;
 import dev.plinth.tools.cli.ParsedFlags;
+import java.util.Locale;
 
 /** The format of results on the standard output. */
 enum DiskReportFormat {
-    TEXT("text"),
-    JSON("json");
+    TEXT,
+    JSON;
 
     static final Flag FLAG = Flag.text("write-out", "text", "text or json").withShorthand("w");
 
-    private final String word;
-
-    DiskReportFormat(String word) {
-        this.word = word;
-    }
-
     static DiskReportFormat of(ParsedFlags flags) throws CommandFailure {
-        return flags.choice(FLAG.name(), values(), format -> format.word);
+        return flags.choice(
+                FLAG.name(), values(), format -> format.name().toLowerCase(Locale.ROOT));
     }
 }

@@ -14,6 +14,7 @@ import java.util.Collections;
 import java.util.EnumMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.Optional;
 import java.util.Random;
 import java.util.function.ToDoubleBiFunction;
@@ -205,10 +206,12 @@ public final class Bench {
         }
     }
 
+    private WriteCursor cursor(WritePath path) {
+        return Objects.requireNonNull(cursors.get(path));
+    }
+
     private PathWriter writer(WritePath path, BenchFiles files) {
-        WriteCursor cursor =
-                cursors.computeIfAbsent(path, p -> new WriteCursor(p.content(), files.fileBytes()));
-        return new PathWriter(clock, path, files.file(path.content()), cursor);
+        return new PathWriter(clock, path, files.file(path.content()), cursor(path));
     }
 
     /**
@@ -303,7 +306,7 @@ public final class Bench {
                 files.file(path.content()).fdatasync();
             }
             if (isMeasured) {
-                cell(path).add(start - startNanos, took, slice);
+                Objects.requireNonNull(cells.get(path)).add(start - startNanos, took, slice);
             }
         }
 
@@ -314,19 +317,6 @@ public final class Bench {
         private void renew(WritePath path) throws IOException {
             files.renew(path.content());
             cursor(path).restart();
-        }
-
-        private Cell cell(WritePath path) {
-            Cell cell = cells.get(path);
-            if (cell == null) {
-                throw new IllegalStateException("no cell for " + path);
-            }
-            return cell;
-        }
-
-        private WriteCursor cursor(WritePath path) {
-            return cursors.computeIfAbsent(
-                    path, p -> new WriteCursor(p.content(), files.fileBytes()));
         }
 
         private long writeFromJava(WritePath path) throws IOException {

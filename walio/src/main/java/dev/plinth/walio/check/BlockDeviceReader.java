@@ -9,18 +9,12 @@ import java.util.Optional;
  * because the mount table may contain links or names that no longer exist ({@code /dev/root}). A
  * partition's directory is inside its disk's directory, which contains the queue settings.
  */
-final class BlockDeviceReader {
+record BlockDeviceReader(SystemView system) {
     /** Ignores devices below this depth. */
     private static final int DEPTH_MAX = 8;
 
     /** Reads at most this many of the devices directly below another one. */
     private static final int LOWER_MAX = 32;
-
-    private final SystemView system;
-
-    BlockDeviceReader(SystemView system) {
-        this.system = system;
-    }
 
     /** The device below a mount, if there is one. */
     Optional<BlockDevice> below(Mount mount) {

@@ -6,13 +6,7 @@ import java.util.Locale;
  * Findings about the block devices below a file system. Each has an id, a fact, its consequence and
  * a remedy.
  */
-final class DeviceRules {
-    private final Findings findings;
-
-    DeviceRules(Findings findings) {
-        this.findings = findings;
-    }
-
+record DeviceRules(Findings findings) {
     /**
      * Checks the top device, then each one below it. The kernel passes the cache's kind and the
      * alignment up through the stack, so these are checked only at the top.

@@ -23,14 +23,8 @@ import java.util.regex.Pattern;
  *       counts as either fast or ineligible, so if they are still 0, it is off.
  * </ol>
  */
-final class Ext4Reader {
+record Ext4Reader(SystemView system) {
     private static final Pattern COUNT = Pattern.compile("(\\d{1,18}) (commits|ineligible)");
-
-    private final SystemView system;
-
-    Ext4Reader(SystemView system) {
-        this.system = system;
-    }
 
     Ext4Facts read(Path directory, Mount mount, String device, KernelVersion kernel) {
         String folder = "/proc/fs/ext4/" + device;

@@ -1,17 +1,7 @@
 package dev.plinth.walio.check;
 
 /** Findings about ext4: fast commit, the journal and its modes. */
-final class Ext4Rules {
-    private final StorageFacts facts;
-    private final Ext4Facts ext4;
-    private final Findings findings;
-
-    Ext4Rules(StorageFacts facts, Ext4Facts ext4, Findings findings) {
-        this.facts = facts;
-        this.ext4 = ext4;
-        this.findings = findings;
-    }
-
+record Ext4Rules(StorageFacts facts, Ext4Facts ext4, Findings findings) {
     void apply() {
         fastCommit();
         if (!ext4.journal()) {

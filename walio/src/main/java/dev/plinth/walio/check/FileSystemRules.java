@@ -6,16 +6,8 @@ import dev.plinth.walio.frame.FrameBuffer;
  * Findings about the type of file system and its mount options. {@link Ext4Rules} has those
  * specific to ext4.
  */
-final class FileSystemRules {
+record FileSystemRules(StorageFacts facts, Findings findings) {
     private static final String USE_LOCAL = "Put the directory on a local ext4 or xfs file system.";
-
-    private final StorageFacts facts;
-    private final Findings findings;
-
-    FileSystemRules(StorageFacts facts, Findings findings) {
-        this.facts = facts;
-        this.findings = findings;
-    }
 
     void apply() {
         kind();

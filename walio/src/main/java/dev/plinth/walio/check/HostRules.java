@@ -1,7 +1,7 @@
 package dev.plinth.walio.check;
 
 /** Findings about free space and the rest of the machine. */
-final class HostRules {
+record HostRules(StorageFacts facts, Findings findings) {
     /**
      * Size of a log segment. A member needs space for the current one, the next one, and one
      * waiting for release.
@@ -10,14 +10,6 @@ final class HostRules {
 
     private static final int SEGMENTS_MIN = 3;
     private static final double FREE_SHARE_MIN = 0.10;
-
-    private final StorageFacts facts;
-    private final Findings findings;
-
-    HostRules(StorageFacts facts, Findings findings) {
-        this.facts = facts;
-        this.findings = findings;
-    }
 
     void apply() {
         long available = facts.space().availableBytes();
