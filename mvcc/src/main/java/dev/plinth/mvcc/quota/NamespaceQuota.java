@@ -22,10 +22,6 @@ final class NamespaceQuota {
         return prefix;
     }
 
-    QuotaLimits limits() {
-        return limits;
-    }
-
     void limits(QuotaLimits changed) {
         limits = changed;
     }

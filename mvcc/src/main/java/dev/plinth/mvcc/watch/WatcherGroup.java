@@ -13,7 +13,6 @@ final class WatcherGroup {
     private static final Watcher[] NONE = {};
 
     final byte[] key;
-    final byte @Nullable [] end;
     private Watcher[] watchers = NONE;
     private int count;
 
@@ -23,9 +22,8 @@ final class WatcherGroup {
     /** All of {@link #events}, for the watchers that want all; created for the first of them. */
     private @Nullable WatchEvents shared;
 
-    WatcherGroup(byte[] key, byte @Nullable [] end) {
+    WatcherGroup(byte[] key) {
         this.key = key;
-        this.end = end;
     }
 
     void add(Watcher watcher) {

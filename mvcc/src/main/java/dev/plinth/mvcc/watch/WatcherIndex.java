@@ -77,7 +77,7 @@ final class WatcherIndex {
     private WatcherGroup group(byte[] key, byte @Nullable [] end) {
         WatcherGroup group = find(key, end);
         if (group == null) {
-            group = new WatcherGroup(key, end);
+            group = new WatcherGroup(key);
             if (end == null) {
                 points.put(new ByteKey(key), group);
             } else {

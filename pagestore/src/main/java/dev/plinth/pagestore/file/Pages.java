@@ -28,7 +28,6 @@ public final class Pages {
      */
     public static final int PATH_MAX = 640;
 
-    private final Path file;
     private final MemorySegment map;
     private final int pageSize;
     private final long highWaterMark;
@@ -52,7 +51,7 @@ public final class Pages {
             PageSums sums,
             PageCache cache,
             boolean verifyKeyOrder) {
-        this.file = file;
+
         this.map = map;
         this.pageSize = pageSize;
         this.highWaterMark = highWaterMark;
@@ -62,10 +61,6 @@ public final class Pages {
         this.cache = cache;
         this.rules =
                 new PageRules(file, pageSize, highWaterMark, readableEnd, sums, verifyKeyOrder);
-    }
-
-    public Path file() {
-        return file;
     }
 
     /** The mapping. Page n starts at n times the page size. */

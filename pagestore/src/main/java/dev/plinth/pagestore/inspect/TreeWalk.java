@@ -60,10 +60,6 @@ final class TreeWalk {
         void page(long page, long offset, int depth);
     }
 
-    MemorySegment map() {
-        return map;
-    }
-
     Pages pages() {
         return pages;
     }

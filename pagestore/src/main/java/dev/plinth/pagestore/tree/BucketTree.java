@@ -4,7 +4,6 @@ import dev.plinth.pagestore.error.DatabaseException;
 import dev.plinth.pagestore.file.Pages;
 import dev.plinth.pagestore.format.BranchPage;
 import dev.plinth.pagestore.format.BucketHeader;
-import dev.plinth.pagestore.format.Bytes;
 import dev.plinth.pagestore.format.LeafPage;
 import dev.plinth.pagestore.format.PageHeader;
 import dev.plinth.walio.io.Check;
@@ -257,10 +256,6 @@ public final class BucketTree {
             MemorySegment segment, long offset, int keySize, int valueSize, boolean isBucket) {
         public long valueOffset() {
             return offset + keySize;
-        }
-
-        public byte[] value() {
-            return Bytes.copy(segment, valueOffset(), valueSize);
         }
     }
 

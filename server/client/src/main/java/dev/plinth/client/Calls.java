@@ -24,16 +24,6 @@ final class Calls {
         this.executor = executor;
     }
 
-    /** Whether the client authenticates, so that it can get a new token. */
-    boolean hasIdentity() {
-        return rpc.hasIdentity();
-    }
-
-    /** Whether a call failed because of its token and the client can get a new one. */
-    boolean mayTryOtherToken(EtcdException refusal) {
-        return rpc.mayTryOtherToken(refusal.reason().text());
-    }
-
     /** Whether servers may support streamed reads, as far as the client knows. */
     boolean streamsRanges() {
         return streamsRanges;

@@ -123,11 +123,6 @@ public final class RpcClient implements AutoCloseable {
                 : status;
     }
 
-    /** Whether the client authenticates, so that it can get a new token. */
-    public boolean hasIdentity() {
-        return hasIdentity;
-    }
-
     /** Whether a call failed because of its token and the client can get a new one. */
     public boolean mayTryOtherToken(@Nullable String refusal) {
         return hasIdentity && Retries.wantsToken(refusal);
