@@ -62,10 +62,12 @@ final class MemberObserver {
 
     /** An etcd refuses no call for lack of a leader within an election timeout of having one. */
     private void checkLeaderIsExpected(ConsensusMember raft) {
+        // A member that a damaged page has stalled sends its clients away on purpose.
+        boolean isStalled = raft.damage() != null;
         if (raft.leaderId() != 0) {
             leaderExpectedUntil =
                     time.now() + (long) (options.electionNanos() / (1 + options.drift()));
-        } else if (time.now() < leaderExpectedUntil && !raft.expectsLeader()) {
+        } else if (time.now() < leaderExpectedUntil && !raft.expectsLeader() && !isStalled) {
             throw new Violation(
                     "leader", "member " + index + " refuses calls during an ordinary election");
         }
