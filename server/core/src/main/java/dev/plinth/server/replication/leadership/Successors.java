@@ -31,6 +31,10 @@ public final class Successors {
     public static OptionalLong choose(
             Status status, long committed, Set<Long> fit, long tried, LongPredicate isReached) {
         return Stream.of(
+                        best(
+                                status,
+                                committed,
+                                isReached.and(fit::contains).and(id -> id != tried)),
                         best(status, committed, isReached.and(fit::contains)),
                         best(status, committed, isReached.and(id -> id != tried)),
                         best(status, committed, isReached),

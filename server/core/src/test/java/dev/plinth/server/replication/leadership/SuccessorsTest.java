@@ -58,6 +58,15 @@ class SuccessorsTest {
         assertThat(Successors.choose(status, 9, Set.of(2L), 0, _ -> true)).hasValue(3);
     }
 
+    /** A report does not show a disk that hangs, or a link to the other voters that is down. */
+    @Test
+    void fitVoterThatHasNotTakenOverDoesNotGetEveryAttempt() {
+        Status status = leaderOf(voter(9, true), voter(9, true));
+        assertThat(Successors.choose(status, 9, Set.of(2L, 3L), 2, _ -> true)).hasValue(3);
+        assertThat(Successors.choose(status, 9, Set.of(2L, 3L), 3, _ -> true)).hasValue(2);
+        assertThat(Successors.choose(status, 9, Set.of(2L), 2, _ -> true)).hasValue(2);
+    }
+
     @Test
     void withoutAFitVoterItTriesTheOthersInTurn() {
         Status status = leaderOf(voter(8, true), voter(9, true));
