@@ -41,7 +41,8 @@ public final class Connector {
 
     /**
      * Connects. If no way works, the future has the failure of the first one. Cancelling it gives
-     * up.
+     * up the connection. But among several ways, the search still finds the one to begin with next
+     * time. Otherwise a caller with a short time limit would never get past a silent way.
      *
      * @param isSecure whether {@code HTTPS_PROXY} counts instead of {@code HTTP_PROXY}
      * @param setUp runs at most once
@@ -99,7 +100,7 @@ public final class Connector {
         }
 
         void next() {
-            if (result.isDone()) {
+            if (result.isDone() && !hasChoice(0)) {
                 return;
             }
             if (!ways.isEmpty()) {
@@ -109,6 +110,11 @@ public final class Connector {
             } else {
                 result.tryFailure(failure);
             }
+        }
+
+        /** Whether there is more than one way, if so many have been taken from the queue. */
+        private boolean hasChoice(int taken) {
+            return failure != null || taken + ways.size() + lookups.size() > 1;
         }
 
         private void lookUp(ProxyVariables.@Nullable Proxy proxy) {
@@ -135,8 +141,18 @@ public final class Connector {
         }
 
         private void open(SocketAddress way) {
-            Future<Channel> attempt = sockets.open(way, loop, setUp);
-            result.addListener(_ -> attempt.cancel(false));
+            Future<Channel> attempt =
+                    sockets.open(
+                            way,
+                            loop,
+                            connection -> {
+                                if (!result.isDone()) {
+                                    setUp.addHandlers(connection);
+                                }
+                            });
+            if (!hasChoice(1)) {
+                result.addListener(_ -> attempt.cancel(false));
+            }
             attempt.addListener(_ -> {
                 if (attempt.isSuccess()) {
                     succeeded(way, attempt.getNow());

@@ -73,6 +73,10 @@ final class PeerPort {
     private final @Nullable InetAddress source;
 
     private final PeerTimeouts timeouts;
+
+    /** All dialers share it, so that each knows the ways that the others have found. */
+    private final Connector connector;
+
     private final Map<PeerRoute, PeerRouter.Endpoint> added = new EnumMap<>(PeerRoute.class);
 
     PeerPort(
@@ -96,6 +100,7 @@ final class PeerPort {
                 new PeerTimeouts(
                         timeoutNanos("raft-read-timeout", config.peers().readTimeoutNanos()),
                         timeoutNanos("raft-write-timeout", config.peers().writeTimeoutNanos()));
+        this.connector = connector();
     }
 
     PeerSecurity security() {
@@ -138,6 +143,10 @@ final class PeerPort {
 
     /** Creates the part that opens connections to other members. */
     PeerDialer dialer() {
+        return new PeerDialer(sockets.peerLoop(), connector, security.dialing(), timeouts);
+    }
+
+    private Connector connector() {
         // Like in etcd: an election timeout and one second.
         long connectMillis = config.raft().electionMillis() + 1000;
         Sockets types =
@@ -149,12 +158,10 @@ final class PeerPort {
                         (int) Math.min(Integer.MAX_VALUE, connectMillis),
                         source);
         // etcd would give up. But variables that are meant for a backup must not split a cluster.
-        Connector connector =
-                new Connector(
-                        Routes.of(System.getenv()),
-                        types,
-                        why -> log.warn("reached a peer without the proxy", "error", why));
-        return new PeerDialer(sockets.peerLoop(), connector, security.dialing(), timeouts);
+        return new Connector(
+                Routes.of(System.getenv()),
+                types,
+                why -> log.warn("reached a peer without the proxy", "error", why));
     }
 
     /**

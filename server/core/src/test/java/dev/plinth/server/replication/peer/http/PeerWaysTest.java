@@ -7,7 +7,10 @@ import dev.plinth.server.harness.LoopbackPorts;
 import dev.plinth.server.outbound.Connector;
 import dev.plinth.server.outbound.Routes;
 import dev.plinth.server.outbound.Sockets;
+import io.netty.buffer.Unpooled;
 import io.netty.channel.Channel;
+import io.netty.channel.ChannelHandler;
+import io.netty.channel.ChannelHandlerContext;
 import io.netty.channel.ChannelInboundHandlerAdapter;
 import io.netty.channel.EventLoopGroup;
 import io.netty.channel.MultiThreadIoEventLoopGroup;
@@ -17,6 +20,7 @@ import java.io.IOException;
 import java.net.ConnectException;
 import java.net.InetAddress;
 import java.net.ServerSocket;
+import java.net.Socket;
 import java.net.UnknownHostException;
 import java.util.List;
 import java.util.Map;
@@ -95,6 +99,32 @@ class PeerWaysTest {
                     .asString()
                     .contains("407", "NO_PROXY")
                     .doesNotContain("wrong");
+        }
+    }
+
+    /** The steward's requests end before the time limit for one way does. */
+    @Test
+    void aSilentProxyIsBypassedAlthoughTheCallerGivesUp() throws IOException {
+        try (ServerSocket proxy = new ServerSocket(0, 0, LISTENING)) {
+            PeerDialer dialer = dialer(Map.of("HTTP_PROXY", "127.0.0.1:" + proxy.getLocalPort()));
+            PeerUrl url = PeerUrl.of("http://member.test:" + member.getLocalPort());
+            ChannelHandler greeting =
+                    new ChannelInboundHandlerAdapter() {
+                        @Override
+                        public void channelActive(ChannelHandlerContext ctx) {
+                            var _ = ctx.writeAndFlush(Unpooled.wrappedBuffer(new byte[1]));
+                        }
+                    };
+            Future<Channel> first = dialer.connect(url, loops.next(), greeting);
+            try (Socket _ = proxy.accept()) {
+                assertThat(first.cancel(false)).isTrue();
+            }
+            member.setSoTimeout(20_000);
+            try (Socket unwanted = member.accept()) {
+                assertThat(unwanted.getInputStream().read()).isEqualTo(-1);
+            }
+            assertThat(dial(dialer, "member.test").cause()).isNull();
+            assertThat(warnings).singleElement().asString().contains("through the proxy");
         }
     }
 
