@@ -140,6 +140,7 @@ public final class WholeMember {
      * @param checkpointNanos longest time between two checkpoints of the database
      * @param checkpointBytes bytes of changes that trigger an earlier checkpoint
      * @param heapBytes the size of the heap, from which the limits for entries in memory follow
+     * @param exactSnapshotCountMax see {@link EngineOptions}
      */
     public record Limits(
             long segmentBytes,
@@ -147,7 +148,8 @@ public final class WholeMember {
             int flushOperations,
             long checkpointNanos,
             long checkpointBytes,
-            long heapBytes) {
+            long heapBytes,
+            long exactSnapshotCountMax) {
         /** Small files; otherwise the values of a server. */
         public static final Limits USUAL =
                 new Limits(
@@ -156,7 +158,8 @@ public final class WholeMember {
                         BackendOptions.DEFAULT.flushOperations(),
                         BackendOptions.DEFAULT.checkpointIntervalNanos(),
                         BackendOptions.DEFAULT.checkpointBytes(),
-                        1 << 30);
+                        1 << 30,
+                        EngineOptions.SERVER.exactSnapshotCountMax());
     }
 
     private static final long MILLI = 1_000_000L;
@@ -258,7 +261,9 @@ public final class WholeMember {
                                                 limits.flushOperations(),
                                                 backend.flushBytes(),
                                                 limits.checkpointNanos(),
-                                                limits.checkpointBytes())),
+                                                limits.checkpointBytes()),
+                                        server.memoryBytes(),
+                                        limits.exactSnapshotCountMax()),
                                 around.disk(),
                                 around.clock(),
                                 WalObserver.NONE,

@@ -146,7 +146,8 @@ public record SimulationOptions(
                 random.nextInt(3) == 0 ? 10_000 : 1 + random.nextInt(50),
                 (100 + random.nextInt(3000)) * MILLI,
                 random.nextInt(2) == 0 ? 64L << 20 : 1_000 + random.nextInt(20_000),
-                random.nextInt(3) == 0 ? 1 << 30 : 16_000 + random.nextInt(64_000));
+                random.nextInt(3) == 0 ? 1 << 30 : 16_000 + random.nextInt(64_000),
+                Limits.USUAL.exactSnapshotCountMax());
     }
 
     /**
