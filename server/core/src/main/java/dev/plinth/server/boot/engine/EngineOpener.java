@@ -140,7 +140,7 @@ public final class EngineOpener {
                     ByteSizes.text(backend.sizeInUseBytes()));
             membership.logRecovered();
         }
-        checks.requireOwner(metadata, membership.view());
+        checks.requireOwner(files, found, membership.view());
         checks.requireVersion(membership.view(), config.compat());
         if (first != config.compat()) {
             log.info(

@@ -100,13 +100,17 @@ public final class LogChecks {
 
     /**
      * The database must know the member that owns the log, as a current or a removed one. A new
-     * database knows no members yet.
+     * database knows no members yet, and that of a new member may not have reached its addition.
      */
-    public void requireOwner(WalMetadata metadata, ClusterView members) throws StartException {
+    public void requireOwner(WalFiles files, FoundLog found, ClusterView members)
+            throws StartException {
+        WalMetadata metadata = found.metadata();
         long id = metadata.memberId();
         if (!members.members().isEmpty()
                 && !members.members().containsKey(id)
-                && !members.removed().contains(id)) {
+                && !members.removed().contains(id)
+                && !files.membersUpTo(backend.consistentIndex(), found)
+                        .precede(id, members.members().keySet())) {
             throw new StartException(
                     ("the log belongs to member %s of cluster %s, whom the database file (%s) does"
                                     + " not know")

@@ -99,9 +99,22 @@ public final class WalFiles {
 
     /** Index of the snapshot from which a start would begin; 0 for the beginning of the log. */
     public long beginning() throws StartException {
+        return lastMark().index();
+    }
+
+    LoggedMembers membersUpTo(long index, FoundLog found) throws StartException {
+        try {
+            return LoggedMembers.upTo(index, lastMark(), found.entries());
+        } catch (RaftDecodeException e) {
+            throw DamageException.of(
+                    "failed to read WAL in " + dir.wal() + ": " + e.getMessage(), e);
+        }
+    }
+
+    private SnapshotMark lastMark() throws StartException {
         try {
             List<SnapshotMark> marks = SnapshotMarks.valid(disk, dir.wal());
-            return marks.isEmpty() ? 0 : marks.getLast().index();
+            return marks.isEmpty() ? SnapshotMark.START : marks.getLast();
         } catch (IOException e) {
             throw DamageException.of("failed to open WAL: " + e.getMessage(), e);
         }

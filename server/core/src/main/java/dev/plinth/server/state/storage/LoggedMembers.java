@@ -1,0 +1,42 @@
+package dev.plinth.server.state.storage;
+
+import dev.plinth.raft.ConfChange;
+import dev.plinth.raft.ConfState;
+import dev.plinth.raft.Entry;
+import dev.plinth.raft.EntryType;
+import dev.plinth.raft.RaftDecodeException;
+import dev.plinth.walio.SnapshotMark;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Set;
+
+/** The members that a log names up to some index, whether they have left since or not. */
+record LoggedMembers(Set<Long> ids) {
+    /**
+     * @param start the snapshot after which the entries begin
+     */
+    static LoggedMembers upTo(long index, SnapshotMark start, List<Entry> entries)
+            throws RaftDecodeException {
+        Set<Long> ids = new HashSet<>();
+        byte[] encoded = start.confState();
+        if (encoded != null) {
+            ConfState state = ConfState.decode(encoded, 0, encoded.length);
+            ids.addAll(state.voters());
+            ids.addAll(state.learners());
+        }
+        for (Entry entry : entries) {
+            if (entry.index() <= index && entry.type() == EntryType.CONF_CHANGE) {
+                ids.add(ConfChange.decode(entry.data()).nodeId());
+            }
+        }
+        return new LoggedMembers(ids);
+    }
+
+    /**
+     * Whether a database with these members is this log's, from a time before the log's owner was
+     * added. A new member replays the history from its beginning, and can be stopped on the way.
+     */
+    boolean precede(long owner, Set<Long> inDatabase) {
+        return !ids.contains(owner) && ids.containsAll(inDatabase);
+    }
+}
