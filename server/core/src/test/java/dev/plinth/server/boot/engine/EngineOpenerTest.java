@@ -3,8 +3,11 @@ package dev.plinth.server.boot.engine;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import dev.plinth.mvcc.backend.Backend;
 import dev.plinth.mvcc.lease.LessorOptions;
 import dev.plinth.raft.Bytes;
+import dev.plinth.raft.ConfChange;
+import dev.plinth.raft.ConfChangeType;
 import dev.plinth.raft.ConfState;
 import dev.plinth.raft.Entry;
 import dev.plinth.raft.EntryType;
@@ -22,6 +25,8 @@ import dev.plinth.server.shared.config.ServerConfig;
 import dev.plinth.server.shared.lifecycle.RunningParts;
 import dev.plinth.server.shared.lifecycle.StartException;
 import dev.plinth.server.shared.observe.Log;
+import dev.plinth.server.state.cluster.ClusterMember;
+import dev.plinth.server.state.cluster.MemberJson;
 import dev.plinth.server.state.storage.DamageException;
 import dev.plinth.server.state.storage.DataDir;
 import dev.plinth.server.state.storage.EngineOptions;
@@ -130,6 +135,47 @@ class EngineOpenerTest {
     }
 
     /** Raft deletes old entries, so nothing else may keep them for the life of the process. */
+    @Test
+    void newMemberRestartsBeforeItHasAppliedItsOwnAddition() throws Exception {
+        applyOneAddition(1, 1);
+        try (RunningParts parts = new RunningParts(log)) {
+            assertThat(open(null, parts).membership().view().members()).containsOnlyKeys(1L);
+        }
+    }
+
+    @Test
+    void databaseOfAnotherClusterIsRefused() throws Exception {
+        applyOneAddition(1, 2);
+        assertThatThrownBy(() -> openAndClose(null))
+                .isInstanceOf(StartException.class)
+                .hasMessageContaining("the log belongs to member 9");
+    }
+
+    /** Leaves the files of member 9, whose log and database each name one other member. */
+    private void applyOneAddition(long inLog, long inDatabase) throws Exception {
+        disk.makeDurableDirectory(config.identity().dataDir());
+        dir.prepare();
+        try (RunningParts parts = new RunningParts(log)) {
+            Engine engine =
+                    open(new ClusterPlan(new WalMetadata(9, 5), List.of(), List.of()), parts);
+            Bytes change = Bytes.wrap(addition(inLog).toBytes(WireForm.V3_7));
+            EntryLog entries = engine.found().log();
+            entries.append(List.of(Entry.of(1, 1, EntryType.CONF_CHANGE, change)));
+            entries.saveState(new HardState(1, 0, 1));
+            entries.sync();
+            Backend backend = engine.backend().get();
+            backend.beginEntry(1, 1);
+            engine.membership().apply(addition(inDatabase));
+            backend.endEntry();
+            backend.forceCommit();
+        }
+    }
+
+    private static ConfChange addition(long id) {
+        var member = new ClusterMember(id, "m", List.of("http://m:1"), List.of(), false);
+        return new ConfChange(0, ConfChangeType.ADD_NODE, id, Bytes.utf8(MemberJson.write(member)));
+    }
+
     @Test
     void openedLogKeepsNoEntriesInMemory() throws Exception {
         disk.makeDurableDirectory(config.identity().dataDir());
