@@ -1,11 +1,11 @@
 package dev.plinth.server.clients.api;
 
-import dev.plinth.server.shared.observe.Metrics;
 import dev.plinth.server.clients.budget.MemoryBudget;
 import dev.plinth.server.clients.budget.MemoryBudget.Use;
 import dev.plinth.server.clients.budget.ReceivedBytes;
 import dev.plinth.server.clients.call.SlowCalls;
 import dev.plinth.server.clients.call.UnaryCall;
+import dev.plinth.server.shared.observe.Metrics;
 import dev.plinth.walio.io.SystemClock;
 import io.grpc.Metadata;
 import io.grpc.ServerStreamTracer;

@@ -1,9 +1,9 @@
 package dev.plinth.server.clients.call;
 
-import dev.plinth.server.shared.observe.Metrics;
 import dev.plinth.server.clients.api.RecordedCall;
 import dev.plinth.server.clients.budget.MemoryBudget;
 import dev.plinth.server.clients.encoding.EncodedResponse;
+import dev.plinth.server.shared.observe.Metrics;
 import dev.plinth.server.state.result.ResponseBody;
 import dev.plinth.walio.io.SystemClock;
 import io.grpc.Metadata;
