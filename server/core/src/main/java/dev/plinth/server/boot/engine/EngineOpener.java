@@ -30,6 +30,7 @@ import dev.plinth.server.state.storage.DamageException;
 import dev.plinth.server.state.storage.DataDir;
 import dev.plinth.server.state.storage.EngineOptions;
 import dev.plinth.server.state.storage.ForcedCluster;
+import dev.plinth.server.state.storage.FormerVersion;
 import dev.plinth.server.state.storage.FoundLog;
 import dev.plinth.server.state.storage.LogChecks;
 import dev.plinth.server.state.storage.LostLog;
@@ -99,7 +100,8 @@ public final class EngineOpener {
             finishReplacement(opener, dir, walFiles(dir, config.compat()), slot);
         }
         Backend backend = slot.get();
-        CompatVersion first = version(() -> Membership.read(backend), plan).current();
+        String lowest = lowestVersion(dir, plan, Membership.read(backend));
+        CompatVersion first = version(() -> Membership.read(backend), lowest).current();
         WalFiles files = walFiles(dir, first);
         new StartDefragmentation(config.storage().startDefragMegabytes(), log).run(backend, clock);
         dir.removeLeftovers();
@@ -228,16 +230,34 @@ public final class EngineOpener {
                 lessor,
                 new AlarmStore(backend),
                 membership,
-                version(membership::view, plan),
+                version(membership::view, lowest),
                 found,
                 plan == null ? List.of() : plan.firstMembers(),
                 plan == null ? List.of() : plan.existing());
     }
 
-    private MemberVersion version(Supplier<ClusterView> cluster, @Nullable ClusterPlan plan) {
+    private @Nullable String lowestVersion(
+            DataDir dir, @Nullable ClusterPlan plan, ClusterView stored) throws StartException {
+        CompatVersion kept =
+                plan == null && !config.isCompatFixed()
+                        ? CompatVersion.ofCluster(stored.version())
+                        : null;
+        String former = new FormerVersion(disk, dir, log).restore(kept);
+        if (former != null && CompatVersion.ofCluster(former) != kept) {
+            log.info(
+                    "returning to the version before the downgrade, unless that is still enabled",
+                    "cluster-version",
+                    Versions.minor(former),
+                    "remedy",
+                    "to keep the lower version, start one member with --compat-version");
+        }
+        return plan == null ? former : plan.clusterVersion();
+    }
+
+    private MemberVersion version(Supplier<ClusterView> cluster, @Nullable String lowest) {
         return config.isCompatFixed()
                 ? MemberVersion.fixed(config.compat())
-                : MemberVersion.following(cluster, plan == null ? null : plan.clusterVersion());
+                : MemberVersion.following(cluster, lowest);
     }
 
     private WalFiles walFiles(DataDir dir, CompatVersion version) {

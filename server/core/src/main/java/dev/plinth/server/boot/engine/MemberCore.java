@@ -145,7 +145,7 @@ public record MemberCore(
                         storageVersion::current);
         MemberHooks hooks =
                 new MemberHooks(
-                        engine.lessor(),
+                        engine,
                         storageVersion,
                         new ClusterVersionMetric(around.metrics(), engine.membership()),
                         around,

@@ -7,12 +7,16 @@ import dev.plinth.server.shared.observe.Counter;
 import dev.plinth.server.shared.observe.Log;
 import dev.plinth.server.shared.observe.Metrics;
 import dev.plinth.server.state.cluster.ClusterVersionMetric;
+import dev.plinth.server.state.cluster.MemberVersion;
+import dev.plinth.server.state.storage.FormerVersion;
 import dev.plinth.server.state.storage.StorageVersionKeeper;
 import dev.plinth.walio.io.Clock;
 
 /** What a member does when its raft loop, log writer or apply loop reports an event. */
 final class MemberHooks implements Consensus.Hooks {
     private final Lessor lessor;
+    private final MemberVersion version;
+    private final FormerVersion formerVersion;
     private final StorageVersionKeeper storageVersion;
     private final ClusterVersionMetric clusterVersion;
     private final Counter leaderChanges;
@@ -27,14 +31,16 @@ final class MemberHooks implements Consensus.Hooks {
      * @param removal runs when this member was removed from the cluster
      */
     MemberHooks(
-            Lessor lessor,
+            Engine engine,
             StorageVersionKeeper storageVersion,
             ClusterVersionMetric clusterVersion,
             Surroundings around,
             Runnable removal) {
         Metrics metrics = around.metrics();
         this.clusterVersion = clusterVersion;
-        this.lessor = lessor;
+        this.lessor = engine.lessor();
+        this.version = engine.version();
+        this.formerVersion = new FormerVersion(around.disk(), around.dir(), around.log());
         this.storageVersion = storageVersion;
         this.leaderChanges =
                 metrics.counter(
@@ -73,6 +79,7 @@ final class MemberHooks implements Consensus.Hooks {
     @Override
     public void batchApplied() {
         // The entries may have changed the cluster version.
+        formerVersion.follow(version);
         storageVersion.follow();
         clusterVersion.follow();
     }

@@ -32,10 +32,11 @@ public final class MemberVersion {
     /**
      * The version of the cluster, or the newest one until the cluster has one.
      *
-     * @param joined what the others have told a joining member as the cluster version
+     * @param lowest a cluster version below which the member does not go: the one that it joins, or
+     *     the one that it had before a downgrade
      */
-    public static MemberVersion following(Supplier<ClusterView> cluster, @Nullable String joined) {
-        return new MemberVersion(cluster, CompatVersion.ofCluster(joined), CompatVersion.V3_7);
+    public static MemberVersion following(Supplier<ClusterView> cluster, @Nullable String lowest) {
+        return new MemberVersion(cluster, CompatVersion.ofCluster(lowest), CompatVersion.V3_7);
     }
 
     /** The version to announce. */
@@ -48,6 +49,19 @@ public final class MemberVersion {
             lowest = found;
         }
         return found;
+    }
+
+    /**
+     * The member's version while its cluster is being downgraded, otherwise null. A downgrade that
+     * it only replays does not count.
+     */
+    public @Nullable CompatVersion beforeDowngrade() {
+        if (cluster.get().downgradeTarget() == null) {
+            return null;
+        }
+        synchronized (this) {
+            return isUpToDate ? current() : null;
+        }
     }
 
     /** The highest cluster version that this member would follow. */

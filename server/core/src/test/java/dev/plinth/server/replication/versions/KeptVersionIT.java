@@ -75,6 +75,28 @@ class KeptVersionIT {
         pinned.process().awaitStartLine(RAISED);
     }
 
+    @Test
+    void memberThatReturnsAfterADowngradeRaisesTheVersionAgain() {
+        ClusterNode only = ClusterNode.etcd("a", dir);
+        found(only);
+        only.process().stop();
+        only.startAgainAsPlinth().process().awaitReady();
+        assertThat(upgrade(only, "3.6")).isEqualTo("3.5");
+        Http.post(
+                only.endpoint(),
+                "/v3/maintenance/downgrade",
+                "{\"action\":\"ENABLE\",\"version\":\"3.5.0\"}");
+        only.process().awaitLine("\"from\":\"3.6\",\"to\":\"3.5\"");
+        only.process().awaitLine("saved snapshot to disk");
+        only.process().stop();
+        only.startAgainAsEtcd().process().awaitReady();
+        only.process().awaitStartLine("the cluster has been downgraded");
+        only.process().stop();
+
+        only.startAgainAsPlinth().process().awaitStartLine("\"to\":\"3.6\"");
+        assertThat(version(only)).contains("\"etcdcluster\":\"3.6.0\"");
+    }
+
     private void found(ClusterNode... nodes) {
         members = List.of(nodes);
         members.forEach(node -> node.start(ClusterNode.cluster(members), "new", List.of()));

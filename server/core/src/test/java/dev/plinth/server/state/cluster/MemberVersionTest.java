@@ -54,6 +54,17 @@ class MemberVersionTest {
     }
 
     @Test
+    void onlyADowngradeThatTheMemberLivesThroughIsRemembered() {
+        view = view.withVersion("3.6.0").withDowngrade("3.5.0");
+        assertThat(version.beforeDowngrade()).isNull();
+        view = view.withDowngrade(null).withVersion("3.7.0");
+        version.caughtUp();
+        assertThat(version.beforeDowngrade()).isNull();
+        view = view.withDowngrade("3.6.0").withVersion("3.6.0");
+        assertThat(version.beforeDowngrade()).isEqualTo(V3_7);
+    }
+
+    @Test
     void fixedVersionIsAlsoTheHighest() {
         assertThat(MemberVersion.fixed(V3_6).current()).isEqualTo(V3_6);
         assertThat(MemberVersion.fixed(V3_6).highest()).isEqualTo(V3_6);

@@ -1,0 +1,68 @@
+package dev.plinth.server.state.storage;
+
+import dev.plinth.server.shared.config.CompatVersion;
+import dev.plinth.server.shared.lifecycle.StartException;
+import dev.plinth.server.shared.observe.Log;
+import dev.plinth.server.state.cluster.MemberVersion;
+import dev.plinth.walio.io.Disk;
+import java.io.IOException;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Remembers the version that a member ran as when its cluster was downgraded.
+ *
+ * <p>In etcd's procedure, an operator undoes a downgrade by starting the newer program again.
+ * Without this file, the member could not tell that from a move from etcd, and would keep the
+ * cluster on the lower version even after {@code downgrade cancel}.
+ */
+public final class FormerVersion {
+    private final MarkFile mark;
+    private final Log log;
+    private @Nullable CompatVersion seen;
+
+    public FormerVersion(Disk disk, DataDir dir, Log log) {
+        this.mark = new MarkFile(disk, dir.member(), "downgraded-from");
+        this.log = log;
+    }
+
+    /**
+     * The cluster version to return to, or null. A member returns by only one step, which one
+     * downgrade can undo.
+     *
+     * @param stored the version of the member's data; null makes it forget the downgrade
+     */
+    public @Nullable String restore(@Nullable CompatVersion stored) throws StartException {
+        try {
+            if (stored != null && mark.isSet()) {
+                String former = mark.text();
+                // The database may be older than the downgrade, which the log then applies again.
+                if (former.equals(stored.next().minor()) || former.equals(stored.minor())) {
+                    return former + ".0";
+                }
+            }
+            mark.clear();
+            return null;
+        } catch (IOException e) {
+            throw new StartException("cannot access member directory: " + e.getMessage(), e);
+        }
+    }
+
+    /** Writes the file if a downgrade has begun. Only for the apply loop. */
+    public void follow(MemberVersion version) {
+        CompatVersion former = version.beforeDowngrade();
+        if (former == null || former == seen) {
+            return;
+        }
+        seen = former;
+        try {
+            mark.set(former.minor());
+        } catch (IOException e) {
+            log.warn(
+                    "failed to record the version before the downgrade",
+                    "error",
+                    String.valueOf(e.getMessage()),
+                    "remedy",
+                    "to undo the downgrade later, run: plinth ctl upgrade " + former.minor());
+        }
+    }
+}
