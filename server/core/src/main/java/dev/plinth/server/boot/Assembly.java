@@ -158,7 +158,7 @@ final class Assembly {
                 MemberIds.text(consensus.member().clusterId()),
                 "cluster-version",
                 clusterVersion == null ? "to_be_decided" : clusterVersion);
-        RemoteCluster remote = new RemoteCluster(new PeerHttp(peerPort.dialer()));
+        RemoteCluster remote = new RemoteCluster(PeerHttp.keepingConnections(peerPort.dialer()));
         CorruptionSchedule corruption =
                 new CorruptionSchedule(config, consensus.member(), engine.store(), remote, log);
         boolean isRestart = engine.peers().isEmpty() && engine.existing().isEmpty();

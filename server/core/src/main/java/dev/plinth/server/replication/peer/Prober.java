@@ -3,6 +3,7 @@ package dev.plinth.server.replication.peer;
 import com.google.gson.JsonObject;
 import com.google.gson.JsonParseException;
 import com.google.gson.JsonParser;
+import dev.plinth.server.replication.peer.http.PeerHttp;
 import dev.plinth.server.replication.peer.http.PeerUrl;
 import dev.plinth.server.state.cluster.MemberIds;
 import io.netty.channel.EventLoop;
@@ -28,6 +29,7 @@ final class Prober {
     private final UrlPicker urls;
     private final PeerSurroundings surroundings;
     private final PeerMetrics metrics;
+    private final PeerHttp http;
 
     private volatile double smoothedNanos;
     private long warnedNanos;
@@ -38,7 +40,7 @@ final class Prober {
         this.urls = urls;
         this.surroundings = surroundings;
         this.metrics = metrics;
-
+        this.http = PeerHttp.keepingConnections(surroundings.dialer());
         this.warnedNanos = surroundings.clock().monotonicNanos() - WARNING_PAUSE_NANOS;
     }
 
@@ -59,9 +61,7 @@ final class Prober {
         PeerUrl url = urls.pick();
         long start = surroundings.clock().monotonicNanos();
         var _ =
-                surroundings
-                        .http()
-                        .get(url, "/raft/probing", _ -> {}, PERIOD_NANOS, RESPONSE_BYTES_MAX)
+                http.get(url, "/raft/probing", _ -> {}, PERIOD_NANOS, RESPONSE_BYTES_MAX)
                         .whenComplete((response, failure) -> {
                             if (response == null || response.status() != 200) {
                                 unhealthy(url, String.valueOf(failure));

@@ -62,7 +62,7 @@ public final class LeaderLeases implements LeaseCalls {
         this.member = member;
         this.own = own;
         this.dialer = dialer;
-        this.http = new PeerHttp(dialer);
+        this.http = PeerHttp.keepingConnections(dialer);
         this.timeoutNanos = timeoutNanos;
         this.clock = clock;
     }

@@ -2,22 +2,17 @@ package dev.plinth.server.replication.peer.http;
 
 import io.netty.buffer.ByteBuf;
 import io.netty.buffer.Unpooled;
-import io.netty.channel.ChannelHandlerContext;
+import io.netty.channel.Channel;
 import io.netty.channel.EventLoop;
-import io.netty.channel.SimpleChannelInboundHandler;
 import io.netty.handler.codec.http.DefaultFullHttpRequest;
 import io.netty.handler.codec.http.FullHttpRequest;
-import io.netty.handler.codec.http.HttpContent;
 import io.netty.handler.codec.http.HttpHeaderNames;
-import io.netty.handler.codec.http.HttpHeaderValues;
 import io.netty.handler.codec.http.HttpHeaders;
 import io.netty.handler.codec.http.HttpMethod;
-import io.netty.handler.codec.http.HttpObject;
-import io.netty.handler.codec.http.HttpResponse;
+import io.netty.handler.codec.http.HttpUtil;
 import io.netty.handler.codec.http.HttpVersion;
-import io.netty.handler.codec.http.LastHttpContent;
-import java.io.ByteArrayOutputStream;
 import java.io.IOException;
+import java.util.Objects;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
@@ -25,8 +20,7 @@ import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Sends single HTTP requests, each on a new connection. Any thread. Results arrive on an event
- * loop.
+ * Sends HTTP requests to members. Any thread. Results arrive on an event loop.
  *
  * <p>Of the URL, only the scheme and the address count. {@code headers} can add headers to the
  * request, and {@code bytesMax} limits the body of the response.
@@ -47,12 +41,24 @@ public final class PeerHttp {
     }
 
     private final PeerDialer dialer;
+    private final @Nullable IdleConnections idle;
+
+    /** Sends each request once, on a new connection. */
+    public PeerHttp(PeerDialer dialer) {
+        this(dialer, null);
+    }
+
+    private PeerHttp(PeerDialer dialer, @Nullable IdleConnections idle) {
+        this.dialer = dialer;
+        this.idle = idle;
+    }
 
     /**
-     * @param dialer opens the connections
+     * Keeps connections for further requests, because a handshake costs round trips and holds up an
+     * event loop for milliseconds. Only for requests that do no harm if they arrive twice.
      */
-    public PeerHttp(PeerDialer dialer) {
-        this.dialer = dialer;
+    public static PeerHttp keepingConnections(PeerDialer dialer) {
+        return new PeerHttp(dialer, new IdleConnections());
     }
 
     /** Sends a GET request. */
@@ -102,87 +108,102 @@ public final class PeerHttp {
             int bytesMax) {
         FullHttpRequest request =
                 new DefaultFullHttpRequest(HttpVersion.HTTP_1_1, method, path, body);
-        request.headers()
-                .set(HttpHeaderNames.HOST, url.hostHeader())
-                .set(HttpHeaderNames.CONNECTION, HttpHeaderValues.CLOSE);
+        request.headers().set(HttpHeaderNames.HOST, url.hostHeader());
+        HttpUtil.setKeepAlive(request, idle != null);
         if (body.isReadable() || method.equals(HttpMethod.POST)) {
             request.headers().set(HttpHeaderNames.CONTENT_LENGTH, body.readableBytes());
         }
         headers.accept(request.headers());
-        CompletableFuture<Response> result = new CompletableFuture<>();
-        EventLoop loop = dialer.nextLoop();
-        var connecting = dialer.connect(url, loop, new Receiver(result, bytesMax));
-        connecting.addListener(done -> {
-            if (done.isSuccess()) {
-                var _ = connecting.getNow().writeAndFlush(request);
-            } else {
-                request.release();
-                result.completeExceptionally(done.cause());
-            }
-        });
-        var timeout =
-                loop.schedule(
-                        () -> {
-                            result.completeExceptionally(
-                                    new TimeoutException("no response from " + url + path));
-                        },
-                        timeoutNanos,
-                        TimeUnit.NANOSECONDS);
-        var _ =
-                result.whenComplete((_, _) -> {
-                    timeout.cancel(false);
-                    connecting.cancel(false);
-                    connecting.addListener(done -> {
-                        if (done.isSuccess()) {
-                            var _ = connecting.getNow().close();
-                        }
-                    });
-                });
-        return result;
+        Exchange exchange = new Exchange(url, request, bytesMax);
+        exchange.loop.execute(() -> exchange.start(timeoutNanos));
+        return exchange.result;
     }
 
-    private static final class Receiver extends SimpleChannelInboundHandler<HttpObject> {
-        private final CompletableFuture<Response> result;
+    /** One request, with its second attempt if it needs one. Runs on one event loop. */
+    private final class Exchange {
+        private final PeerUrl url;
+        private final FullHttpRequest request;
         private final int bytesMax;
-        private final ByteArrayOutputStream body = new ByteArrayOutputStream();
-        private @Nullable HttpResponse head;
+        private final @Nullable Channel kept;
+        private final EventLoop loop;
+        private final CompletableFuture<Response> result = new CompletableFuture<>();
 
-        Receiver(CompletableFuture<Response> result, int bytesMax) {
-            this.result = result;
+        Exchange(PeerUrl url, FullHttpRequest request, int bytesMax) {
+            this.url = url;
+            this.request = request;
             this.bytesMax = bytesMax;
+            this.kept = idle == null ? null : idle.take(url);
+            this.loop = kept == null ? dialer.nextLoop() : kept.eventLoop();
         }
 
-        @Override
-        protected void channelRead0(ChannelHandlerContext context, HttpObject part)
-                throws IOException {
-            if (part.decoderResult().isFailure()) {
-                throw new IOException("malformed response", part.decoderResult().cause());
-            }
-            if (part instanceof HttpResponse response) {
-                head = response;
-            }
-            if (part instanceof HttpContent content) {
-                ByteBuf bytes = content.content();
-                if (body.size() + bytes.readableBytes() > bytesMax) {
-                    throw new IOException("response longer than " + bytesMax + " bytes");
+        void start(long timeoutNanos) {
+            var timeout = loop.schedule(this::timeOut, timeoutNanos, TimeUnit.NANOSECONDS);
+            var _ =
+                    result.whenComplete((_, _) -> {
+                        timeout.cancel(false);
+                        request.release();
+                    });
+            try {
+                if (kept == null) {
+                    connect();
+                } else {
+                    send(kept);
                 }
-                bytes.readBytes(body, bytes.readableBytes());
-            }
-            HttpResponse known = head;
-            if (part instanceof LastHttpContent && known != null) {
-                result.complete(
-                        new Response(known.status().code(), known.headers(), body.toByteArray()));
+            } catch (IllegalArgumentException invalidUrl) {
+                result.completeExceptionally(invalidUrl);
             }
         }
 
-        @Override
-        public void channelInactive(ChannelHandlerContext context) {
-            result.completeExceptionally(new IOException("connection closed before the response"));
+        private void timeOut() {
+            if (idle != null) {
+                // The others have probably gone silent too, and each would cost a timeout.
+                idle.closeAll(url);
+            }
+            result.completeExceptionally(
+                    new TimeoutException("no response from " + url + request.uri()));
         }
 
-        @Override
-        public void exceptionCaught(ChannelHandlerContext context, Throwable cause) {
-            result.completeExceptionally(cause);
+        private void connect() {
+            var connecting = dialer.connect(url, loop, new CallingConnection(this::keep));
+            connecting.addListener(done -> {
+                if (done.isSuccess()) {
+                    send(connecting.getNow());
+                } else {
+                    result.completeExceptionally(done.cause());
+                }
+            });
+            var _ = result.whenComplete((_, _) -> connecting.cancel(false));
+        }
+
+        private void keep(Channel connection) {
+            Objects.requireNonNull(idle).add(url, connection);
+        }
+
+        private void send(Channel connection) {
+            if (result.isDone()) {
+                var _ = connection.close();
+                return;
+            }
+            CompletableFuture<Response> attempt = new CompletableFuture<>();
+            CallingConnection.send(connection, request.retainedDuplicate(), bytesMax, attempt);
+            var _ =
+                    attempt.whenComplete(
+                            (response, failure) -> ended(connection, response, failure));
+            var _ = result.whenComplete((_, _) -> attempt.cancel(false));
+        }
+
+        private void ended(
+                Channel connection, @Nullable Response response, @Nullable Throwable failure) {
+            if (failure == null) {
+                result.complete(response);
+            } else if (!(failure instanceof CallingConnection.Unheard)) {
+                result.completeExceptionally(failure);
+            } else if (connection.equals(kept) && !result.isDone()) {
+                // The member may have closed the idle connection just as we used it.
+                connect();
+            } else {
+                result.completeExceptionally(Objects.requireNonNull(failure.getCause()));
+            }
         }
     }
 }

@@ -1,0 +1,126 @@
+package dev.plinth.server.replication.peer.http;
+
+import io.netty.buffer.ByteBuf;
+import io.netty.channel.Channel;
+import io.netty.channel.ChannelHandlerContext;
+import io.netty.channel.SimpleChannelInboundHandler;
+import io.netty.handler.codec.http.FullHttpRequest;
+import io.netty.handler.codec.http.HttpContent;
+import io.netty.handler.codec.http.HttpObject;
+import io.netty.handler.codec.http.HttpResponse;
+import io.netty.handler.codec.http.HttpUtil;
+import io.netty.handler.codec.http.LastHttpContent;
+import java.io.ByteArrayOutputStream;
+import java.io.IOException;
+import java.util.concurrent.CompletableFuture;
+import java.util.function.Consumer;
+import org.jspecify.annotations.Nullable;
+
+/** A connection that carries one request of {@link PeerHttp} at a time. Only for its event loop. */
+final class CallingConnection extends SimpleChannelInboundHandler<HttpObject> {
+    /** The connection has ended before any part of the response arrived. */
+    static final class Unheard extends IOException {
+        Unheard() {
+            this(new IOException("connection closed before the response"));
+        }
+
+        Unheard(Throwable cause) {
+            super(cause);
+        }
+    }
+
+    private final Consumer<Channel> onIdle;
+    private @Nullable CompletableFuture<PeerHttp.Response> result;
+    private int bytesMax;
+    private boolean mayKeep;
+    private @Nullable HttpResponse head;
+    private ByteArrayOutputStream body = new ByteArrayOutputStream();
+
+    /**
+     * @param onIdle gets the connection whenever it can carry another request
+     */
+    CallingConnection(Consumer<Channel> onIdle) {
+        this.onIdle = onIdle;
+    }
+
+    /** Sends a request. If the caller completes {@code response} first, the connection ends. */
+    static void send(
+            Channel channel,
+            FullHttpRequest request,
+            int bytesMax,
+            CompletableFuture<PeerHttp.Response> response) {
+        CallingConnection connection = channel.pipeline().get(CallingConnection.class);
+        if (connection == null || !channel.isActive()) {
+            request.release();
+            response.completeExceptionally(new Unheard());
+            return;
+        }
+        connection.result = response;
+        connection.bytesMax = bytesMax;
+        connection.mayKeep = HttpUtil.isKeepAlive(request);
+        var _ = channel.writeAndFlush(request);
+        var _ =
+                response.exceptionally(_ -> {
+                    var _ = channel.close();
+                    return null;
+                });
+    }
+
+    @Override
+    protected void channelRead0(ChannelHandlerContext context, HttpObject part) throws IOException {
+        CompletableFuture<PeerHttp.Response> awaited = result;
+        if (awaited == null) {
+            throw new IOException("a response without a request");
+        }
+        if (part.decoderResult().isFailure()) {
+            throw new IOException("malformed response", part.decoderResult().cause());
+        }
+        if (part instanceof HttpResponse response) {
+            head = response;
+        }
+        if (part instanceof HttpContent content) {
+            ByteBuf bytes = content.content();
+            if (body.size() + bytes.readableBytes() > bytesMax) {
+                throw new IOException("response longer than " + bytesMax + " bytes");
+            }
+            bytes.readBytes(body, bytes.readableBytes());
+        }
+        HttpResponse known = head;
+        if (part instanceof LastHttpContent && known != null) {
+            var response =
+                    new PeerHttp.Response(
+                            known.status().code(), known.headers(), body.toByteArray());
+            result = null;
+            head = null;
+            body = new ByteArrayOutputStream();
+            // A starting member refuses most requests, and one of 0.3.0 goes on refusing them on
+            // the connections from that time.
+            boolean isServed = response.status() == 200 && !awaited.isDone();
+            if (mayKeep && isServed && HttpUtil.isKeepAlive(known)) {
+                onIdle.accept(context.channel());
+            } else {
+                var _ = context.close();
+            }
+            awaited.complete(response);
+        }
+    }
+
+    @Override
+    public void channelInactive(ChannelHandlerContext context) {
+        fail(head == null ? new Unheard() : new IOException("the response is incomplete"));
+    }
+
+    @Override
+    public void exceptionCaught(ChannelHandlerContext context, Throwable cause) {
+        fail(head == null && cause instanceof IOException ? new Unheard(cause) : cause);
+        var _ = context.close();
+    }
+
+    private void fail(Throwable cause) {
+        CompletableFuture<PeerHttp.Response> awaited = result;
+        result = null;
+        if (awaited != null) {
+            awaited.completeExceptionally(cause);
+        }
+    }
+}

@@ -1,0 +1,58 @@
+package dev.plinth.server.replication.peer.http;
+
+import io.netty.channel.Channel;
+import java.util.ArrayDeque;
+import java.util.Deque;
+import java.util.concurrent.Future;
+import java.util.concurrent.TimeUnit;
+import org.jspecify.annotations.Nullable;
+
+/** The connections of a {@link PeerHttp} that wait for another request. Thread-safe. */
+final class IdleConnections {
+    private static final int CONNECTIONS_MAX = 64;
+
+    /** Members close an idle connection after five seconds, but a lost host closes nothing. */
+    private static final long IDLE_SECONDS_MAX = 10;
+
+    private record Idle(PeerUrl url, Channel channel, Future<?> expiry) {}
+
+    /** The most recent first, so that those which a burst has left behind expire. */
+    private final Deque<Idle> all = new ArrayDeque<>();
+
+    synchronized void add(PeerUrl url, Channel channel) {
+        Future<?> expiry =
+                channel.eventLoop()
+                        .schedule(() -> expire(channel), IDLE_SECONDS_MAX, TimeUnit.SECONDS);
+        all.addFirst(new Idle(url, channel, expiry));
+        if (all.size() > CONNECTIONS_MAX) {
+            expire(all.getLast().channel());
+        }
+    }
+
+    /** Removes an open connection to the address; null if there is none. */
+    synchronized @Nullable Channel take(PeerUrl url) {
+        for (var each = all.iterator(); each.hasNext(); ) {
+            Idle idle = each.next();
+            if (idle.url().equals(url)) {
+                each.remove();
+                idle.expiry().cancel(false);
+                if (idle.channel().isActive()) {
+                    return idle.channel();
+                }
+            }
+        }
+        return null;
+    }
+
+    void closeAll(PeerUrl url) {
+        for (Channel channel = take(url); channel != null; channel = take(url)) {
+            var _ = channel.close();
+        }
+    }
+
+    private synchronized void expire(Channel channel) {
+        if (all.removeIf(idle -> idle.channel().equals(channel))) {
+            var _ = channel.close();
+        }
+    }
+}
