@@ -20,7 +20,6 @@ final class HeldRevisions {
     /** How long a response may delay a compaction. */
     static final long WAIT_NANOS_MAX = 300_000_000_000L;
 
-    /** No one is waiting for this revision. */
     private static final long NOT_AWAITED = Long.MIN_VALUE;
 
     /** Each held revision, and since when a compaction or replacement has waited for it. */

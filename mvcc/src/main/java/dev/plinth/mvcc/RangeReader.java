@@ -42,7 +42,6 @@ final class RangeReader {
         return read(query, root, current, compacted, false);
     }
 
-    /** The live keys at the newest revision. */
     LiveKeys liveKeys(int root, long current) {
         return new PresentKeys(index, values, root, current);
     }

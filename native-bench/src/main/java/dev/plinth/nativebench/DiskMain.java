@@ -12,12 +12,10 @@ import java.util.List;
 public final class DiskMain {
     private DiskMain() {}
 
-    /** Runs a command and exits with its code. */
     public static void main(String[] words) {
         System.exit(run(Console.ofProcess(), ProcessWords.of(words)));
     }
 
-    /** Runs a command line and returns the exit code. */
     static int run(Console console, List<String> words) {
         return new CommandLine(commands(console), console, false).execute(words);
     }

@@ -84,7 +84,6 @@ final class ReaderRegistry {
         SLOT.setVolatile(chunks[slot / SLOTS_PER_CHUNK], slot % SLOTS_PER_CHUNK * STRIDE, txid);
     }
 
-    /** Releases a slot. */
     void release(int slot) {
         set(slot, FREE);
         Thread closer = waiting;

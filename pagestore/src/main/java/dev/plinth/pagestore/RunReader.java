@@ -113,12 +113,10 @@ final class RunReader implements AutoCloseable {
         pageCount = 0;
     }
 
-    /** The buffer with the current run. */
     MemorySegment bytes() {
         return bytes;
     }
 
-    /** Offset of the current run in {@link #bytes}. */
     long offset() {
         return offset;
     }

@@ -86,7 +86,6 @@ final class EntryChunks {
         count = kept;
     }
 
-    /** Drops entries from the front. */
     void drop(int dropped) {
         for (int i = 0; i < dropped; i++) {
             bytes -= get(i).encodedSize();

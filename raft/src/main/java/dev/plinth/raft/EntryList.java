@@ -43,7 +43,6 @@ final class EntryList extends AbstractList<Entry> implements RandomAccess {
         return of(array, from + lo, from + hi);
     }
 
-    /** Concatenates two lists. */
     static List<Entry> concat(List<Entry> head, List<Entry> tail) {
         if (head.isEmpty()) {
             return tail;
@@ -58,7 +57,6 @@ final class EntryList extends AbstractList<Entry> implements RandomAccess {
         return new EntryList(all, 0, all.length);
     }
 
-    /** Total encoded size. */
     static long encodedSize(List<Entry> entries) {
         long size = 0;
         for (int i = 0; i < entries.size(); i++) {
@@ -67,7 +65,6 @@ final class EntryList extends AbstractList<Entry> implements RandomAccess {
         return size;
     }
 
-    /** Total payload size. */
     static long payloadSize(List<Entry> entries) {
         long size = 0;
         for (int i = 0; i < entries.size(); i++) {

@@ -45,7 +45,6 @@ final class PackedEntries {
         return terms[slot(position)];
     }
 
-    /** Encoded size of an entry. */
     int size(int position) {
         return (int) (start(position + 1) - start(position));
     }
@@ -127,7 +126,6 @@ final class PackedEntries {
         count = kept;
     }
 
-    /** Drops entries from the front. */
     void drop(int dropped) {
         long newBegin = start(dropped);
         List<byte[]> freed = blocks.subList(0, blockOf(newBegin));

@@ -158,7 +158,6 @@ final class Progress {
         sentCommit = index;
     }
 
-    /** Records that an append was sent. */
     void sentEntries(int count, long payloadSize) {
         switch (state) {
             case REPLICATE -> {

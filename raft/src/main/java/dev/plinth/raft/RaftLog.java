@@ -303,7 +303,6 @@ final class RaftLog {
         committed = index;
     }
 
-    /** Restores the commit index from storage. */
     void loadCommitted(long index) {
         committed = index;
     }

@@ -79,7 +79,6 @@ final class UnstableLog {
         return count == 0 && snapshot == null;
     }
 
-    /** Whether the term at this index is known here. */
     boolean knowsTerm(long index) {
         if (U64.lt(index, offset)) {
             return snapshot != null && snapshot.index() == index;

@@ -105,7 +105,6 @@ final class WireReader {
         }
     }
 
-    /** Skips an unknown field. */
     void skip() throws RaftDecodeException {
         switch (wireType) {
             case Wire.VARINT -> varint();

@@ -362,7 +362,6 @@ final class SegmentAllocator implements AutoCloseable {
         }
     }
 
-    /** How commits write to the segments. */
     WritePathChoice writePath() {
         return choice;
     }
@@ -438,7 +437,6 @@ final class SegmentAllocator implements AutoCloseable {
         }
     }
 
-    /** Whether a released segment would be recycled. */
     boolean wantsRecycled() {
         lock.lock();
         try {

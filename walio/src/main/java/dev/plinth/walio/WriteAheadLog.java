@@ -70,7 +70,6 @@ public final class WriteAheadLog implements AutoCloseable {
     /** Index of the last entry or snapshot mark. The next segment's name contains it plus one. */
     private long lastSavedIndex;
 
-    /** Index of the newest snapshot mark. */
     private long newestMark;
 
     private byte[] lastState = new byte[64];

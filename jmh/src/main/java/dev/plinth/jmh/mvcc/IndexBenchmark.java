@@ -115,7 +115,6 @@ public class IndexBenchmark {
         return revision;
     }
 
-    /** Inserts a new key at a random position. */
     @Benchmark
     public long insert() {
         put(name(random.nextInt(Integer.MAX_VALUE), keys + inserted++));

@@ -41,7 +41,6 @@ public class ReplicationBenchmark {
 
     private MemoryCluster cluster;
 
-    /** Starts the cluster. */
     @Setup
     public void start() {
         cluster = new MemoryCluster(members);

@@ -80,7 +80,6 @@ public final class Changes {
         return tombstones[i];
     }
 
-    /** The create revision of a put. */
     public long create(int i) {
         return creates[i];
     }

@@ -73,7 +73,6 @@ public final class RevisionBuffer {
         return lastOffset;
     }
 
-    /** The segment with the last appended entry. */
     public RevisionSegment lastSegment() {
         return open;
     }

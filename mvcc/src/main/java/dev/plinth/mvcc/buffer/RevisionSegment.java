@@ -114,13 +114,11 @@ public final class RevisionSegment {
         return entriesUpTo(main - 1);
     }
 
-    /** The main revision of an entry. */
     public long main(int entry) {
         int found = Arrays.binarySearch(entryOfMain, 0, (int) MAIN_COUNT.getAcquire(this), entry);
         return firstMain + (found >= 0 ? found : -found - 2);
     }
 
-    /** The sub-revision of an entry with the given main revision. */
     public int sub(int entry, long main) {
         int index = (int) (main - firstMain);
         return entry - entryOfMain[index] + (index == 0 ? firstSub : 0);

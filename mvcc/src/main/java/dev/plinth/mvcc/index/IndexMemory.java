@@ -54,7 +54,6 @@ final class IndexMemory implements AutoCloseable {
         this.slabsMax = slabsMax;
     }
 
-    /** The slab with this block. */
     MemorySegment slab(int ref) {
         return slabs[ref >>> 16];
     }
@@ -74,7 +73,6 @@ final class IndexMemory implements AutoCloseable {
         return bytes <= SMALL_MAX_BYTES ? 1 << UNIT_SHIFT : SMALL_MAX_BYTES;
     }
 
-    /** Rounds a size up to a block size. */
     private static int blockSize(int bytes) {
         int unit = unit(bytes);
         return (bytes + unit - 1) / unit * unit;

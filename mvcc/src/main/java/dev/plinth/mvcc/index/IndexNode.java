@@ -110,7 +110,6 @@ final class IndexNode {
         s.set(INT, o + HEADER_BYTES + 4L * (count(s, o) + i), live);
     }
 
-    /** Offset of the slots from the node's start. */
     static int slotsAt(boolean leaf, int count) {
         return leaf ? HEADER_BYTES : HEADER_BYTES + 8 * count;
     }
@@ -138,7 +137,6 @@ final class IndexNode {
         s.set(SHORT, slots + 2L * i, (short) offset);
     }
 
-    /** Whether a key starts with the leaf's prefix. */
     static boolean hasPrefix(MemorySegment s, long o, byte[] key) {
         return comparePrefix(s, o, prefixLength(s, o), key) == 0;
     }
@@ -173,7 +171,6 @@ final class IndexNode {
                 && compareSuffix(memory, s, entryAt(s, o, i), key, prefix) == 0;
     }
 
-    /** Index of the child that contains {@code key}. */
     static int childIndex(IndexMemory memory, MemorySegment s, long o, byte[] key) {
         int count = count(s, o);
         if (count == 1) {

@@ -36,7 +36,6 @@ final class KeySorter {
     /**
      * @param memory contains the records
      * @param records offsets in ascending order; sorted in place
-     * @param count number of records
      */
     KeySorter(MemorySegment memory, int[] records, int count) {
         this.memory = memory;

@@ -5,7 +5,6 @@ public final class KeyState {
     /** Main revision of the last change. */
     public long mod;
 
-    /** Sub-revision of the last change. */
     public int sub;
 
     /** Main revision of the put that created the key. */

@@ -116,7 +116,6 @@ public final class PieceWriter {
         return piece.length();
     }
 
-    /** Number of keys in the piece. */
     public int keys() {
         return keys;
     }

@@ -19,7 +19,6 @@ final class RecordWriter {
     /** Create revision of the key in the record written last. */
     long create;
 
-    /** Version of the key in the record written last. */
     long version;
 
     RecordWriter(IndexMemory memory) {
@@ -27,7 +26,6 @@ final class RecordWriter {
         this.cursor = new RecordCursor(memory);
     }
 
-    /** Size of the record written last. */
     int length() {
         return record.length();
     }

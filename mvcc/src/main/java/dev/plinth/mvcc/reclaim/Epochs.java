@@ -108,7 +108,6 @@ public final class Epochs {
         return minimum;
     }
 
-    /** Whether any epoch is pinned. */
     public boolean isPinned() {
         for (Table table = first; table != null; table = table.next) {
             for (int i = 0; i < SLOTS; i++) {

@@ -16,7 +16,6 @@ final class WatcherGroup {
     private Watcher[] watchers = NONE;
     private int count;
 
-    /** The events being delivered. */
     private final List<WatchEvent> events = new ArrayList<>(1);
 
     /** All of {@link #events}, for the watchers that want all; created for the first of them. */

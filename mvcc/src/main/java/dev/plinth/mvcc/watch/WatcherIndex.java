@@ -44,7 +44,6 @@ final class WatcherIndex {
         return watchers;
     }
 
-    /** Visits the groups that watch the key. */
     void visit(byte[] key, Consumer<WatcherGroup> visitor) {
         if (!points.isEmpty()) {
             WatcherGroup group = points.get(new ByteKey(key));
@@ -55,13 +54,11 @@ final class WatcherIndex {
         intervals.visit(key, visitor);
     }
 
-    /** Whether anyone watches the key. */
     boolean concerns(byte[] key) {
         return (!points.isEmpty() && points.containsKey(new ByteKey(key)))
                 || intervals.contains(key);
     }
 
-    /** The group that contains a watcher of this index. */
     WatcherGroup groupOf(Watcher watcher) {
         return Objects.requireNonNull(find(watcher.key, watcher.end));
     }

@@ -64,7 +64,6 @@ public final class CallBench {
     /**
      * Prepares a measurement.
      *
-     * @param file temporary file to use
      * @param rounds measured batches per method
      * @param seed for the order of the methods
      */

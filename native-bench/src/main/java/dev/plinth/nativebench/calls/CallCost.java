@@ -3,8 +3,6 @@ package dev.plinth.nativebench.calls;
 /**
  * The cost of a call with one method.
  *
- * @param operation the system call
- * @param label the method
  * @param remark note about the method
  * @param medianNanos per call, median of the batches
  * @param bestNanos per call, in the fastest batch

@@ -5,8 +5,6 @@ import java.io.IOException;
 /**
  * A method to make a system call.
  *
- * @param operation the system call
- * @param label the method
  * @param remark note about the method
  * @param batch makes the calls
  */

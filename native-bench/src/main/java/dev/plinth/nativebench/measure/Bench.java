@@ -67,12 +67,10 @@ public final class Bench {
     private final Map<WritePath, WriteCursor> cursors = new EnumMap<>(WritePath.class);
     private final Map<WritePath, String> unavailable = new EnumMap<>(WritePath.class);
 
-    /** The latencies of the current slice. */
     private final Histogram slice = Cell.newHistogram();
 
     private long startNanos;
 
-    /** Prepares a run. */
     public Bench(
             Disk disk, Clock clock, SystemView system, Listener listener, BenchOptions options) {
         this.disk = disk;

@@ -14,9 +14,7 @@ import java.util.List;
  * @param sizes bytes per write
  * @param depths numbers of concurrent writers
  * @param interferences kinds of second writer
- * @param paths write methods
  * @param fileBytes size of each of the four files
- * @param seed for the order of slices
  */
 public record BenchOptions(
         Path directory,

@@ -10,7 +10,6 @@ import java.util.Optional;
  *
  * @param startedWallMillis time of the start
  * @param machine processor and Java, in one line
- * @param options of the run
  * @param storage the storage below the directory
  * @param directAlignmentBytes required alignment of positions and lengths, according to statx; 0 if
  *     direct writes are refused, -1 if unknown

@@ -53,12 +53,10 @@ public final class Cell {
         return load;
     }
 
-    /** Latencies in nanoseconds. */
     public Histogram latency() {
         return latency;
     }
 
-    /** The slices in chronological order. */
     public List<Point> points() {
         return List.copyOf(points);
     }
@@ -67,7 +65,6 @@ public final class Cell {
         return latency.getTotalCount();
     }
 
-    /** A percentile of the latency, in nanoseconds. */
     public long percentile(double percent) {
         return latency.getValueAtPercentile(percent);
     }

@@ -28,7 +28,6 @@ public record DiskLoad(int sizeBytes, int depth, Interference interference) {
         return sizeBytes == 4096 && depth == 1 && interference == Interference.NONE;
     }
 
-    /** A heading for reports. */
     public String title() {
         String size = sizeBytes % 1024 == 0 ? sizeBytes / 1024 + " KiB" : sizeBytes + " B";
         String writers = depth == 1 ? "1 writer" : depth + " writers";

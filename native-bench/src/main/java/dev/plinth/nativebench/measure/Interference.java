@@ -20,7 +20,6 @@ public enum Interference {
         return label;
     }
 
-    /** What it does. */
     public String text() {
         return text;
     }

@@ -151,7 +151,6 @@ public final class NativeLoop implements AutoCloseable {
     /** A system call with its arguments. The fourth one grows by {@code stride} after each call. */
     public record Call(
             int number, long a0, long a1, long a2, long a3, long stride, long a4, long a5) {
-        /** A call without arguments. */
         public static Call plain(int number) {
             return new Call(number, 0, 0, 0, 0, 0, 0, 0);
         }

@@ -26,8 +26,6 @@ final class PathWriter {
     /**
      * Writes until the deadline or the end of the file. If the file has room, it writes at least
      * once.
-     *
-     * @return time of the end
      */
     long run(MemorySegment bytes, long deadlineNanos, Histogram latency) throws IOException {
         int size = (int) bytes.byteSize();

@@ -83,7 +83,6 @@ public enum WritePath {
         return method;
     }
 
-    /** Who uses this method. */
     public String role() {
         return role;
     }

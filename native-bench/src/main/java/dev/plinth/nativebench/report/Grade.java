@@ -68,7 +68,6 @@ public enum Grade {
         this.use = use;
     }
 
-    /** Whether the grade depends on speed limits. */
     public boolean hasBounds() {
         return this != SUSPICIOUS && this != UNSAFE;
     }
@@ -97,7 +96,6 @@ public enum Grade {
         return exitCode;
     }
 
-    /** A recommendation for such a disk. */
     public String use() {
         return use;
     }

@@ -20,7 +20,6 @@ public final class IndentedJson {
         void write(JsonWriter json) throws IOException;
     }
 
-    /** Returns a document as text. */
     public static String of(Part document) {
         StringWriter text = new StringWriter();
         try (JsonWriter json = new JsonWriter(text)) {
@@ -41,7 +40,6 @@ public final class IndentedJson {
         json.setFormattingStyle(INDENTED);
     }
 
-    /** Rounds to three decimals. */
     public static double rounded(double value) {
         return Math.round(value * 1000) / 1000.0;
     }

@@ -105,7 +105,6 @@ public final class StorageText {
         device.lower().forEach(lower -> addDevice(rows, lower, depth + 1));
     }
 
-    /** The report as text. */
     public static String text(StorageReport report) {
         StringBuilder text = new StringBuilder();
         facts(report).forEach((name, value) -> text.append("%-18s %s%n".formatted(name, value)));
@@ -138,7 +137,6 @@ public final class StorageText {
         return lines.append(line).append(System.lineSeparator()).toString();
     }
 
-    /** The report as JSON. */
     public static String json(StorageReport report) {
         return IndentedJson.of(json -> write(report, json));
     }

@@ -14,7 +14,6 @@ import java.util.Optional;
 /**
  * The assessment of a disk for a member's log.
  *
- * @param grade of the disk
  * @param judged figures of the write method that Plinth would use here; empty if none was measured
  * @param reason the figures that determined the grade, and a recommendation
  * @param advice other conclusions from the figures
@@ -36,7 +35,6 @@ public record Verdict(Grade grade, Optional<Cell> judged, String reason, List<St
         advice = List.copyOf(advice);
     }
 
-    /** Judges a measurement. */
     public static Verdict of(BenchResult result) {
         DiskLoad base = result.baseLoad();
         Optional<Cell> judged =

@@ -58,7 +58,6 @@ public final class CommitBuffer {
 
     private record Chunk(Arena arena, MemorySegment segment) {}
 
-    /** Creates an empty buffer for pages of this size. */
     public CommitBuffer(int pageSize) {
         this.pageSize = pageSize;
     }
@@ -151,7 +150,6 @@ public final class CommitBuffer {
         return pages[run];
     }
 
-    /** Number of pages in a run. */
     public int runLength(int run) {
         return lengths[run];
     }
@@ -161,7 +159,6 @@ public final class CommitBuffer {
      *
      * @param startEarly tell the device to start writing while more data follows; useful if a sync
      *     comes next
-     * @return number of write calls
      */
     public int writeTo(DiskFile file, boolean startEarly) throws IOException {
         long[] order = new long[runs];
@@ -277,7 +274,6 @@ public final class CommitBuffer {
         released.arena.close();
     }
 
-    /** Frees all memory. */
     public void close() {
         while (!chunks.isEmpty()) {
             release(chunks.removeLast());

@@ -24,7 +24,6 @@ public record MetaMarks(long sums, long caller) {
 
     private static final int BYTES = 2 * Long.BYTES;
 
-    /** Reads the marks of the meta page at a position. */
     static MetaMarks read(DiskFile file, long position) throws IOException {
         try (Arena arena = Arena.ofConfined()) {
             MemorySegment page = arena.allocate(Meta.SIZE + BYTES, Long.BYTES);

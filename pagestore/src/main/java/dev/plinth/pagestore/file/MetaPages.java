@@ -27,7 +27,6 @@ public record MetaPages(List<Meta> fields, List<Validity> validity) {
     /** How many page sizes to try. Each is twice the one before. */
     private static final int PROBE_STEPS = 15;
 
-    /** Reads both meta pages of a file with this page size. */
     public static MetaPages read(DiskFile file, long pageSize) throws IOException {
         List<Meta> fields = new ArrayList<>();
         List<Validity> validity = new ArrayList<>();

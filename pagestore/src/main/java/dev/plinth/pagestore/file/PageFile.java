@@ -338,7 +338,6 @@ public final class PageFile implements AutoCloseable {
         mapping = loaded;
     }
 
-    /** Reads both meta pages from the file. */
     public MetaPages readMetas() throws IOException {
         return MetaPages.read(file, pageSize);
     }
@@ -370,7 +369,6 @@ public final class PageFile implements AutoCloseable {
                 options.verifyKeyOrder());
     }
 
-    /** The current mapping. */
     public Mapping mapping() {
         return mapping;
     }
@@ -493,7 +491,6 @@ public final class PageFile implements AutoCloseable {
         fileBytes = size;
     }
 
-    /** The size of bbolt's mapping for a file of this size. */
     private static long referenceMapSize(Path path, long bytes) {
         for (long size = MAP_MIN; size <= MAP_STEP; size *= 2) {
             if (bytes <= size) {
@@ -511,8 +508,6 @@ public final class PageFile implements AutoCloseable {
     /**
      * Writes the pages of a commit, without syncing. Those of the tree count as validated from now
      * on, because we created them.
-     *
-     * @return number of write calls
      */
     public int write(CommitBuffer buffer) throws IOException {
         boolean syncFollows = options.durability() == Durability.EVERY_COMMIT;

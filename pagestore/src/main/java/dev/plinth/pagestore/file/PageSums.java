@@ -52,7 +52,6 @@ public final class PageSums {
         listener = newListener;
     }
 
-    /** Whether no page has a checksum. */
     public boolean isEmpty() {
         return chunks.length == 0;
     }

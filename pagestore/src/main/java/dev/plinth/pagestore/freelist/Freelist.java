@@ -42,7 +42,6 @@ public abstract sealed class Freelist permits ArrayFreelist, BitmapFreelist {
 
     Freelist() {}
 
-    /** Number of pages available for allocation. */
     public abstract long freeCount();
 
     /** Allocates a run of pages. Returns 0 if there is no run of that length. */
@@ -110,7 +109,6 @@ public abstract sealed class Freelist permits ArrayFreelist, BitmapFreelist {
         return pendingCount;
     }
 
-    /** Whether the page is free or pending. */
     public final boolean contains(long page) {
         return freeOrPending.contains(page);
     }

@@ -22,7 +22,6 @@ final class ListedPages {
 
     private final int longsPerPage;
 
-    /** The page id in each slot. */
     private long[] ids;
 
     private int size;

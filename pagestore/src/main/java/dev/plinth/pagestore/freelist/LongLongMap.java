@@ -64,7 +64,6 @@ final class LongLongMap {
         keys[empty] = 0;
     }
 
-    /** Removes all entries with a value below a limit. */
     void removeValuesBelow(long bound) {
         long[] oldKeys = keys;
         long[] oldValues = values;
@@ -85,7 +84,6 @@ final class LongLongMap {
         }
     }
 
-    /** Removes all entries with this value. */
     void removeValue(long value) {
         long[] found = new long[size];
         int count = 0;

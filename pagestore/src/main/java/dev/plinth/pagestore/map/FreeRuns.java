@@ -41,7 +41,6 @@ final class FreeRuns {
         return runs[sizeClass];
     }
 
-    /** Number of pages in these runs. */
     long pages(int sizeClass) {
         return pages[sizeClass];
     }

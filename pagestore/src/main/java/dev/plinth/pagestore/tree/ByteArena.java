@@ -89,7 +89,6 @@ public final class ByteArena {
         chunk.arena.close();
     }
 
-    /** Frees all memory. */
     public void close() {
         while (!chunks.isEmpty()) {
             release(chunks.removeLast());

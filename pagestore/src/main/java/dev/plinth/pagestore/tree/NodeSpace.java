@@ -12,19 +12,16 @@ public final class NodeSpace {
     final ByteArena arena;
     final TreeCounters counters;
 
-    /** Creates the space of a transaction that starts from the state in {@code pages}. */
     public NodeSpace(Pages pages, ByteArena arena, TreeCounters counters) {
         this.pages = pages;
         this.arena = arena;
         this.counters = counters;
     }
 
-    /** The memory that contains a position. */
     MemorySegment segment(long place) {
         return ByteArena.contains(place) ? arena.segment(place) : pages.map();
     }
 
-    /** The offset of a position in its memory. */
     static long offset(long place) {
         return ByteArena.contains(place) ? ByteArena.offset(place) : place;
     }

@@ -145,7 +145,6 @@ final class PageNode {
         return nodes[index];
     }
 
-    /** Size of an element and its data on a page. */
     long elementBytes(int index) {
         return (long) LeafPage.ELEMENT_SIZE + keySize(index) + valueSize(index);
     }
@@ -215,7 +214,6 @@ final class PageNode {
                 keySize);
     }
 
-    /** The position of a child node in this branch. */
     int indexOf(PageNode child) {
         int low = 0;
         int high = count - 1;

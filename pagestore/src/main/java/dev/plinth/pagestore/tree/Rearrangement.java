@@ -14,7 +14,6 @@ public final class Rearrangement {
     private final BucketTree tree;
     private final Pages pages;
 
-    /** Creates a rearrangement for a tree of an open write transaction. */
     public Rearrangement(BucketTree tree) {
         this.tree = tree;
         this.pages = tree.pages;

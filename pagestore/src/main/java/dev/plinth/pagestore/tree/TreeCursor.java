@@ -81,14 +81,12 @@ public final class TreeCursor {
         }
     }
 
-    /** Moves to the first element. */
     public boolean first() {
         pushRoot();
         descendFirst();
         return count(depth - 1) > 0 ? arrive() : stepForward();
     }
 
-    /** Moves to the last element. */
     public boolean last() {
         pushRoot();
         indexes[0] = count(0) - 1;
@@ -129,7 +127,6 @@ public final class TreeCursor {
         return false;
     }
 
-    /** Moves to the next element. */
     public boolean next() {
         int steps = stepsInLeaf;
         if (steps > 0) {
@@ -154,7 +151,6 @@ public final class TreeCursor {
         return stepForward();
     }
 
-    /** Moves to the previous element. */
     public boolean previous() {
         if (depth == 0) {
             return false;
@@ -314,12 +310,10 @@ public final class TreeCursor {
         return onElement && !isStale();
     }
 
-    /** Whether the cursor has ever had a position. */
     public boolean isPositioned() {
         return depth > 0;
     }
 
-    /** The memory that contains the key and the value. */
     public MemorySegment segment() {
         PageNode node = nodes[depth - 1];
         return node != null ? node.space.segment(node.place(indexes[depth - 1])) : map;
@@ -355,7 +349,6 @@ public final class TreeCursor {
         return node != null ? node.isBucket(indexes[top]) : LeafPage.isBucket(map, element);
     }
 
-    /** Copies the key to a new array. */
     public byte[] keyBytes() {
         return Bytes.copy(segment(), keyOffset(), keySize());
     }

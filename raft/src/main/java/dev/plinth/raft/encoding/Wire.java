@@ -47,7 +47,6 @@ public final class Wire {
         return putVarint(dst, pos + 1, length);
     }
 
-    /** Writes a length-delimited field with {@code length} bytes of {@code value}. */
     public static int putBytes(
             byte[] dst, int pos, int field, byte[] value, int offset, int length) {
         pos = putLength(dst, pos, field, length);

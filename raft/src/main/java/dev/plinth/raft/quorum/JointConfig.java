@@ -26,7 +26,6 @@ public record JointConfig(IdSet incoming, IdSet outgoing) {
         return incoming.contains(id) || outgoing.contains(id);
     }
 
-    /** The voters of both halves. */
     public IdSet ids() {
         return incoming.union(outgoing);
     }

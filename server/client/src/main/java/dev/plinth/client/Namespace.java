@@ -37,7 +37,6 @@ record Namespace(Bytes prefix) {
         return prefix.content().concat(key.content());
     }
 
-    /** Adds the prefix to a range of keys. */
     Interval interval(KeyRange range) {
         return switch (range) {
             case KeyRange.Single(Bytes key) -> new Interval(key(key), ByteString.EMPTY);
@@ -66,7 +65,6 @@ record Namespace(Bytes prefix) {
         return start.isEmpty() ? KeyBytes.ZERO : start.content();
     }
 
-    /** Strips the prefix from a key. */
     Bytes strip(ByteString key) {
         return prefix.isEmpty() ? Bytes.of(key) : Bytes.of(key.substring(prefix.size()));
     }

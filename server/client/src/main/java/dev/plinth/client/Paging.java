@@ -70,7 +70,6 @@ final class Paging implements Iterator<KeyValue>, AutoCloseable {
         return revision;
     }
 
-    /** Whether the last page has been returned. */
     boolean isLast() {
         return isLast;
     }

@@ -54,7 +54,6 @@ final class ClientWatch {
         source = newSource;
     }
 
-    /** Whether the client was told that the watch was created. */
     boolean isAnnounced() {
         return isAnnounced;
     }
@@ -68,7 +67,6 @@ final class ClientWatch {
         isAbandoned = true;
     }
 
-    /** Tells the client that the watch was created. */
     void announce(WatchResponse response) {
         isAnnounced = true;
         if (next == 0) {

@@ -11,9 +11,7 @@ import java.util.List;
 /**
  * What the commands need from the process.
  *
- * @param console its standard streams
  * @param log its log
- * @param names queries DNS
  * @param words its command line, for the log
  * @param verbosity switches the log to the level {@code debug}
  * @param readiness tells the program which started this process that it is ready

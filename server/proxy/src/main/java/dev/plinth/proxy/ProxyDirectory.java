@@ -146,7 +146,6 @@ final class ProxyDirectory implements AutoCloseable {
         }
     }
 
-    /** Encodes a proxy as the value of its key. */
     static String entry(Member proxy) {
         JsonObject metadata = new JsonObject();
         metadata.addProperty(NAME, proxy.getName());

@@ -7,7 +7,6 @@ import dev.plinth.server.shared.observe.Metrics;
 /**
  * The proxy's metrics, with etcd's names.
  *
- * @param hits responses that came from the cache
  * @param misses responses that were not in the cache
  * @param cached responses in the cache
  * @param coalescedWatches clients' watches that did not need another watch of the cluster

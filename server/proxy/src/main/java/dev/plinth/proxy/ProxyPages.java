@@ -29,7 +29,6 @@ import java.util.concurrent.TimeoutException;
  *
  * @param self connects to this proxy, like its clients do
  * @param members reads the metrics of a member
- * @param metrics the proxy's own metrics
  */
 record ProxyPages(Channel cluster, Channel self, MemberMetricsReader members, Metrics metrics) {
     private static final String TEXT = "text/plain; charset=utf-8";

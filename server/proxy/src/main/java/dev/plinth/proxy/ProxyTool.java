@@ -21,7 +21,6 @@ import java.util.List;
 public final class ProxyTool {
     private ProxyTool() {}
 
-    /** The program. */
     public static void main(String[] decoded) {
         JdkSettings.apply();
         Log log = new Log(SinkLoggerFinder.processSink(), "");

@@ -54,7 +54,6 @@ final class Relay<Q, A> implements ServerCallHandler<Q, A> {
      * receiver has room.
      */
     private static final class Pace {
-        /** Whether the receiver has room for more messages. */
         private final BooleanSupplier room;
 
         /** Requests messages from the sender. */

@@ -22,7 +22,6 @@ final class SharedWatch {
 
     private boolean isCreated;
 
-    /** The member's revision when it created the watch. */
     private long createdAt;
 
     /** How many of the next responses to progress requests may be older than this watch. */

@@ -67,7 +67,6 @@ public record Axis(double low, double high, boolean isLogarithmic, double from, 
                 : (inside - low) / (high - low);
     }
 
-    /** The position of a value. */
     public double at(double value) {
         return from + (to - from) * share(value);
     }

@@ -87,7 +87,6 @@ public final class HtmlPage {
         return "<span><i class=\"" + colour + "\"></i>" + escape(name) + "</span>";
     }
 
-    /** Escapes plain text for HTML. */
     public static String escape(String text) {
         return text.replace("&", "&amp;")
                 .replace("<", "&lt;")

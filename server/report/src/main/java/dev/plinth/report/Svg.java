@@ -23,7 +23,6 @@ public final class Svg {
         return this;
     }
 
-    /** Adds a straight line. */
     public Svg line(double x1, double y1, double x2, double y2, String style) {
         return add(
                 "<line class=\"%s\" x1=\"%.2f%%\" y1=\"%.1f\" x2=\"%.2f%%\" y2=\"%.1f\"/>",
@@ -39,7 +38,6 @@ public final class Svg {
                 style, x, y, width, height, title);
     }
 
-    /** Adds a circle. */
     public Svg dot(double x, double y, double radius, String style) {
         return add(
                 "<circle class=\"%s\" cx=\"%.2f%%\" cy=\"%.1f\" r=\"%.1f\"/>", style, x, y, radius);

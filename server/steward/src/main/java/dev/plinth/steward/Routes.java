@@ -42,7 +42,6 @@ public record Routes(Supplier<Report> reports, @Nullable String podUrl, @Nullabl
                     PeerRoute.REPAIR,
                     PeerRoute.VOTE);
 
-    /** Responds to a request with the right method. */
     public CompletableFuture<Peers.Response> respond(PeerRoute route, String path, String body) {
         if (repairs != null && route == PeerRoute.REJOIN) {
             return repairs.askForRejoin(body);

@@ -27,7 +27,6 @@ public final class Crc32cChain {
     /** Creates a chain with value 0. */
     public Crc32cChain() {}
 
-    /** The current value. */
     public int value() {
         return (int) crc.getValue();
     }

@@ -20,7 +20,6 @@ package dev.plinth.walio.frame;
  * word of 0 marks space that has not been written yet.
  */
 public final class Frame {
-    /** Size of the length word. */
     public static final int WORD_BYTES = 8;
 
     /** What a disk writes atomically: after a power loss, a sector is either old or new. */
@@ -43,7 +42,6 @@ public final class Frame {
 
     private Frame() {}
 
-    /** The length word for a record of this size. */
     public static long word(long recordBytes) {
         long pad = padding(recordBytes);
         return pad == 0 ? recordBytes : recordBytes | (0x80L | pad) << 56;
@@ -54,7 +52,6 @@ public final class Frame {
         return (int) (-recordBytes & 7);
     }
 
-    /** Extracts the record's size from a length word. */
     public static long recordBytes(long word) {
         return word & 0x00ff_ffff_ffff_ffffL;
     }

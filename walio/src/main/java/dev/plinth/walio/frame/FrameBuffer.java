@@ -108,14 +108,12 @@ public final class FrameBuffer {
         finish(start, Varint.put(memory, at, crcField), recordBytes);
     }
 
-    /** Adds a record with data from a byte array. */
     public void put(int type, byte[] data, int offset, int length) {
         int dataAt = beforeData(length);
         MemorySegment.copy(data, offset, memory, ValueLayout.JAVA_BYTE, dataAt, length);
         afterData(type, dataAt, length);
     }
 
-    /** Adds a record with data from native memory. */
     public void put(int type, MemorySegment data, long offset, int length) {
         int dataAt = beforeData(length);
         MemorySegment.copy(data, offset, memory, dataAt, length);

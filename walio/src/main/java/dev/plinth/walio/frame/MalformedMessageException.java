@@ -6,13 +6,11 @@ public final class MalformedMessageException extends Exception {
 
     private final String reason;
 
-    /** Creates an exception with a reason. */
     public MalformedMessageException(String reason) {
         super(reason);
         this.reason = reason;
     }
 
-    /** What is wrong with the message. */
     public String reason() {
         return reason;
     }

@@ -36,7 +36,6 @@ public final class ProtoFields {
     /** Creates an iterator without a message; {@link #reset} sets one. */
     public ProtoFields() {}
 
-    /** Creates an iterator over a whole segment. */
     public ProtoFields(MemorySegment message) {
         reset(message, 0, message.byteSize());
     }
@@ -97,12 +96,10 @@ public final class ProtoFields {
         throw new MalformedMessageException("a number is longer than 10 bytes");
     }
 
-    /** The current field's number. */
     public int number() {
         return number;
     }
 
-    /** The value of a varint field. */
     public long varint() throws MalformedMessageException {
         require(WIRE_VARINT);
         return varint;
@@ -114,13 +111,11 @@ public final class ProtoFields {
         return bytesOffset;
     }
 
-    /** Length of a bytes field. */
     public long bytesLength() throws MalformedMessageException {
         require(WIRE_BYTES);
         return varint;
     }
 
-    /** A copy of a bytes field. */
     public byte[] bytes() throws MalformedMessageException {
         return message.asSlice(bytesOffset(), bytesLength()).toArray(ValueLayout.JAVA_BYTE);
     }

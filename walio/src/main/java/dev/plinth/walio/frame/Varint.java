@@ -5,12 +5,10 @@ import java.lang.foreign.ValueLayout;
 
 /** Protobuf's base-128 integers. */
 public final class Varint {
-    /** Size of the longest encoding. */
     public static final int BYTES_MAX = 10;
 
     private Varint() {}
 
-    /** Encoded size of an unsigned value. */
     public static int size(long value) {
         return (Long.SIZE - Long.numberOfLeadingZeros(value | 1) + 6) / 7;
     }

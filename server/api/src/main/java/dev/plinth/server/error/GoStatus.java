@@ -15,7 +15,6 @@ public final class GoStatus {
         return CODE + name(code) + DESCRIPTION + description;
     }
 
-    /** Prints a status. */
     public static String text(Status status) {
         String description = status.getDescription();
         return text(status.getCode(), description == null ? "" : description);

@@ -85,7 +85,6 @@ final class SessionQueue implements ContenderQueue.Store<RuntimeException> {
         return ByteString.copyFrom(bytes.toByteArray());
     }
 
-    /** The session's key in the queue. */
     Bytes key() {
         return name.concat("/" + Long.toString(session.lease(), 16));
     }

@@ -57,7 +57,6 @@ public final class Dialer extends SslContext {
         onFallback = reconnect;
     }
 
-    /** The files and settings. */
     public TlsSide side() {
         return side;
     }

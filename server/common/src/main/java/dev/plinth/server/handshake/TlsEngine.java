@@ -17,7 +17,6 @@ public enum TlsEngine {
 
     private static final int CURVE_BITS_MAX = 384;
 
-    /** The implementation that an engine belongs to. */
     public static TlsEngine of(SSLEngine engine) {
         return engine instanceof ReferenceCountedOpenSslEngine ? BORINGSSL : JDK;
     }

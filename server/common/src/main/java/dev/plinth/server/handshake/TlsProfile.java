@@ -38,7 +38,6 @@ public record TlsProfile(
             return new Trust(authorities, List.of(), List.of(), false);
         }
 
-        /** Whether a certificate with these names is allowed. */
         public boolean allows(CertificateNames names) {
             return (allowedNames.isEmpty() && allowedHosts.isEmpty())
                     || allowedNames.contains(names.common())
@@ -68,7 +67,6 @@ public record TlsProfile(
         public static final Offer GRPC = new Offer(List.of(), List.of(), List.of("h2"));
     }
 
-    /** The profile of a client. */
     public static TlsProfile ofClient(
             @Nullable Path certificate,
             @Nullable Path key,

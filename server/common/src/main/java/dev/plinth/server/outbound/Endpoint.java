@@ -64,7 +64,6 @@ public record Endpoint(String scheme, String address) {
         return endpoint;
     }
 
-    /** Whether it is a Unix domain socket. */
     public boolean isUnix() {
         return scheme.equals("unix") || scheme.equals("unixs");
     }

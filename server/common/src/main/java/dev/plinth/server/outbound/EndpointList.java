@@ -46,7 +46,6 @@ public final class EndpointList extends NameResolver.Factory {
         this.endpoints = List.copyOf(endpoints);
     }
 
-    /** The servers in use. */
     public synchronized List<Endpoint> current() {
         return endpoints;
     }

@@ -93,7 +93,6 @@ public final class Routes {
         }
     }
 
-    /** Whether {@link #to} has to look up a name. */
     static boolean needsLookup(Endpoint server, ProxyVariables.@Nullable Proxy proxy) {
         String host = proxy == null ? server.host() : proxy.host();
         return !server.isUnix()

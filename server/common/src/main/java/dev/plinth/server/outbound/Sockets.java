@@ -40,7 +40,6 @@ public record Sockets(
         void addHandlers(Channel connection) throws Exception;
     }
 
-    /** For event loops on Java's selector. */
     public static Sockets ofSelector(int connectMillis) {
         return new Sockets(
                 NioSocketChannel.class, NioDomainSocketChannel.class, connectMillis, null);

@@ -51,7 +51,6 @@ public final class ContenderQueue<E extends Exception> {
     private final ByteString prefix;
     private final Store<E> store;
 
-    /** The queue of the lock or election with this name. */
     public ContenderQueue(ByteString name, Store<E> store) {
         this.prefix = name.concat(ByteString.copyFromUtf8("/"));
         this.store = store;

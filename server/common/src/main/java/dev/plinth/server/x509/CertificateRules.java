@@ -30,7 +30,6 @@ public final class CertificateRules {
     private static final int RSA_BITS_MIN = 1024;
     private static final int RSA_BITS_MAX = 8192;
 
-    /** The extensions that may be critical. */
     private static final Set<String> UNDERSTOOD =
             Set.of(
                     KEY_USAGE,

@@ -75,7 +75,6 @@ public record Identity(Path file, List<X509Certificate> chain, PrivateKey key) {
         }
     }
 
-    /** The certificate that belongs to the key. */
     public X509Certificate certificate() {
         return chain.getFirst();
     }

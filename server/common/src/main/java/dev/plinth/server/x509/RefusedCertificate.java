@@ -13,7 +13,6 @@ public final class RefusedCertificate extends CertificateException {
     /** How the message begins if no chain leads to a trusted CA. */
     public static final String UNKNOWN_AUTHORITY = "x509: certificate signed by unknown authority";
 
-    /** Creates an exception for the certificate that breaks the rule. */
     public RefusedCertificate(String rule, X509Certificate certificate) {
         this(rule + "; certificate " + CertificateNames.subject(certificate));
     }

@@ -9,7 +9,6 @@ import java.util.List;
 public final class Main {
     private Main() {}
 
-    /** Runs a subcommand and exits with its code. */
     public static void main(String[] args) {
         JdkSettings.apply();
         limitVirtualThreads();

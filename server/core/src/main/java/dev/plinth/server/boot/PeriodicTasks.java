@@ -74,7 +74,6 @@ final class PeriodicTasks {
      * Creates all tasks. One thread runs them.
      *
      * @param auth the member's users, roles and tokens
-     * @param corruption adds the corruption checks
      * @param onReady runs once, when the cluster knows the member
      */
     Timers timers(AuthStore auth, CorruptionSchedule corruption, Runnable onReady) {

@@ -22,7 +22,6 @@ import org.jspecify.annotations.Nullable;
  * part, and it resumes the copy that an earlier leader has left. One thread, and one shift.
  */
 final class Copier {
-    /** A copy in progress. */
     private static final class Job {
         private final Draft draft;
         private final DatabaseScan scan;

@@ -37,7 +37,6 @@ final class Expiry {
     /** By then, a cluster that this one was restored from has shown whether it still runs. */
     private static final int SILENT_BEATS = 10;
 
-    /** Names of objects to delete. */
     interface Names {
         /** Null after the last one. */
         @Nullable String next() throws IOException;

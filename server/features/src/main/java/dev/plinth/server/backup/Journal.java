@@ -222,7 +222,6 @@ public final class Journal implements ChangeListener {
         }
     }
 
-    /** Forgets all entries. */
     synchronized void clear() {
         oldest = ring.end();
         olderMark = oldest;
@@ -284,7 +283,6 @@ public final class Journal implements ChangeListener {
         }
     }
 
-    /** Index of the last entry in the database. */
     long appliedIndex() {
         return backend.get().consistentIndex();
     }
@@ -309,7 +307,6 @@ public final class Journal implements ChangeListener {
         return place.position() >= oldest && place.position() > lastHole;
     }
 
-    /** How many bytes follow a place. */
     synchronized long bytesAfter(Place place) {
         return ring.end() - place.position();
     }

@@ -58,8 +58,6 @@ public final class JournalFile implements AutoCloseable {
     /**
      * Fills an empty journal with the entries before the start, and saves it from now on. Call this
      * before the first entry is applied.
-     *
-     * @param folder the member's directory
      */
     public JournalFile(
             Journal journal, Backend backend, long revision, Disk disk, Path folder, Log log) {

@@ -40,11 +40,7 @@ final class Retention {
         isDue = true;
     }
 
-    /**
-     * Does one step, if one is due. Returns whether it has finished a run or deleted something.
-     *
-     * @param running the copy in progress
-     */
+    /** Does one step, if one is due. Returns whether it has finished a run or deleted something. */
     boolean doWork(@Nullable Draft running) throws IOException {
         Shift.Proof proof = shift.proof;
         if (plan.isEmpty()) {

@@ -42,7 +42,6 @@ final class Shift {
     /** All changes up to here were uploaded. */
     volatile Journal.Place uploaded;
 
-    /** How many pieces this shift has uploaded. */
     final AtomicLong pieces = new AtomicLong();
 
     /** Null before the first check. */

@@ -6,7 +6,6 @@ import java.util.List;
  * The findings about one member.
  *
  * @param member its ID, in hexadecimal
- * @param version the program that it runs
  * @param findings the worst first
  * @param isReplica whether it is a learner that serves clients, and is meant to stay one
  */

@@ -187,7 +187,6 @@ final class ClusterRules {
         exam.otherwise("versions", SafeText.of(vitals.version()), 0);
     }
 
-    /** The label of the series that is 1. */
     private String current(String metric, String label) {
         return metrics.all(metric).stream()
                 .filter(series -> series.value() > 0)

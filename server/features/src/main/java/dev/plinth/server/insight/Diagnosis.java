@@ -21,12 +21,10 @@ public record Diagnosis(Severity level, String topic, String text, String remedy
         ERROR
     }
 
-    /** A finding that needs a remedy. */
     public static Diagnosis of(Severity level, String topic, String text, String remedy) {
         return new Diagnosis(level, topic, text, remedy, 0);
     }
 
-    /** Says that a topic is in order. */
     public static Diagnosis fine(String topic, String text, double figure) {
         return new Diagnosis(Severity.OK, topic, text, "", figure);
     }

@@ -41,7 +41,6 @@ public final class Examination {
         this.metrics = vitals.metrics();
     }
 
-    /** Examines a member. */
     public static Checkup of(Vitals vitals) {
         Examination examination = new Examination(vitals);
         StorageRules.apply(examination);

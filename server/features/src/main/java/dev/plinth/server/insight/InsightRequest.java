@@ -19,16 +19,12 @@ public record InsightRequest(@Nullable String prefix, int depth, int limit, int 
     /** Rows that fit on a screen. */
     public static final int DEFAULT_LIMIT = 20;
 
-    /** The most rows. */
     public static final int LIMIT_MAX = 10_000;
 
-    /** The usual interval. */
     public static final int DEFAULT_MILLIS = 2000;
 
-    /** The shortest interval. */
     public static final int MILLIS_MIN = 100;
 
-    /** The longest interval. */
     public static final int MILLIS_MAX = 60_000;
 
     /** Each row repeats the prefix. */
@@ -41,7 +37,6 @@ public record InsightRequest(@Nullable String prefix, int depth, int limit, int 
         millis = millis == 0 ? DEFAULT_MILLIS : millis;
     }
 
-    /** The prefix. */
     public byte[] prefixBytes() {
         return SafeText.bytes(prefix == null ? "" : prefix);
     }

@@ -35,7 +35,6 @@ final class InsightService {
     /** How soon an interval ends after its caller has gone. */
     private static final long CANCELLATION_CHECK_NANOS = 200_000_000L;
 
-    /** Makes a response. */
     private interface Work {
         Object run(InsightRequest request, PrefixLevels levels, UnaryCall call)
                 throws InterruptedException;

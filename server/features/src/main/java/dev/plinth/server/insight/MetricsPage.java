@@ -24,7 +24,6 @@ public final class MetricsPage {
 
     private final Map<String, List<Reading>> readings = new HashMap<>();
 
-    /** Parses a page. */
     public MetricsPage(String text) {
         text.lines()
                 .filter(line -> !line.startsWith("grpc_"))

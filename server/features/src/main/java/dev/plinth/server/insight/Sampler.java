@@ -57,7 +57,6 @@ final class Sampler {
         stepStartNanos = nowNanos;
     }
 
-    /** Whether a call has counted for several. */
     boolean hasSampled() {
         return hasSampled;
     }

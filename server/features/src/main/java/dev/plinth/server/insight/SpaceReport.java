@@ -32,7 +32,6 @@ public record SpaceReport(
         }
     }
 
-    /** The report for a measurement. */
     public static SpaceReport of(Usage usage, boolean hasHistory) {
         return new SpaceReport(
                 usage.revision(),

@@ -8,7 +8,6 @@ import java.util.Comparator;
  * @param name as {@link dev.plinth.server.shared.observe.SafeText}; empty for calls that have none
  * @param calls calls that have ended, including the failed ones
  * @param failed calls that were refused or have failed
- * @param receivedBytes size of the requests
  * @param sentBytes size of the responses and of the events for watchers
  * @param nanos sum of the calls' durations, including their waits
  * @param watchers watchers at the end of the interval

@@ -8,10 +8,7 @@ import java.util.Set;
  * What the rules know about a member.
  *
  * @param member its ID, in hexadecimal
- * @param version the program that it runs
  * @param peers the names of the other members, by their IDs; empty for one that has never started
- * @param alarms the types of the alarms that are raised
- * @param electionSeconds its election timeout
  * @param nowSeconds the Unix time
  */
 public record Vitals(

@@ -6,7 +6,6 @@ import io.grpc.MethodDescriptor;
 /**
  * A call to make.
  *
- * @param <Q> type of the request
  * @param method made by {@link SkippedResponses}
  * @param kind number of the report's section that the call belongs to, from 0
  */

@@ -13,10 +13,7 @@ import java.util.Map;
  * Everything that benchmarks take from the outside.
  *
  * @param console standard input, output and error
- * @param clock for all times
- * @param environment variables of the process
  * @param directory base of relative paths
- * @param processors number of processors
  */
 record BenchContext(
         Console console,
@@ -24,7 +21,6 @@ record BenchContext(
         Map<String, String> environment,
         Path directory,
         int processors) {
-    /** A benchmark. */
     @FunctionalInterface
     interface Work {
         void run(BenchSession session)

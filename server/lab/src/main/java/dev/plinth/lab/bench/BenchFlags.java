@@ -56,7 +56,6 @@ final class BenchFlags {
 
     private BenchFlags() {}
 
-    /** Client settings from the flags. */
     static ClientSettings settings(ParsedFlags flags, Console console) throws ToolFailure {
         if (flags.nanos("auto-sync-interval") != 0) {
             throw ToolFailure.error(

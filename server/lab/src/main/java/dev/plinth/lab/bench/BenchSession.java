@@ -100,7 +100,6 @@ final class BenchSession implements AutoCloseable {
         return settings;
     }
 
-    /** Number of logical clients. */
     int clients() {
         return clients;
     }
@@ -116,7 +115,6 @@ final class BenchSession implements AutoCloseable {
         return flags.isOn("open-loop") ? LoadPace.steady(rate, now) : LoadPace.limited(rate, now);
     }
 
-    /** Starts the clients. */
     LoadRun start(long total, LoadPace pace, GrpcCaller.Requests requests) {
         LoadRun run = new LoadRun(clock(), pace, clients, total);
         SplittableRandom seeds = new SplittableRandom(1); // Each run draws the same keys.

@@ -32,7 +32,6 @@ public final class BenchTool {
         Runtime.getRuntime().halt(run(context, ProcessWords.of(words)));
     }
 
-    /** Runs a command line and returns the exit code. */
     static int run(BenchContext context, List<String> words) {
         boolean repeatsErrors = false; // Print an error only before the usage, not again after it.
         return new CommandLine(commands(context), context.console(), repeatsErrors).execute(words);

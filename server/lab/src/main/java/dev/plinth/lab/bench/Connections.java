@@ -50,7 +50,6 @@ final class Connections implements AutoCloseable {
         }
     }
 
-    /** Number of threads. */
     int threadCount() {
         return loops.size();
     }

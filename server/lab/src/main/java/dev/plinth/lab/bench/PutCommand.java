@@ -50,7 +50,6 @@ record PutCommand(BenchContext context) {
                 .does(flags -> context.measure(flags, this::run));
     }
 
-    /** Creates a put request. */
     static BenchCall<PutRequest> put(ByteString key, ByteString value) {
         return new BenchCall<>(PUT, PutRequest.newBuilder().setKey(key).setValue(value).build(), 0);
     }

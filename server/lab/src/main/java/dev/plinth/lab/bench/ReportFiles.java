@@ -59,7 +59,6 @@ record ReportFiles(String command, List<Section> sections) {
                 : text;
     }
 
-    /** Writes a self-contained HTML page. */
     void writeHtml(Path file) throws IOException {
         Files.writeString(file, new ReportPage(command, sections).html());
     }

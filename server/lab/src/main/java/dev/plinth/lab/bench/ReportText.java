@@ -22,7 +22,6 @@ record ReportText(boolean isPrecise, boolean isSampled, long epochOffsetNanos) {
     /** Numbers with a larger decimal exponent are printed with it, like in Go. */
     private static final int PLAIN_EXPONENT_MAX = 20;
 
-    /** Formats the report of one kind of call. */
     String of(Section section) {
         Latencies latencies = section.latencies();
         StringBuilder text = new StringBuilder();

@@ -7,7 +7,6 @@ import dev.plinth.tools.load.LoadResult;
  * A section of a report, for one kind of call.
  *
  * @param name what was measured, in one to three words
- * @param latencies of the calls
  * @param elapsedNanos from the start of the first call to the end of the last
  */
 record Section(String name, Latencies latencies, long elapsedNanos) {

@@ -43,7 +43,6 @@ final class WatchStreams implements AutoCloseable {
         /**
          * A watcher has received its next events.
          *
-         * @param thread number of the thread
          * @param first number of events that the watcher had received before
          */
         void received(int thread, int first, int events, long nowNanos);

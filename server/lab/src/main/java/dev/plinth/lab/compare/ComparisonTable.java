@@ -10,8 +10,6 @@ import java.util.function.ToDoubleFunction;
  * A table of medians, spreads and ratios to the first peer, with one line per figure. Peers are the
  * servers that are compared.
  *
- * @param <T> what was measured
- * @param title description of the load
  * @param figures the lines
  * @param rounds of each peer; ratios refer to the first peer
  */
@@ -39,7 +37,6 @@ record ComparisonTable<T>(String title, List<Figure<T>> figures, Map<String, Lis
      */
     record Cell(String median, String ratio) {}
 
-    /** Formats the table in columns. */
     String text() {
         StringBuilder text = new StringBuilder(title).append('\n');
         text.append(" ".repeat(NAME_WIDTH + 2));
@@ -60,7 +57,6 @@ record ComparisonTable<T>(String title, List<Figure<T>> figures, Map<String, Lis
         return " ".repeat(Math.max(1, CELL_WIDTH - text.length())) + text;
     }
 
-    /** The cells of a line, one for each peer. */
     List<Cell> cells(Figure<T> figure) {
         List<List<T>> peers = List.copyOf(rounds.values());
         double reference = median(figure, peers.getFirst());

@@ -95,7 +95,6 @@ final class FootprintCommand extends PeerMeasurement {
         }
     }
 
-    /** A step of the measurement. */
     private interface Step {
         void measure(Measured measured) throws IOException, InterruptedException;
     }

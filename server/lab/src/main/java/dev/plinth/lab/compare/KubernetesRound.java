@@ -9,7 +9,6 @@ import java.util.List;
 /**
  * One round under the load of a Kubernetes cluster.
  *
- * @param times of all requests
  * @param seconds for how many seconds new requests were started
  * @param cpuSeconds of all members; NaN if unknown
  * @param anonymousBytes memory of all members at the end; NaN if unknown

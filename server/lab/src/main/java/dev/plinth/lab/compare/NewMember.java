@@ -86,7 +86,6 @@ final class NewMember {
         }
     }
 
-    /** The leader's endpoint. */
     String leader() {
         return follower.leader().endpoint();
     }

@@ -156,7 +156,6 @@ final class PeerCluster implements AutoCloseable {
         member.start(limits.get(members.indexOf(member)).apply(command), members, flags);
     }
 
-    /** The name of the peer. */
     String name() {
         return name;
     }

@@ -53,10 +53,8 @@ abstract class PeerMeasurement {
                                 flags -> kind.of(console, flags).run()));
     }
 
-    /** Measures and prints the results. */
     abstract void run() throws IOException, InterruptedException, ToolFailure, CommandFailure;
 
-    /** Does something with one peer. */
     @FunctionalInterface
     interface PeerAction<T> {
         T of(PeerCluster peer) throws IOException, InterruptedException;

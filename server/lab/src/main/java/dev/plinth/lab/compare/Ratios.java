@@ -30,7 +30,6 @@ final class Ratios {
 
     private final Map<Key, Ratio> all = new LinkedHashMap<>();
 
-    /** Adds all lines of a table. */
     <T> void add(ComparisonTable<T> table) {
         for (Figure<T> figure : table.figures()) {
             double ratio = table.ratio(figure);

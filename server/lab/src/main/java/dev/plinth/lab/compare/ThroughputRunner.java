@@ -9,9 +9,7 @@ import java.util.function.Consumer;
 /**
  * Measures peers, the servers to compare, under a given load.
  *
- * @param workload what clients do
  * @param requests supplies keys and values
- * @param clients number of concurrent clients
  * @param connections maximum number that they share
  * @param seconds approximate length of a round
  * @param warmUp calls before the first round

@@ -43,7 +43,6 @@ public record Conditions(boolean isSecure, int milliCores, int diskWrites, Durat
         };
     }
 
-    /** Reads the {@link #flags}. */
     public static Conditions of(ParsedFlags flags) throws CommandFailure {
         Duration roundTrip = Duration.ofNanos(flags.nanos("round-trip"));
         if (roundTrip.isNegative()) {

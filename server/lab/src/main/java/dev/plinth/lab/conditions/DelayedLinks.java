@@ -37,7 +37,6 @@ public final class DelayedLinks implements AutoCloseable {
         delayNanos = roundTrip.toNanos() / 2;
     }
 
-    /** Forwards the connections that arrive at a port to the target port. */
     public void forward(int port, int target) throws IOException {
         ChannelFuture bound =
                 new ServerBootstrap()

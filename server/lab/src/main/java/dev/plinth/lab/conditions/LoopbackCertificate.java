@@ -19,7 +19,6 @@ import java.util.List;
  * it is their only authority.
  */
 public record LoopbackCertificate(Path certificate, Path key) {
-    /** Makes a key and its certificate in the folder. */
     public static LoopbackCertificate make(Path folder) throws IOException {
         try {
             SelfSigned made =
@@ -50,7 +49,6 @@ public record LoopbackCertificate(Path certificate, Path key) {
         return flags;
     }
 
-    /** The settings of a Java client. */
     public TlsConfig forClients() {
         return TlsConfig.trusting(certificate).identifiedBy(certificate, key);
     }

@@ -405,7 +405,6 @@ public final class ClusterLoad implements AutoCloseable {
         servers.getFirst().compactor().compact();
     }
 
-    /** Deletes everything that the load has written. */
     public void clear() {
         Kv keys = servers.getFirst().client().kv();
         for (Bytes kind : KINDS) {

@@ -40,7 +40,6 @@ public final class ObjectStorage {
     /**
      * The result of a write.
      *
-     * @param isDone whether it succeeded
      * @param revision of the store after it
      * @param found the current object if the write failed and there is one
      */
@@ -82,7 +81,6 @@ public final class ObjectStorage {
                 result.succeeded() ? Optional.empty() : result.range(0).first());
     }
 
-    /** Reads the current object. */
     public Optional<KeyValue> get(Bytes key) {
         return client.kv().range(Range.key(key).limit(1)).first();
     }
@@ -128,7 +126,6 @@ public final class ObjectStorage {
                 .open(WatchSpec.prefix(prefix).from(after + 1).withPrevious().withProgress());
     }
 
-    /** Requests a progress notification for all watches. */
     public void requestProgress() {
         watching.watches().requestProgress();
     }

@@ -84,12 +84,10 @@ public final class RequestTimes {
         return writes.millisAt(percent);
     }
 
-    /** Returns the number of successful writes. */
     public synchronized long writes() {
         return writes.count();
     }
 
-    /** Returns the number of failed requests of all kinds. */
     public long failures() {
         return failures.get();
     }

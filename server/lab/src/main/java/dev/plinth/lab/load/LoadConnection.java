@@ -248,7 +248,6 @@ final class LoadConnection {
         refuseAbove(lastId, "GOAWAY: " + reason);
     }
 
-    /** Closes the connection and fails all calls. */
     void fail(String reason) {
         refuseAbove(0, reason);
         flush();

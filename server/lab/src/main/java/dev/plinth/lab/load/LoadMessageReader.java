@@ -14,14 +14,12 @@ final class LoadMessageReader {
 
     private final Receiver receiver;
 
-    /** The first part of an incomplete message. */
     private final ByteBuf partial = Unpooled.buffer();
 
     LoadMessageReader(Receiver receiver) {
         this.receiver = receiver;
     }
 
-    /** Takes the next bytes of the stream. */
     void add(ByteBuf bytes) throws IOException {
         if (partial.isReadable()) {
             partial.writeBytes(bytes);

@@ -68,7 +68,6 @@ public final class WatchFanOut implements AutoCloseable {
         }
     }
 
-    /** Opens watchers of one key. */
     public WatchFanOut(String endpoint, ByteString key, int watchers, int streams, int connections)
             throws IOException, InterruptedException {
         this(
@@ -129,7 +128,6 @@ public final class WatchFanOut implements AutoCloseable {
      * Puts the first watcher's key {@code count} times, one after the other, and waits until every
      * watcher of that key has seen all puts.
      *
-     * @param watchers number of watchers of that key
      * @return nanoseconds from the first put to the last event
      */
     public long run(int count, ByteString value, long watchers)

@@ -53,7 +53,6 @@ public enum Workload {
         };
     }
 
-    /** Whether the workload needs existing keys. */
     public boolean reads() {
         return switch (this) {
             case PUT, TXN, TXN_10, LEASE_KEEP_ALIVE -> false;
@@ -129,7 +128,6 @@ public enum Workload {
                     .build();
         }
 
-        /** Watches all keys from a revision on. */
         public static WatchCreateRequest watchOfAllKeys(long revision) {
             return WatchCreateRequest.newBuilder()
                     .setKey(PREFIX)

@@ -35,7 +35,6 @@ final class Timeline {
         seconds = Axis.linear(begin / NANOS, end / NANOS).onto(LEFT, 99);
     }
 
-    /** Adds a row for each member. */
     Timeline members(List<String> names, List<Disturbance> disturbances) {
         for (String name : names) {
 

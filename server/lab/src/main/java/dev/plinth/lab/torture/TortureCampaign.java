@@ -60,7 +60,6 @@ final class TortureCampaign {
             Path folder,
             boolean keepGoing,
             String choicesOnCommandLine) {
-        /** A copy without one kind of fault. */
         Settings without(Fault.Kind kind) {
             Set<Fault.Kind> others = EnumSet.copyOf(choices.faults());
             others.remove(kind);

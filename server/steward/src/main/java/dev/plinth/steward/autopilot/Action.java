@@ -11,7 +11,6 @@ enum Action {
     LIST_PREFIXES,
     MOVE_LEADER;
 
-    /** The name in the log and in metrics. */
     String word() {
         return name().toLowerCase(Locale.ROOT).replace('_', '-');
     }

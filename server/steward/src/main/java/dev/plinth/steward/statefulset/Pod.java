@@ -108,7 +108,6 @@ public final class Pod {
         return "https://" + (host.contains(":") ? "[" + host + "]" : host) + ":" + port;
     }
 
-    /** This pod's peer URL. */
     public String url() {
         return names.url(names.own());
     }

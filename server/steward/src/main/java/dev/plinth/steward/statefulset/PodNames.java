@@ -11,8 +11,6 @@ import java.util.regex.Pattern;
  * The names and peer URLs of a set's pods. They differ only in the ordinal. The pods of a second
  * set, which run replicas, have numbers below {@link #NO_POD} here.
  *
- * @param set the name of the StatefulSet
- * @param own this pod's ordinal
  * @param scheme what precedes the pod's name in its URL, such as {@code https://}
  * @param domain what follows the name, such as {@code .db-headless.shop.svc:2380}
  */
@@ -61,7 +59,6 @@ record PodNames(String set, int own, String scheme, String domain) {
                 set.substring(0, set.length() - REPLICAS.length()), replica(own), scheme, domain);
     }
 
-    /** The name of the replicas' StatefulSet. */
     String replicaSet() {
         return set + REPLICAS;
     }

@@ -138,7 +138,6 @@ abstract class BoltCommand extends ToolCommand {
         }
     }
 
-    /** Opens the file in the first argument. */
     final InspectedFile inspect() throws CommandFailure {
         return InspectedFile.open(disk(), source(), context.lockWait());
     }

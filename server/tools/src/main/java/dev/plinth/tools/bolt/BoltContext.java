@@ -10,7 +10,6 @@ import java.util.random.RandomGenerator;
 /**
  * Everything that the commands take from the outside.
  *
- * @param disk with the files
  * @param directory base of relative paths on the command line
  * @param temporary folder for the benchmark's file
  * @param out results

@@ -44,7 +44,6 @@ public final class BoltTool {
         System.exit(run(context, List.of(words)));
     }
 
-    /** Runs a command line and returns the exit code. */
     public static int run(BoltContext context, List<String> words) {
         Console console = Console.of(InputStream.nullInputStream(), context.out(), context.err());
         boolean repeatsErrors = false; // Print an error only before the usage, not again after it.

@@ -12,7 +12,6 @@ import java.util.Locale;
 
 /** Formats and parses keys and values. */
 final class ByteFormat {
-    /** The names of the output formats. */
     static final String NAMES = "auto|ascii-encoded|hex|bytes|redacted";
 
     private ByteFormat() {}

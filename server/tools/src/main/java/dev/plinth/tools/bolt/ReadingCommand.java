@@ -15,7 +15,6 @@ abstract class ReadingCommand extends BoltCommand {
         super(context, description);
     }
 
-    /** Reads and prints a bucket. */
     @FunctionalInterface
     interface Reading {
         void read(Bucket bucket) throws CommandFailure;

@@ -22,7 +22,6 @@ abstract class SurgeryCommand extends BoltCommand {
         super(context, description.arguments(ArgumentCount.exactly(1)).flags(OUTPUT));
     }
 
-    /** An operation on the copy. */
     @FunctionalInterface
     interface Operation {
         void run() throws CommandFailure;

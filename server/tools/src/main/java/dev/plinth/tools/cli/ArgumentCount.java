@@ -1,21 +1,13 @@
 package dev.plinth.tools.cli;
 
-/**
- * How many arguments a command accepts besides its flags.
- *
- * @param min smallest number
- * @param max largest number
- */
+/** How many arguments a command accepts besides its flags. */
 public record ArgumentCount(int min, int max) {
-    /** Any number. */
     public static final ArgumentCount ANY = new ArgumentCount(0, Integer.MAX_VALUE);
 
-    /** Exactly this number. */
     public static ArgumentCount exactly(int count) {
         return new ArgumentCount(count, count);
     }
 
-    /** This number or more. */
     public static ArgumentCount atLeast(int count) {
         return new ArgumentCount(count, Integer.MAX_VALUE);
     }

@@ -13,7 +13,6 @@ public final class Command {
     /** The code of a command. */
     @FunctionalInterface
     public interface Action {
-        /** Runs the command. */
         void run(ParsedFlags flags) throws ToolFailure, CommandFailure;
     }
 
@@ -89,7 +88,6 @@ public final class Command {
         return needsFullName;
     }
 
-    /** Adds flags for this command only. */
     public Command flags(Flag... more) {
         flags.addAll(List.of(more));
         return this;
@@ -150,7 +148,6 @@ public final class Command {
         return this;
     }
 
-    /** Adds subcommands. */
     public Command add(Command... more) {
         for (Command each : more) {
             each.parent = this;
@@ -159,7 +156,6 @@ public final class Command {
         return this;
     }
 
-    /** The name that the user types. */
     public String name() {
         int space = useLine.indexOf(' ');
         return space < 0 ? useLine : useLine.substring(0, space);
@@ -245,7 +241,6 @@ public final class Command {
         return shared;
     }
 
-    /** Whether the command accepts a flag with this name. */
     public boolean takes(String flag) {
         return flag(flag) != null;
     }

@@ -12,7 +12,6 @@ public final class CommandFailure extends Exception {
 
     private final transient List<String> details;
 
-    /** Creates a failure without details. */
     public CommandFailure(String message) {
         this(message, List.of());
     }

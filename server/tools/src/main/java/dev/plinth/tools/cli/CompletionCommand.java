@@ -13,7 +13,6 @@ public final class CompletionCommand {
     private final Command root;
     private final Console console;
 
-    /** Completes the commands below {@code root}. */
     public CompletionCommand(Command root, Console console) {
         this.root = root;
         this.console = console;
@@ -26,7 +25,6 @@ public final class CompletionCommand {
      */
     private record Place(String path, List<Command> commands, List<Flag> flags) {}
 
-    /** The command. */
     public Command command() {
         String name = root.name();
         return new Command(

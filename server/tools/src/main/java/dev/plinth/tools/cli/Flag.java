@@ -5,8 +5,6 @@ package dev.plinth.tools.cli;
  *
  * @param name long name, without dashes
  * @param shorthand one letter, or empty
- * @param type type of the value
- * @param initial default value
  * @param usage one line for the help text
  * @param isRequired whether the command fails without the flag
  */
@@ -17,7 +15,6 @@ public record Flag(
         String initial,
         String usage,
         boolean isRequired) {
-    /** A flag for a text. */
     public static Flag text(String name, String initial, String usage) {
         return new Flag(name, "", FlagType.STRING, initial, usage, false);
     }
@@ -27,32 +24,26 @@ public record Flag(
         return bool(name, false, usage);
     }
 
-    /** A flag that is on or off by default. */
     public static Flag bool(String name, boolean initial, String usage) {
         return new Flag(name, "", FlagType.BOOL, String.valueOf(initial), usage, false);
     }
 
-    /** A flag for a signed number. */
     public static Flag number(String name, long initial, String usage) {
         return new Flag(name, "", FlagType.INT64, String.valueOf(initial), usage, false);
     }
 
-    /** A flag for an unsigned number. */
     public static Flag unsigned(String name, long initial, String usage) {
         return new Flag(name, "", FlagType.UINT64, Long.toUnsignedString(initial), usage, false);
     }
 
-    /** A flag for a duration. */
     public static Flag duration(String name, String initial, String usage) {
         return new Flag(name, "", FlagType.DURATION, initial, usage, false);
     }
 
-    /** A flag for a list of texts. */
     public static Flag texts(String name, String initial, String usage) {
         return new Flag(name, "", FlagType.STRINGS, initial, usage, false);
     }
 
-    /** A flag for a number of things. */
     public static Flag count(String name, int initial, String usage) {
         return new Flag(name, "", FlagType.COUNT, String.valueOf(initial), usage, false);
     }
@@ -72,7 +63,6 @@ public record Flag(
         return new Flag(name, letter, type, initial, usage, isRequired);
     }
 
-    /** Returns the flag as a required one. */
     public Flag required() {
         return new Flag(name, shorthand, type, initial, usage, true);
     }

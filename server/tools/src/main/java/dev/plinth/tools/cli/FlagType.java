@@ -66,7 +66,6 @@ public enum FlagType {
         }
     }
 
-    /** Parses a boolean like Go. */
     static boolean parseBool(String value) {
         try {
             return Boolean.parseBoolean(new FlagSyntax.Bool().check(value));

@@ -18,7 +18,6 @@ public final class HelpText {
         return command.longText().stripTrailing() + "\n\n" + usage(command);
     }
 
-    /** The usage line, subcommands and flags of a command. */
     static String usage(Command command) {
         StringBuilder text = new StringBuilder("Usage:\n");
         if (command.action() != null) {

@@ -7,7 +7,6 @@ import java.io.IOException;
 /** The code of a command that may end with an I/O error. */
 @FunctionalInterface
 public interface IoAction {
-    /** Runs the command. */
     void run(ParsedFlags flags)
             throws IOException, InterruptedException, ToolFailure, CommandFailure;
 

@@ -143,17 +143,14 @@ public final class ParsedFlags {
         }
     }
 
-    /** The command to which the flags belong. */
     public Command command() {
         return command;
     }
 
-    /** Whether the user asked for help. */
     boolean isHelpAsked() {
         return isHelpAsked;
     }
 
-    /** Whether the flag is on the command line. */
     public boolean isGiven(String name) {
         return given.containsKey(name);
     }
@@ -188,12 +185,10 @@ public final class ParsedFlags {
         return value.isEmpty() ? null : Path.of(value);
     }
 
-    /** The value of a flag that is on or off. */
     public boolean isOn(String name) {
         return FlagType.parseBool(text(name));
     }
 
-    /** The value of a flag for a number. */
     public long number(String name) {
         try {
             return flag(name).type() == FlagType.UINT64
@@ -311,7 +306,6 @@ public final class ParsedFlags {
         return arguments.getFirst();
     }
 
-    /** Fails with the complaint if there is an argument. */
     public void requireNoArguments(String complaint) throws ToolFailure {
         if (!arguments.isEmpty()) {
             throw ToolFailure.arguments(complaint);

@@ -10,12 +10,10 @@ public abstract class ToolCommand {
     private final Command description;
     private @Nullable ParsedFlags flags;
 
-    /** Creates a command from its texts and flags. */
     protected ToolCommand(Command description) {
         this.description = description;
     }
 
-    /** The description, for the tool's tree of commands. */
     public final Command command() {
         return description.does(given -> {
             flags = given;
@@ -23,10 +21,8 @@ public abstract class ToolCommand {
         });
     }
 
-    /** Runs the command. */
     protected abstract void run() throws ToolFailure, CommandFailure;
 
-    /** The flags on the command line. */
     protected final ParsedFlags flags() {
         return requireNonNull(flags, "the command is not running");
     }

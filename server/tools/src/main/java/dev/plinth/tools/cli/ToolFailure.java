@@ -44,7 +44,6 @@ public final class ToolFailure extends Exception {
         return new ToolFailure(code, "", true);
     }
 
-    /** {@link #ERROR} with the given message. */
     public static ToolFailure error(String message) {
         return new ToolFailure(ERROR, message);
     }
@@ -54,7 +53,6 @@ public final class ToolFailure extends Exception {
         return error(String.valueOf(cause.getMessage()));
     }
 
-    /** {@link #BAD_ARGUMENTS} with the given message. */
     public static ToolFailure arguments(String message) {
         return new ToolFailure(BAD_ARGUMENTS, message);
     }
@@ -64,7 +62,6 @@ public final class ToolFailure extends Exception {
         return String.valueOf(getMessage());
     }
 
-    /** The exit code of the process. */
     public int code() {
         return code;
     }

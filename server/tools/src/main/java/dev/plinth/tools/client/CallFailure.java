@@ -19,7 +19,6 @@ public final class CallFailure extends Exception {
         this.status = status;
     }
 
-    /** Converts the status of a call. */
     public static CallFailure of(Status status) {
         return new CallFailure(text(status), status);
     }
@@ -34,7 +33,6 @@ public final class CallFailure extends Exception {
         return String.valueOf(getMessage());
     }
 
-    /** The status of the call. */
     public Status status() {
         return status;
     }

@@ -31,7 +31,6 @@ public record ClientSettings(
         String user,
         String password,
         String token) {
-    /** The same settings for other servers. */
     public ClientSettings withEndpoints(List<String> others) {
         return new ClientSettings(
                 List.copyOf(others),
@@ -47,7 +46,6 @@ public record ClientSettings(
                 token);
     }
 
-    /** The same settings with other credentials and TLS files. */
     public ClientSettings withIdentity(
             @Nullable TlsFiles otherTls, String otherUser, String otherPassword) {
         return new ClientSettings(

@@ -164,7 +164,6 @@ public final class EtcdClient implements AutoCloseable {
         }
     }
 
-    /** The servers in use. */
     public List<Endpoint> servers() {
         return rpc.endpoints().current();
     }
@@ -174,7 +173,6 @@ public final class EtcdClient implements AutoCloseable {
         rpc.follow(reported);
     }
 
-    /** The settings with which the client was created. */
     public ClientSettings settings() {
         return settings;
     }

@@ -30,7 +30,6 @@ public final class LeaseSession implements AutoCloseable {
         return session;
     }
 
-    /** Id of the lease. */
     public long lease() {
         return lease;
     }

@@ -25,7 +25,6 @@ public final class QueueStore extends WatchingStore<CallFailure> {
         this.onLoss = onLoss;
     }
 
-    /** The queue of the lock or election with this name. */
     public static ContenderQueue<CallFailure> queue(EtcdClient client, ByteString name) {
         return new ContenderQueue<>(name, new QueueStore(client, UnaryOperator.identity()));
     }

@@ -21,7 +21,6 @@ public sealed interface WatchUpdate {
      * The watch has ended.
      *
      * @param response the server's last response
-     * @param reason the error message
      */
     record Ended(WatchResponse response, String reason) implements WatchUpdate {}
 }

@@ -73,7 +73,6 @@ public class MemberProcess {
         this.clientPort = clientPort;
     }
 
-    /** The value of {@code --name}. */
     public final String memberName() {
         return memberName;
     }
@@ -96,12 +95,10 @@ public class MemberProcess {
         return clientPort;
     }
 
-    /** Host and port for clients. */
     public final String endpoint() {
         return "127.0.0.1:" + clientPort;
     }
 
-    /** Where the other members reach this one. */
     public String peerUrl() {
         return url(clientPort + 1);
     }
@@ -343,12 +340,10 @@ public class MemberProcess {
         return values;
     }
 
-    /** Whether the last process has logged this text. */
     public final boolean hasLogged(String text) {
         return logFrom(logStart).contains(text);
     }
 
-    /** The last lines of the log. */
     public final String endOfLog(int count) {
         List<String> lines =
                 logFrom(Math.max(0, log.toFile().length() - LOG_TAIL_BYTES)).lines().toList();

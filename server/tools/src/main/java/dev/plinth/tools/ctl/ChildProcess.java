@@ -36,7 +36,6 @@ final class ChildProcess {
             return exitCode == 0 && signal == 0;
         }
 
-        /** Whether a signal ended the program. */
         boolean isSignalled() {
             return signal != 0;
         }

@@ -25,9 +25,6 @@ import java.util.Map;
 /**
  * What the commands need from the process.
  *
- * @param console its standard streams
- * @param environment its environment variables
- * @param directory its working directory
  * @param signals tells a command that the user wants to end it
  */
 record CtlContext(
@@ -52,7 +49,6 @@ record CtlContext(
         }
     }
 
-    /** Prints a response. */
     @FunctionalInterface
     interface Printing<A> {
         void print(Printer printer, A response) throws ToolFailure;

@@ -16,8 +16,6 @@ final class CtlSession implements AutoCloseable {
     /**
      * Where a command prints its results.
      *
-     * @param format name of the output format
-     * @param printer prints in this format
      * @param console receives what the printer prints
      */
     record Output(String format, Printer printer, Console console) {}

@@ -28,7 +28,6 @@ public final class CtlTool {
 
     private CtlTool() {}
 
-    /** The program. */
     public static void main(String[] words) {
         JdkSettings.apply();
         Console console = Console.ofProcess();
@@ -49,7 +48,6 @@ public final class CtlTool {
      * @param environment variables; those that start with {@code ETCDCTL_} set flags
      * @param directory base of relative paths
      * @param signals tells a command that the user wants to end it
-     * @return the exit code
      */
     public static int run(
             Console console,

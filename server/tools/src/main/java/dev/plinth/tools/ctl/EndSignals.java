@@ -11,7 +11,6 @@ public interface EndSignals {
      */
     Registration onEnd(Runnable release);
 
-    /** A registered callback. */
     interface Registration extends AutoCloseable {
         @Override
         void close();

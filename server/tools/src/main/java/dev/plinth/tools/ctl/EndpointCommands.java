@@ -144,7 +144,6 @@ record EndpointCommands(CtlContext context) {
 
     // ---------------------------------------------------------------- status and hash
 
-    /** Asks one server a question. */
     @FunctionalInterface
     private interface Question<A> {
         A ask(EtcdClient client, String endpoint) throws CallFailure;

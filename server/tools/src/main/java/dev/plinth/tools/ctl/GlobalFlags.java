@@ -126,7 +126,6 @@ final class GlobalFlags {
                 .toList();
     }
 
-    /** Creates the client settings from the flags. */
     static ClientSettings settings(
             ParsedFlags flags, Credentials credentials, List<String> endpoints) throws ToolFailure {
         int send = (int) Math.min(Integer.MAX_VALUE, flags.number("max-request-bytes"));

@@ -56,7 +56,6 @@ record LoadCheckCommands(CtlContext context) {
      * A load.
      *
      * @param size puts per second for {@code perf}, number of keys for {@code datascale}
-     * @param clients number of clients
      */
     private record Load(long size, int clients) {}
 
@@ -238,7 +237,6 @@ record LoadCheckCommands(CtlContext context) {
 
     // ---------------------------------------------------------------- what both share
 
-    /** Returns whether there were any. */
     private static boolean printErrors(Console console, LoadResult outcome) {
         Map<String, Integer> errors = outcome.latencies().errors();
         errors.forEach((error, count) -> console.println("FAIL: ERROR(" + error + ") -> " + count));

@@ -58,7 +58,6 @@ final class KubernetesJson {
 
     private KubernetesJson() {}
 
-    /** Adds the message's fields to the object. */
     static void addFields(Message message, JsonObject json) {
         message.getAllFields()
                 .forEach((field, stored) -> {

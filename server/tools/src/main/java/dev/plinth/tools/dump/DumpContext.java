@@ -19,10 +19,8 @@ import java.time.format.DateTimeFormatter;
 /**
  * Everything that the dumps take from the outside.
  *
- * @param disk with the files
  * @param directory base of relative paths on the command line
  * @param out receives the dump
- * @param err receives messages
  * @param clock for the dates of messages
  * @param zone for the dates of messages
  */

@@ -18,7 +18,6 @@ public final class DumpDb {
         System.exit(run(DumpContext.ofProcess(), List.of(words)));
     }
 
-    /** Runs a command line and returns the exit code. */
     public static int run(DumpContext context, List<String> words) {
         Command root =
                 new Command(

@@ -90,7 +90,6 @@ public final class DumpLogs {
         System.exit(run(DumpContext.ofProcess(), List.of(words)));
     }
 
-    /** Runs a command line and returns the exit code. */
     public static int run(DumpContext context, List<String> words) {
         try {
             FlagParser.Result parsed = new FlagParser(FLAGS).parse(words);

@@ -87,7 +87,6 @@ sealed interface EntryContent {
         }
     }
 
-    /** A membership change. */
     record Membership(String method, long id) implements EntryContent {
         @Override
         public String text() {

@@ -29,7 +29,6 @@ enum Layout {
         };
     }
 
-    /** One line of JSON. */
     static String json(Object document) {
         return InsightCalls.encode(document).getValue();
     }

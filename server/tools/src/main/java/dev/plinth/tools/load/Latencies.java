@@ -45,7 +45,6 @@ public final class Latencies {
         }
     }
 
-    /** Records a call that failed. */
     public void failed(String error) {
         firstError = errors.isEmpty() ? error : firstError;
         errors.merge(error, 1, Integer::sum);
@@ -63,7 +62,6 @@ public final class Latencies {
         squares += other.squares;
     }
 
-    /** Number of successful calls. */
     public long count() {
         return histogram.getTotalCount();
     }
@@ -86,12 +84,10 @@ public final class Latencies {
         return count() == 0 ? 0 : Math.sqrt(Math.max(0, squares / count() - mean * mean));
     }
 
-    /** Number of failed calls by error. */
     public Map<String, Integer> errors() {
         return errors;
     }
 
-    /** Number of failed calls. */
     public long failures() {
         return errors.values().stream().mapToLong(Integer::longValue).sum();
     }

@@ -8,7 +8,6 @@ import java.io.IOException;
  * @param elapsedNanos from the start of the run to the end of its last call
  */
 public record LoadResult(Latencies latencies, long elapsedNanos) {
-    /** Successful calls per second. */
     public double perSecond() {
         return latencies.count() * 1e9 / Math.max(1, elapsedNanos);
     }

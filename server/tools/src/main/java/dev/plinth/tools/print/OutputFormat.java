@@ -10,7 +10,6 @@ public final class OutputFormat {
     /**
      * Creates a printer.
      *
-     * @param format name of the format
      * @param isHex whether to print bytes and ids in hexadecimal
      * @param isValueOnly whether simple output of a range omits the keys
      */

@@ -43,7 +43,6 @@ public abstract class Printer {
         return new ToolFailure(ToolFailure.BAD_FEATURE, format + " not supported as output format");
     }
 
-    /** Prints any response as a whole. */
     void message(Message response) throws ToolFailure {
         throw unsupported();
     }
@@ -53,22 +52,18 @@ public abstract class Printer {
         message(response);
     }
 
-    /** A range of keys. */
     public void range(RangeResponse response) throws ToolFailure {
         message(response);
     }
 
-    /** A write. */
     public void put(PutResponse response) throws ToolFailure {
         message(response);
     }
 
-    /** A deletion. */
     public void delete(DeleteRangeResponse response) throws ToolFailure {
         message(response);
     }
 
-    /** A transaction. */
     public void txn(TxnResponse response) throws ToolFailure {
         message(response);
     }
@@ -78,28 +73,23 @@ public abstract class Printer {
         message(response);
     }
 
-    /** A new lease. */
     public void leaseGrant(LeaseGrantResponse response) throws ToolFailure {
         throw unsupported();
     }
 
-    /** A lease was revoked. */
     public void leaseRevoke(long lease, LeaseRevokeResponse response) throws ToolFailure {
         message(response);
     }
 
-    /** A lease was renewed. */
     public void leaseKeepAlive(LeaseKeepAliveResponse response) throws ToolFailure {
         throw unsupported();
     }
 
-    /** The remaining time of a lease. */
     public void leaseTimeToLive(LeaseTimeToLiveResponse response, boolean withKeys)
             throws ToolFailure {
         throw unsupported();
     }
 
-    /** All leases. */
     public void leaseList(LeaseLeasesResponse response) throws ToolFailure {
         throw unsupported();
     }
@@ -107,12 +97,10 @@ public abstract class Printer {
     /** A lease that can no longer be renewed. Only simple output mentions it. */
     public void leaseEnded(long lease) {}
 
-    /** All members. */
     public void memberList(MemberListResponse response) throws ToolFailure {
         message(response);
     }
 
-    /** A new member. */
     public void memberAdd(MemberAddResponse response) throws ToolFailure {
         message(response);
     }
@@ -122,47 +110,38 @@ public abstract class Printer {
         return false;
     }
 
-    /** A member was removed. */
     public void memberRemove(long id, MemberRemoveResponse response) throws ToolFailure {
         message(response);
     }
 
-    /** A member's URLs were changed. */
     public void memberUpdate(long id, MemberUpdateResponse response) throws ToolFailure {
         message(response);
     }
 
-    /** A learner became a voting member. */
     public void memberPromote(long id, MemberPromoteResponse response) throws ToolFailure {
         message(response);
     }
 
-    /** Health of servers. */
     public void endpointHealth(List<EndpointHealth> responses) throws ToolFailure {
         throw unsupported();
     }
 
-    /** Status of servers. */
     public void endpointStatus(List<EndpointStatus> responses) throws ToolFailure {
         throw unsupported();
     }
 
-    /** Hashes of servers. */
     public void endpointHash(List<EndpointHash> responses) throws ToolFailure {
         throw unsupported();
     }
 
-    /** Alarms. */
     public void alarms(AlarmResponse response) throws ToolFailure {
         message(response);
     }
 
-    /** The leadership was transferred. */
     public void moveLeader(long from, long to, MoveLeaderResponse response) throws ToolFailure {
         message(response);
     }
 
-    /** A step of a downgrade, with its name. */
     public void downgrade(String step, DowngradeResponse response) throws ToolFailure {
         message(response);
     }
@@ -172,27 +151,22 @@ public abstract class Printer {
         message(response);
     }
 
-    /** Whether authentication is on. */
     public void authStatus(AuthStatusResponse response) throws ToolFailure {
         message(response);
     }
 
-    /** A user's roles. */
     public void userGet(String user, AuthUserGetResponse response) throws ToolFailure {
         message(response);
     }
 
-    /** All users. */
     public void userList(AuthUserListResponse response) throws ToolFailure {
         message(response);
     }
 
-    /** A role's permissions. */
     public void roleGet(String role, AuthRoleGetResponse response) throws ToolFailure {
         message(response);
     }
 
-    /** All roles. */
     public void roleList(AuthRoleListResponse response) throws ToolFailure {
         message(response);
     }

@@ -53,7 +53,6 @@ public final class Console {
         return new Console(in, out, err, false);
     }
 
-    /** Creates a console for the streams of this process. */
     public static Console ofProcess() {
         return new Console(
                 new FileInputStream(FileDescriptor.in),
@@ -77,37 +76,30 @@ public final class Console {
         return isOfProcess;
     }
 
-    /** Whether the input comes from a terminal. */
     public boolean isInputTerminal() {
         return isInputTerminal;
     }
 
-    /** Whether the results go to a terminal. */
     public boolean isOutputTerminal() {
         return isOfProcess && isTerminal(1);
     }
 
-    /** Whether the error stream goes to a terminal. */
     public boolean isErrorTerminal() {
         return isErrorTerminal;
     }
 
-    /** The standard input. */
     public InputStream in() {
         return in;
     }
 
-    /** Writes a result. */
     public void print(String text) {
         write(RawText.encode(text));
     }
 
-    /** Writes a result and ends its line. */
     public void println(String text) {
         write(RawText.encode(text + "\n"));
     }
 
-    /** Writes a result. */
     public synchronized void write(byte[] bytes) {
         try {
             out.write(bytes);
@@ -116,7 +108,6 @@ public final class Console {
         }
     }
 
-    /** Flushes the results. */
     public synchronized void flush() {
         try {
             out.flush();
@@ -130,17 +121,14 @@ public final class Console {
         return err;
     }
 
-    /** Writes a line to the error stream. */
     public void error(String line) {
         errorText(line + "\n");
     }
 
-    /** Writes to the error stream. */
     public void errorText(String text) {
         writeError(RawText.encode(text));
     }
 
-    /** Writes to the error stream. */
     public synchronized void writeError(byte[] bytes) {
         try {
             err.write(bytes);

@@ -13,7 +13,6 @@ public final class InputLines {
     private final InputStream in;
     private int number;
 
-    /** Reads from the given input. */
     public InputLines(InputStream in) {
         this.in = in;
     }

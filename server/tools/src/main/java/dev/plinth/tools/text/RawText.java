@@ -12,7 +12,6 @@ public final class RawText {
 
     private RawText() {}
 
-    /** Converts bytes to a string. */
     public static String decode(byte[] bytes) {
         return decode(bytes, 0, bytes.length);
     }

@@ -26,7 +26,6 @@ public final class WorkProgress implements AutoCloseable {
         this.unitName = unitName;
     }
 
-    /** For work measured in bytes. */
     public static WorkProgress ofBytes(Console console, String title) {
         return new WorkProgress(console, title, MIB, "MiB/s");
     }
@@ -36,7 +35,6 @@ public final class WorkProgress implements AutoCloseable {
         return new WorkProgress(console, title, 1, "/s");
     }
 
-    /** Reports the progress. */
     public void update(long done, long total) {
         bar.update(total == 0 ? 1 : (double) done / total, () -> figures(done));
     }

@@ -25,7 +25,6 @@ import java.nio.file.Path;
 
 /** The commands {@code defrag} and {@code hashkv}, for the database of a stopped member. */
 record DatabaseCommands(UtilContext context) {
-    /** The database file in a member's data directory. */
     static Path database(Path data) {
         return data.resolve("member").resolve("snap").resolve("db");
     }

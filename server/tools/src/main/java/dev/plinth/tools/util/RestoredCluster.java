@@ -17,13 +17,7 @@ import java.util.Set;
 import java.util.TreeMap;
 import java.util.TreeSet;
 
-/**
- * The cluster that a restored member will belong to.
- *
- * @param members all members
- * @param memberId of the restored member
- * @param clusterId of the cluster
- */
+/** The cluster that a restored member will belong to. */
 record RestoredCluster(ClusterView members, long memberId, long clusterId) {
     /**
      * Reads the cluster from the flags.

@@ -10,7 +10,6 @@ import org.jspecify.annotations.Nullable;
  *
  * @param dataDir as the user gave it
  * @param walDir likewise; null if the log is in the data directory
- * @param lastTerm the term of the last entry
  * @param lastIndex the last entry in the log, or in the database if that is further
  * @param commitIndex the last entry that the member knew to be committed
  * @param hasLostLog whether the log ends before the database, so that it may lack entries that the

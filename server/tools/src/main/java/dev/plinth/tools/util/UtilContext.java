@@ -29,14 +29,11 @@ import java.util.Map;
 /**
  * Everything that the offline commands take from the outside.
  *
- * @param disk with the files
  * @param clock for locks and logs
  * @param directory base of relative paths
- * @param console the standard streams
  * @param log for the messages that etcdutl logs too, on the error stream
  */
 record UtilContext(Disk disk, Clock clock, Path directory, Console console, Log log) {
-    /** Name of the flag that {@link #compat} reads. */
     static final String COMPAT_VERSION = "compat-version";
 
     private static final String TABLE = "table";
@@ -146,7 +143,6 @@ record UtilContext(Disk disk, Clock clock, Path directory, Console console, Log 
         return Backend.databaseOptions().withLockWait(lockWait(flags));
     }
 
-    /** Prints a result in the format given by {@code -w}. */
     void print(ParsedFlags flags, Report report) throws ToolFailure {
         String format = flags.text("write-out");
         console.print(

@@ -58,10 +58,8 @@ public final class UtilTool {
     /**
      * Runs a command line.
      *
-     * @param disk with the files
      * @param clock for locks and logs
      * @param directory base of relative paths
-     * @return the exit code
      */
     public static int run(
             Disk disk, Clock clock, Path directory, Console console, List<String> words) {

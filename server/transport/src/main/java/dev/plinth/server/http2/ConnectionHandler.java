@@ -22,7 +22,6 @@ public final class ConnectionHandler extends ChannelInboundHandlerAdapter {
     private final RequestHandler requests;
     private @Nullable ServerConnection connection;
 
-    /** Creates the handler for one connection. */
     public ConnectionHandler(ConnectionSettings settings, RequestHandler requests) {
         this.settings = settings;
         this.requests = requests;

@@ -44,7 +44,6 @@ public final class HeaderBlock {
         return builder;
     }
 
-    /** Starts the trailers of a response. */
     public static Builder trailers() {
         return new Builder();
     }

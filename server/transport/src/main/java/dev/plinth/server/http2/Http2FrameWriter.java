@@ -111,7 +111,6 @@ final class Http2FrameWriter {
         dataRoom(streamId, length).writeBytes(bytes, offset, length);
     }
 
-    /** Copies the next {@code length} bytes of a buffer. */
     void data(int streamId, ByteBuf bytes, int length) {
         dataRoom(streamId, length).writeBytes(bytes, length);
     }

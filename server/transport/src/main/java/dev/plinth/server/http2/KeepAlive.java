@@ -35,7 +35,6 @@ final class KeepAlive {
     private int strikes;
 
     /**
-     * @param ping sends a ping
      * @param giveUp closes the connection
      */
     KeepAlive(

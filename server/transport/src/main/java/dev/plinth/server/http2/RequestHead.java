@@ -88,12 +88,10 @@ public final class RequestHead {
         return size;
     }
 
-    /** The name of a header. */
     public AsciiString name(int index) {
         return texts[2 * index];
     }
 
-    /** The value of a header. */
     public AsciiString value(int index) {
         return texts[2 * index + 1];
     }

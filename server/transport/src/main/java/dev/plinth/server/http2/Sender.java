@@ -142,7 +142,6 @@ final class Sender implements Runnable {
         stream.unsent.discard();
     }
 
-    /** Sends a round of frames. */
     @Override
     public void run() {
         isRunning = true;

@@ -72,12 +72,10 @@ public final class ServerStream {
         this.extraHeaderBytes = extraHeaderBytes;
     }
 
-    /** The stream's number on its connection. */
     public int id() {
         return id;
     }
 
-    /** The connection. */
     public Channel channel() {
         return connection.channel();
     }

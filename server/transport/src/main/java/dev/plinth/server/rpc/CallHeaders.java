@@ -122,7 +122,6 @@ final class CallHeaders {
         return new IllegalArgumentException("malformed grpc-timeout");
     }
 
-    /** The headers of a response. */
     static HeaderBlock headers(Metadata metadata, boolean isGzip) {
         if (isGzip) {
             return with(start(200).add("grpc-encoding", "gzip"), metadata);

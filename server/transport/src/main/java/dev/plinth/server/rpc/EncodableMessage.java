@@ -6,7 +6,6 @@ import org.jspecify.annotations.Nullable;
 
 /** A response that encodes itself. A call sends it without the method's marshaller. */
 public interface EncodableMessage {
-    /** The encoded size in bytes. */
     int size();
 
     /** Encodes a short message. Must not block. */

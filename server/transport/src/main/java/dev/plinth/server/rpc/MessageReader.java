@@ -21,7 +21,6 @@ import java.util.function.LongSupplier;
 final class MessageReader implements Runnable {
     static final int PREFIX_BYTES = 5;
 
-    /** Receives the messages. */
     interface Listener {
         /**
          * A complete message.
@@ -36,7 +35,6 @@ final class MessageReader implements Runnable {
         /** The body is malformed. */
         void abort(Status status);
 
-        /** Whether the call is still interested in messages. */
         boolean isOpen();
     }
 

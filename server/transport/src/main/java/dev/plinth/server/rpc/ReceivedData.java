@@ -77,7 +77,6 @@ final class ReceivedData extends InputStream implements KnownLength {
         return message;
     }
 
-    /** Skips the rest of the message. */
     void skipMessage() {
         while (limit > 0) {
             ByteBuf from = first();

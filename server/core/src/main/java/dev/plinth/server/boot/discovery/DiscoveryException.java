@@ -4,12 +4,10 @@ package dev.plinth.server.boot.discovery;
 public final class DiscoveryException extends Exception {
     private static final long serialVersionUID = 1L;
 
-    /** Creates an exception without a cause. */
     public DiscoveryException(String message) {
         super(message);
     }
 
-    /** Creates an exception with a cause. */
     public DiscoveryException(String message, Throwable cause) {
         super(message, cause);
     }

@@ -10,12 +10,10 @@ public interface NameService {
      * A server that offers a service.
      *
      * @param host host name, without the final dot
-     * @param port port
      * @param priority lower ones should be used first
      * @param weight share of the clients among targets of the same priority
      */
     record Target(String host, int port, int priority, int weight) {
-        /** Creates a target with default priority and weight. */
         public Target(String host, int port) {
             this(host, port, 0, 0);
         }

@@ -38,11 +38,7 @@ public final class DamageSetup {
         this.log = around.log();
     }
 
-    /**
-     * Creates the tasks of every member. Call this before its loops start.
-     *
-     * @return adds them to the member's timers
-     */
+    /** Creates the tasks of every member. Call this before its loops start. */
     public Consumer<Timers> watch(
             Engine engine, MemberCore core, Succession succession, Runnable startAgain)
             throws StartException {

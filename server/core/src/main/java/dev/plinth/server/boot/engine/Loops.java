@@ -51,8 +51,6 @@ public final class Loops {
     /**
      * The agents for a member's main work. They are connected but not started.
      *
-     * @param raft owns the raft node
-     * @param wal makes the log durable
      * @param apply applies entries
      * @param committer flushes the database and makes it durable
      * @param compactor deletes old revisions
@@ -65,7 +63,6 @@ public final class Loops {
             CommitTurn committer,
             Agent compactor,
             Agent watches) {
-        /** The agents of an opened member. */
         public static Agents of(Engine engine, Consensus consensus, Clock clock, Metrics metrics) {
             return new Agents(
                     consensus.raftLoop(),

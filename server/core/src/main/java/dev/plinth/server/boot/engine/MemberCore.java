@@ -59,11 +59,9 @@ import java.util.random.RandomGenerator;
  * loop, connected to the member's files and to everything that a log entry can change. The caller
  * connects these loops with the network and their threads.
  *
- * @param consensus the loops
  * @param applier executes the committed entries
  * @param auth users, roles and tokens
  * @param quota limit for the size of the database
- * @param recorder records what was applied and read
  * @param received databases received from leaders
  * @param states provides snapshots for members that miss entries which the log no longer has
  */
@@ -80,9 +78,7 @@ public record MemberCore(
     /**
      * Connects the parts of an opened member. Nothing runs yet.
      *
-     * @param heapBytes maximum size of the heap
      * @param random source of randomness, also for tokens
-     * @param passwords runs password hashing
      * @param transfers runs tasks that may wait for the disk for a long time
      * @param removal runs when this member was removed from the cluster
      */

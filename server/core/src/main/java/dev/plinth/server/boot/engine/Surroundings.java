@@ -10,12 +10,8 @@ import dev.plinth.walio.io.Disk;
 /**
  * What most parts of a member get at their creation.
  *
- * @param config the member's settings
- * @param dir its directories
  * @param disk reads and writes their files
- * @param clock the time
  * @param metrics where parts register their metrics
- * @param log the process log
  */
 public record Surroundings(
         ServerConfig config, DataDir dir, Disk disk, Clock clock, Metrics metrics, Log log) {}

@@ -40,7 +40,6 @@ public record OpenedMember(
         ApplyLoop.EntryApplier applier,
         RunningParts parts) {
 
-    /** A member as its extensions see it. */
     public static OpenedMember of(
             Surroundings around, Engine engine, MemberCore core, RunningParts parts) {
         return new OpenedMember(

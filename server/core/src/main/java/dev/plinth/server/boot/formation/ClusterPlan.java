@@ -9,7 +9,6 @@ import org.jspecify.annotations.Nullable;
 /**
  * What a member without a log will become.
  *
- * @param identity the ids of the member and its cluster
  * @param firstMembers the initial members sorted by id; empty if the member joins a cluster
  * @param existing all members of the cluster that it joins, including itself; otherwise empty
  * @param clusterVersion the version of the cluster that it joins; null if unknown

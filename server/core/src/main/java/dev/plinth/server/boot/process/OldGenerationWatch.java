@@ -42,7 +42,6 @@ public final class OldGenerationWatch {
     /**
      * Watches a memory pool.
      *
-     * @param usedBytes its current size
      * @param aliveBytes its size after the last collection
      * @param collection runs a collection
      */

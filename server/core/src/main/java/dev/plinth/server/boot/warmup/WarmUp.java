@@ -22,7 +22,6 @@ public final class WarmUp {
     /** How long the warm-up may delay a member that could serve clients. */
     private static final Duration DELAY_MAX = Duration.ofMillis(500);
 
-    /** What a warm-up does. */
     interface Work {
         /** Ends early when it is no longer wanted. */
         void run(BooleanSupplier isWanted) throws StartException, IOException, InterruptedException;
@@ -48,7 +47,6 @@ public final class WarmUp {
         return cores >= (isRestart ? 4 : 2);
     }
 
-    /** Starts the warm-up of this process. */
     public static WarmUp start(Clock clock) {
         WarmUp warmUp = new WarmUp(isWanted -> callScratchMember(clock, isWanted), DELAY_MAX);
         threads().newThread(warmUp::run).start();

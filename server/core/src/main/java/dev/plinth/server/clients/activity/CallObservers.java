@@ -38,7 +38,6 @@ public final class CallObservers {
         return !observers.isEmpty();
     }
 
-    /** Tells an observer about calls from now on. */
     public synchronized void add(CallObserver observer) {
         observers = Stream.concat(observers.stream(), Stream.of(observer)).toList();
     }
@@ -60,7 +59,6 @@ public final class CallObservers {
         }
     }
 
-    /** Reports events. */
     public void sent(ActiveWatcher watcher, long bytes) {
         List<CallObserver> now = observers;
         for (int i = 0; i < now.size(); i++) {
@@ -83,7 +81,6 @@ public final class CallObservers {
         streams.remove(stream);
     }
 
-    /** Visits the watchers of all clients. */
     public void forEachWatcher(Consumer<ActiveWatcher> visitor) {
         streams.forEach(stream -> stream.forEachWatcher(visitor));
     }

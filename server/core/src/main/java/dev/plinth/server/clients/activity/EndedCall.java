@@ -43,7 +43,6 @@ public record EndedCall(
         return call.getMethodDescriptor().getFullMethodName();
     }
 
-    /** Where the call came from. */
     public Origin origin() {
         return Origin.of(call, headers);
     }
@@ -53,7 +52,6 @@ public record EndedCall(
         return asked instanceof KeptRequest kept ? kept.message() : (MessageLite) asked;
     }
 
-    /** The size of the request. */
     public int requestBytes() {
         if (asked instanceof KeptRequest kept) {
             return kept.bytes();

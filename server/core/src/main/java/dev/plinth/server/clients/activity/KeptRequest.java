@@ -7,6 +7,5 @@ public interface KeptRequest {
     /** The request. This may decode it. */
     MessageLite message();
 
-    /** The encoded size. */
     int bytes();
 }

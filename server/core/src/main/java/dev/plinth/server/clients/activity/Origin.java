@@ -30,7 +30,6 @@ public record Origin(String host, int port, String certificate) {
 
     private static final Origin UNKNOWN = new Origin("", 0, "");
 
-    /** The origin of a connection from this address. */
     public static Origin of(@Nullable SocketAddress remote, String certificate) {
         return remote instanceof InetSocketAddress inet
                 ? new Origin(
@@ -38,7 +37,6 @@ public record Origin(String host, int port, String certificate) {
                 : new Origin("unix", 0, certificate);
     }
 
-    /** The origin of a call. */
     public static Origin of(ServerCall<?, ?> call, Metadata headers) {
         Origin ofConnection = call.getAttributes().get(KEY);
         if (ofConnection != null) {
@@ -57,7 +55,6 @@ public record Origin(String host, int port, String certificate) {
         headers.put(HEADER, (host + " " + port + " " + certificate).getBytes(UTF_8));
     }
 
-    /** Host and port. */
     public String address() {
         return port == 0 ? host : NetUtil.toSocketAddressString(host, port);
     }

@@ -228,7 +228,6 @@ public final class CallMetrics extends ServerStreamTracer.Factory {
                 : clientRequests.with(kind, UNKNOWN);
     }
 
-    /** The metrics of one method. */
     private final class Method {
         final boolean isUnary;
         final Counter startedCalls;

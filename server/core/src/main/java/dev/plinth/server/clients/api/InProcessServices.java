@@ -58,7 +58,6 @@ public final class InProcessServices implements AutoCloseable {
         services.forEach(added::addService);
     }
 
-    /** A channel for calling the services. */
     public Channel channel() {
         return channel;
     }

@@ -17,7 +17,6 @@ import io.grpc.protobuf.ProtoUtils;
  * <p>Extensions serve these methods, and only to root.
  */
 public final class InsightCalls {
-    /** The name of the service. */
     public static final String SERVICE = "plinth.Insight";
 
     /** Takes an {@code InsightRequest}, and returns a {@code SpaceReport}. */
@@ -59,12 +58,10 @@ public final class InsightCalls {
                 .build();
     }
 
-    /** Ends a call with a document. */
     public static void respond(UnaryCall call, Object document) {
         call.respond(EncodedResponse.withoutHeader(ResponseBody.of(encode(document))));
     }
 
-    /** The message for a document. */
     public static StringValue encode(Object document) {
         return StringValue.of(new Gson().toJson(document));
     }

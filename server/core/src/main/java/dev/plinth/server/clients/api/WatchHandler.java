@@ -157,7 +157,6 @@ final class WatchHandler
             }
         }
 
-        /** Ends the stream with an error. */
         private void abort(Status status) {
             leave();
             outbox.end(status);
@@ -351,7 +350,6 @@ final class WatchHandler
             outbox.wake();
         }
 
-        /** Starts the periodic progress notifications. */
         private void startProgressTimer() {
             if (progressTimer != null) {
                 return;

@@ -194,7 +194,6 @@ final class WatchOutbox {
         }
     }
 
-    /** Whether there is room for a progress notification. */
     boolean hasRoom() {
         synchronized (messages) {
             return eventCount < EVENTS_MAX

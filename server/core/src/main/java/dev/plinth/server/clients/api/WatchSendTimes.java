@@ -10,7 +10,6 @@ import dev.plinth.walio.io.Clock;
  * type of message. Any thread. Costs two clock reads and an addition per message.
  */
 final class WatchSendTimes {
-    /** The type of message. */
     enum Kind {
         EVENTS,
         CONTROL,
@@ -62,7 +61,6 @@ final class WatchSendTimes {
         return clock.monotonicNanos();
     }
 
-    /** Records a sent message. */
     void sent(Kind kind, int events, long begunNanos) {
         long took = clock.monotonicNanos() - begunNanos;
         switch (kind) {

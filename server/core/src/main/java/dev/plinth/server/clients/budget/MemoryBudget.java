@@ -112,7 +112,6 @@ public final class MemoryBudget {
         return Objects.requireNonNull(counts.get(use));
     }
 
-    /** Creates a budget without a limit. */
     public static MemoryBudget unbounded() {
         return new MemoryBudget(0);
     }
@@ -132,7 +131,6 @@ public final class MemoryBudget {
         return limitBytes;
     }
 
-    /** The current total charge for a use. */
     public long chargedBytes(Use use) {
         return of(use).chargedBytes().get();
     }
@@ -142,7 +140,6 @@ public final class MemoryBudget {
         return of(use).refusals().get();
     }
 
-    /** How many calls wait for memory. */
     public int waitingCalls() {
         return incoming.waiting() + outgoing.waiting();
     }

@@ -45,7 +45,6 @@ public final class StoreMemory {
             this.findLimit = findLimit;
         }
 
-        /** The name in metrics. */
         public String label() {
             return label;
         }
@@ -118,7 +117,6 @@ public final class StoreMemory {
                 plan.leaseBytes());
     }
 
-    /** Creates one that only measures. */
     public static StoreMemory unbounded(KeyValueStore store) {
         return new StoreMemory(store, 0, () -> 0, 0);
     }

@@ -9,10 +9,6 @@ import dev.plinth.walio.io.Clock;
 /**
  * Where the services record what they did and how long it took.
  *
- * @param clock the time
- * @param metrics the services' metrics
- * @param recorder records reads
- * @param slowCalls logs calls that took long
  * @param observers are told about every call, while there are any
  * @param log gets the faults of calls
  */

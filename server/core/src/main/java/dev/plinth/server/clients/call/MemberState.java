@@ -14,9 +14,7 @@ import java.util.function.Supplier;
  * This member and its data.
  *
  * @param member proposes writes, and waits for what others have written
- * @param store the key-value store
  * @param backend returns the current backend, which a leader's snapshot may replace
- * @param alarms the alarms
  * @param auth users, roles and tokens
  * @param quota limit for the size of the database
  * @param memory limits for the key index and the leases
@@ -31,7 +29,6 @@ public record MemberState(
         BackendQuota quota,
         StoreMemory memory,
         boolean servesAsLearner) {
-    /** The leases. */
     public Lessor lessor() {
         return store.lessor();
     }

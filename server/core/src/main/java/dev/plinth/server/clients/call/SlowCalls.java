@@ -68,7 +68,6 @@ public final class SlowCalls {
 
     /**
      * @param thresholdNanos log calls that take longer than this
-     * @param metrics get the durations of all calls
      */
     public SlowCalls(Clock clock, long thresholdNanos, Metrics metrics, Log log) {
         this.seconds = new RequestSeconds(metrics);

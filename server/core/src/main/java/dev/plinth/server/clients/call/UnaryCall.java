@@ -124,7 +124,6 @@ public final class UnaryCall {
         foundNanos = doneNanos;
     }
 
-    /** The caller's headers. */
     Metadata headers() {
         return headers;
     }
@@ -244,7 +243,6 @@ public final class UnaryCall {
         return responded;
     }
 
-    /** Whether the caller has cancelled the call. */
     public boolean isCancelled() {
         return call.isCancelled();
     }
@@ -272,7 +270,6 @@ public final class UnaryCall {
                 member.clusterId(), member.memberId(), revision, member.raftTerm(), body);
     }
 
-    /** Sends a response. */
     public void respond(EncodedResponse response) {
         if (!RESPONDED.compareAndSet(this, false, true)) {
             response.release();
@@ -292,7 +289,6 @@ public final class UnaryCall {
         }
     }
 
-    /** Rejects the request. */
     public void refuse(RefusedException reason) {
         fail(ErrorMapping.status(reason));
     }
@@ -326,7 +322,6 @@ public final class UnaryCall {
         fail(CallGuard.unexpected(call, fault, slowCalls.log()));
     }
 
-    /** Ends the call with a status. */
     public void fail(Status status) {
         if (RESPONDED.compareAndSet(this, false, true)) {
             call.close(status, new Metadata());

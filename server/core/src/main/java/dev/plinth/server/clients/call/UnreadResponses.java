@@ -66,7 +66,6 @@ public final class UnreadResponses {
         return true;
     }
 
-    /** Counts a response until its call ends. */
     synchronized void add(UnaryCall call, long responseBytes) {
         // A cancelled call may have ended already.
         if (!call.isCancelled()) {

@@ -20,7 +20,6 @@ final class CallerHeaders implements ServerInterceptor {
         return Metadata.Key.of(name, Metadata.ASCII_STRING_MARSHALLER);
     }
 
-    /** The headers of the current call. */
     static Metadata current() {
         Metadata headers = HEADERS.get();
         return headers == null ? new Metadata() : headers;

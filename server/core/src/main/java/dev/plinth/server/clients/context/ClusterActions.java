@@ -10,8 +10,6 @@ import dev.plinth.server.replication.versions.Upgrades;
  *
  * @param members changes the membership and the leader
  * @param leases sends lease requests to the current leader
- * @param downgrades prepares the cluster for a downgrade
- * @param upgrades raises the cluster version
  */
 public record ClusterActions(
         ClusterCalls members, LeaseCalls leases, Downgrades downgrades, Upgrades upgrades) {}

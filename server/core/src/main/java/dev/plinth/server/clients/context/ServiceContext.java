@@ -12,11 +12,6 @@ import java.util.random.RandomGenerator;
  *
  * @param state this member and its data
  * @param cluster what concerns the whole cluster
- * @param threads threads for long work
- * @param limits sizes and times
- * @param memory limit for the memory that requests use
- * @param measurements where to record calls
- * @param passwords hashes passwords
  * @param random for jitter
  */
 public record ServiceContext(

@@ -35,7 +35,6 @@ public record ServiceLimits(
                 Math.max(watchProgressIntervalNanos, WATCH_PROGRESS_INTERVAL_NANOS_MIN);
     }
 
-    /** Maximum size of a message from a client. */
     public int messageBytesMax() {
         return requestBytesMax + MESSAGE_OVERHEAD_BYTES;
     }

@@ -66,7 +66,6 @@ public final class EncodedResponse implements EncodableMessage {
         this.size = Math.addExact(headerField, body.size());
     }
 
-    /** Creates a response with a header. */
     public static EncodedResponse of(
             long clusterId, long memberId, long revision, long raftTerm, ResponseBody body) {
         return new EncodedResponse(true, clusterId, memberId, revision, raftTerm, body);
@@ -142,7 +141,6 @@ public final class EncodedResponse implements EncodableMessage {
         }
     }
 
-    /** The message as a new array. */
     byte[] toByteArray() {
         byte[] bytes = new byte[size];
         writeTo(bytes, 0);

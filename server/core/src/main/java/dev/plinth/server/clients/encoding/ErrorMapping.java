@@ -23,7 +23,6 @@ public final class ErrorMapping {
         };
     }
 
-    /** The text that clients see. */
     public static String text(RefusedException refused) {
         String description = status(refused).getDescription();
         return description == null ? "" : description;

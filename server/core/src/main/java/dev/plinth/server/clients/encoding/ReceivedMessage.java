@@ -31,7 +31,6 @@ public final class ReceivedMessage<Q> {
         return request;
     }
 
-    /** Why it is rejected. */
     public Status status() {
         return status;
     }

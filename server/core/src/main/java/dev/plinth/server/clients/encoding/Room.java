@@ -16,7 +16,6 @@ public final class Room implements Pace {
 
     /**
      * @param isReady whether the receiver accepts more data
-     * @param isOver whether it has disconnected
      */
     public Room(BooleanSupplier isReady, BooleanSupplier isOver) {
         this.isReady = isReady;

@@ -34,7 +34,6 @@ public final class CleanPath {
         return true;
     }
 
-    /** Responds with a redirect to another path. */
     public static void redirect(
             String clean, HttpMethod method, QueryStringDecoder uri, HttpResponder response) {
         String query = uri.rawQuery();

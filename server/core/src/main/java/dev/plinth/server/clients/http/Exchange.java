@@ -34,7 +34,6 @@ public interface Exchange {
         return false;
     }
 
-    /** The end of the body. */
     void end();
 
     /** The connection accepts more of the response. */

@@ -12,11 +12,7 @@ import org.jspecify.annotations.Nullable;
 
 /** Pages at fixed paths. Each request creates the page again. */
 public final class GeneratedPages implements DispatchedHttp {
-    /**
-     * A page.
-     *
-     * @param status HTTP status code
-     */
+    /** A page. */
     public record Page(int status, String contentType, String text) {}
 
     private final Map<String, Supplier<Page>> pages;
@@ -24,7 +20,6 @@ public final class GeneratedPages implements DispatchedHttp {
 
     /**
      * @param pages create the pages, by path; they may block
-     * @param background runs them
      */
     public GeneratedPages(Map<String, Supplier<Page>> pages, Executor background) {
         this.pages = Map.copyOf(pages);

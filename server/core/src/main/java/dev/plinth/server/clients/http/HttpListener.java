@@ -73,7 +73,6 @@ public final class HttpListener implements AutoCloseable {
         return new HttpListener(SocketLoops.bind(bootstrap, address));
     }
 
-    /** The address on which it listens. */
     public SocketAddress address() {
         return channel.localAddress();
     }

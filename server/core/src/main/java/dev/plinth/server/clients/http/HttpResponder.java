@@ -12,7 +12,6 @@ public interface HttpResponder {
     /** The address of the client; null if it is not known. */
     @Nullable SocketAddress client();
 
-    /** Sends the whole response. */
     void respond(HttpResponseStatus status, String contentType, byte[] body);
 
     /** Starts a chunked response. */
@@ -35,7 +34,6 @@ public interface HttpResponder {
     /** Closes the connection, because a response has started but cannot be completed. */
     void cutOff();
 
-    /** Ends a chunked response. */
     void finish();
 
     /** False if the connection already has enough unsent data. */

@@ -15,7 +15,6 @@ import java.util.function.Consumer;
 /**
  * Converts the responses of a method to JSON, directly from their encoded form. Immutable.
  *
- * @param message the type of message
  * @param isStream whether there are several responses, one per line, as {@code {"result":…}}
  * @param shapes the structures of the messages
  */

@@ -55,7 +55,6 @@ public final class ClientListener implements AutoCloseable {
     /**
      * Starts listening.
      *
-     * @param executors run the calls
      * @param tls for encrypted connections; null for plain ones
      * @param plainHttp handles connections that are not gRPC; null to reject them
      * @throws IOException if the address cannot be bound
@@ -146,7 +145,6 @@ public final class ClientListener implements AutoCloseable {
         };
     }
 
-    /** The port that the listener uses. */
     public int port() {
         return ((InetSocketAddress) socket.localAddress()).getPort();
     }

@@ -36,7 +36,6 @@ import org.jspecify.annotations.Nullable;
 /**
  * The event loops for sockets. Uses native epoll if its library can be loaded, otherwise NIO.
  *
- * @param group the event loops
  * @param serverChannel the matching type of listening socket
  * @param socketChannel the matching type of client socket
  * @param sharesPorts whether other processes may listen on the same ports
@@ -125,7 +124,6 @@ public record SocketLoops(
         return bound.channel();
     }
 
-    /** The options for a socket that listens on an address. */
     public Map<ChannelOption<Boolean>, Boolean> listeningOptions(SocketAddress address) {
         if (!(address instanceof InetSocketAddress)) {
             return Map.of();
@@ -158,12 +156,10 @@ public record SocketLoops(
         return (EventLoop) group.iterator().next();
     }
 
-    /** The address of a Unix socket. */
     public SocketAddress unixAddress(String path) {
         return isEpoll() ? new DomainSocketAddress(path) : UnixDomainSocketAddress.of(path);
     }
 
-    /** Whether this uses the native epoll transport. */
     public boolean isNative() {
         return isEpoll();
     }

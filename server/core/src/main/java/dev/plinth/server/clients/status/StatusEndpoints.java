@@ -78,7 +78,6 @@ public final class StatusEndpoints {
     private final HealthMetrics health;
     private final Log log;
 
-    /** Creates the endpoints for a member. */
     public StatusEndpoints(MemberState state, Metrics metrics, DiskWatchdog watchdog, Log log) {
         this.log = log;
         this.state = state;

@@ -93,7 +93,6 @@ final class AppliedIndex {
         late.forEach(one -> one.barrier().failed(RefusedException.of(one.onLate())));
     }
 
-    /** Fails all waiters. */
     void failAll(RefusedException reason) {
         List<Waiting> all;
         synchronized (waiting) {

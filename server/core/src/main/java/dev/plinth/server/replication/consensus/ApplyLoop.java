@@ -46,7 +46,6 @@ public final class ApplyLoop implements Agent {
         /** The empty entry at the start of a leader's term was applied. */
         void termBegun(long term);
 
-        /** The membership changed. */
         void membersChanged(ConfChange change, ClusterView view);
 
         /**
@@ -177,7 +176,6 @@ public final class ApplyLoop implements Agent {
         }
     }
 
-    /** Wakes the loop's thread. */
     void wake() {
         waker.run();
     }

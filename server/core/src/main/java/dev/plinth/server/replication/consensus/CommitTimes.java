@@ -44,7 +44,6 @@ public final class CommitTimes {
         timedIndex = NONE;
     }
 
-    /** The number of entries that were timed. */
     public long count() {
         return count.get();
     }

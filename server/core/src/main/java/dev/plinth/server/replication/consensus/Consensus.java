@@ -49,19 +49,15 @@ public final class Consensus implements AutoCloseable {
     /**
      * The settings.
      *
-     * @param tickNanos length of a tick
      * @param electionTicks how many ticks to wait for a leader before starting an election
-     * @param isPreVote whether to use pre-votes
      * @param isOneRoundTrip whether to use raft's shortcuts, and let rounds of reads overlap
      * @param form which release's encoding to use for entries
      * @param requestTimeoutNanos after how long a request fails with a timeout
-     * @param version the version to announce to other members
      * @param drivesWorkers whether the raft loop runs the workers itself when this member is the
      *     only voter
      * @param waitingBytesMax limit for the proposals that wait to enter the log; forwarded ones
      *     have as much again
      * @param backlogBytesMax limit for the entries in the log that are not applied yet
-     * @param snapshots when to take snapshots
      */
     public record Settings(
             long tickNanos,
@@ -80,8 +76,6 @@ public final class Consensus implements AutoCloseable {
      * The content of the log at start.
      *
      * @param snapshotIndex index of the snapshot record from which replay started
-     * @param snapshotTerm its term
-     * @param state the last hard state
      * @param entries entries after the snapshot
      * @param firstMembers initial members of a new cluster; empty if this member has a log
      */
@@ -95,11 +89,7 @@ public final class Consensus implements AutoCloseable {
     /**
      * The components that the loops use.
      *
-     * @param membership the cluster's members
-     * @param backend the database
      * @param log makes entries durable
-     * @param snapshotFiles stores snapshot files
-     * @param installer installs a leader's snapshots
      * @param storageVersion schema version of the database, null if unknown
      */
     public record Parts(
@@ -523,7 +513,6 @@ public final class Consensus implements AutoCloseable {
         return responses;
     }
 
-    /** Receives the other members' messages. */
     public MessageReceiver receiver() {
         return peers;
     }
@@ -532,22 +521,18 @@ public final class Consensus implements AutoCloseable {
         return changes;
     }
 
-    /** The loop that owns the raft node. */
     public RaftLoop raftLoop() {
         return raft;
     }
 
-    /** The loop that makes the log durable. */
     public WalWriter walWriter() {
         return wal;
     }
 
-    /** The loop that applies entries. */
     public ApplyLoop applyLoop() {
         return apply;
     }
 
-    /** This member, as the services see it. */
     public ConsensusMember member() {
         return member;
     }

@@ -46,7 +46,6 @@ public final class ConsensusMember implements LocalMember {
      * What the member says about itself.
      *
      * @param membership the cluster's members, including this one
-     * @param version the version to announce
      * @param storageVersion schema version of the database, null if unknown
      */
     record Identity(
@@ -58,7 +57,6 @@ public final class ConsensusMember implements LocalMember {
      * How long requests wait.
      *
      * @param requestNanos after how long a request fails with a timeout
-     * @param electionNanos the election timeout
      */
     record Timeouts(Clock clock, long requestNanos, long electionNanos) {
         /** When a request that starts now fails. */
@@ -71,7 +69,6 @@ public final class ConsensusMember implements LocalMember {
      * The requests that wait.
      *
      * @param applied reads that wait for an entry to be applied
-     * @param proposals proposals that wait for their result
      * @param changes membership changes that wait for theirs
      * @param ids numbers the proposals
      */

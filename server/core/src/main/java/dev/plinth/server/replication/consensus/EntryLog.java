@@ -24,7 +24,6 @@ public interface EntryLog extends AutoCloseable {
      */
     void saveState(HardState state) throws IOException;
 
-    /** Writes a snapshot record. */
     void saveSnapshot(SnapshotMetadata snapshot) throws IOException;
 
     /** Makes everything written so far durable. */

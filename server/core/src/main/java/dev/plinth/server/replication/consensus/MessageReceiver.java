@@ -24,7 +24,6 @@ public interface MessageReceiver {
      */
     boolean receive(List<Message> messages, Runnable taken);
 
-    /** Reports that messages to a member were lost. */
     void unreachable(long memberId);
 
     /** Reports that a member has opened its connections for messages, possibly after a restart. */

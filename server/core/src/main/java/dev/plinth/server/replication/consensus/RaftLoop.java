@@ -46,7 +46,6 @@ public final class RaftLoop implements Agent {
     /**
      * How the loop measures time.
      *
-     * @param tickNanos length of a tick
      * @param electionTicks how many ticks to wait for a leader before starting an election
      */
     record Timing(Clock clock, long tickNanos, int electionTicks) {}
@@ -270,7 +269,6 @@ public final class RaftLoop implements Agent {
         inbox.add(target -> taker.accept(target.status()));
     }
 
-    /** Asks the leader to transfer its leadership to a member. */
     void transferLeader(long memberId) {
         inbox.add(target -> target.transferLeader(memberId));
     }

@@ -5,9 +5,7 @@ import dev.plinth.walio.io.Clock;
 /**
  * What the raft loop publishes for the rest of the server. Immutable.
  *
- * @param term current term
  * @param leaderId the leader's id, 0 if unknown
- * @param isLeader whether this member is the leader
  * @param soleLeaderTerm the current term if this member is the leader and no one else gets the log;
  *     otherwise 0
  * @param soleSinceIndex the commit index when that began; other members cannot have applied

@@ -31,7 +31,6 @@ final class SnapshotDeliveries {
         installing.put(memberId, nowNanos);
     }
 
-    /** Records that a member did not get its snapshot. */
     void failed(RawNode node, long memberId) {
         installing.remove(memberId);
         node.reportSnapshot(memberId, SnapshotStatus.FAILURE);

@@ -55,7 +55,6 @@ public final class SnapshotKeeper {
         /** Writes a snapshot's file, whose name consists of the term and index. */
         void save(Snapshot snapshot) throws IOException;
 
-        /** Whether a snapshot's file exists. */
         default boolean has(long term, long index) {
             return true;
         }
@@ -64,7 +63,6 @@ public final class SnapshotKeeper {
     /**
      * The settings.
      *
-     * @param localId this member's id
      * @param snapshotCount number of applied entries between two snapshots
      * @param catchUpEntries number of entries to keep in memory for slow followers
      * @param catchUpBytes approximate maximum size of these entries; it may be exceeded by a

@@ -29,7 +29,6 @@ final class SnapshotOrder implements SnapshotKeeper.SnapshotFiles {
     /**
      * @param files stores the files
      * @param newestIndex index of the snapshot from which the member started; 0 if there was none
-     * @param newestTerm its term
      */
     SnapshotOrder(SnapshotKeeper.SnapshotFiles files, long newestIndex, long newestTerm) {
         this.files = files;

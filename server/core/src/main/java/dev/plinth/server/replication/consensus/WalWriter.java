@@ -94,7 +94,6 @@ public final class WalWriter implements Agent {
     /** The log that a start found may name a higher one, if it has lost its end. */
     private long committedIndex;
 
-    /** Index of the newest snapshot mark in the log. */
     private long markedIndex;
 
     /** When the current batch began; {@link #NOT_WRITING} between batches. */
@@ -103,7 +102,6 @@ public final class WalWriter implements Agent {
     /**
      * @param log makes entries durable
      * @param storage the raft loop's view of what is stored; it begins at the log's newest mark
-     * @param localId this member's id
      * @param written the hard state that is already in the log
      * @param clock measures the syncs
      * @param observer receives the duration of each sync
@@ -149,7 +147,6 @@ public final class WalWriter implements Agent {
         enqueue(new Work.Append(message));
     }
 
-    /** Wakes the writer's thread. */
     void wake() {
         waker.run();
     }

@@ -28,7 +28,6 @@ record HashVote(List<Long> minority, boolean isSplit) {
     /**
      * Compares hashes of the same revision.
      *
-     * @param members all members of the cluster
      * @param hashes hashes of the members that responded, and of this one
      */
     static HashVote of(List<ClusterMember> members, List<MemberHash> hashes) {

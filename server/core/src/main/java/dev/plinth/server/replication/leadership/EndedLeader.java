@@ -85,7 +85,6 @@ public final class EndedLeader {
         return ticksLeft == 0 && isWithoutLeader(node);
     }
 
-    /** A message has arrived. */
     public void heard(Message message) {
         switch (message.type()) {
             case APP, HEARTBEAT, SNAP -> silentTicks = 0;

@@ -27,7 +27,6 @@ public final class LateHeartbeats {
         this.log = log;
     }
 
-    /** Records that a heartbeat is being sent to a member. */
     public void sent(long memberId, long nowNanos) {
         Long last = lastSentNanos.put(memberId, nowNanos);
         long exceeded = last == null ? 0 : nowNanos - last - 2 * intervalNanos;

@@ -27,7 +27,6 @@ public final class LeaderWaits {
         }
     }
 
-    /** Fails all waiting callers. */
     public void failAll(Exception reason) {
         waits.forEach(wait -> wait.done().completeExceptionally(reason));
     }

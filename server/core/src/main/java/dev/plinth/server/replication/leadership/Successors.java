@@ -46,7 +46,6 @@ public final class Successors {
     /**
      * The best voter other than this member; empty if there is none.
      *
-     * @param status the leader's status
      * @param matchMin minimum index that it must have stored
      * @param isReached whether a member is connected
      */

@@ -35,7 +35,6 @@ public final class AutoCompaction {
 
         void compacted(long revision, long nowNanos);
 
-        /** The name of the mode, as in the log. */
         String mode();
 
         /** The field of log lines that says how much history is kept. */

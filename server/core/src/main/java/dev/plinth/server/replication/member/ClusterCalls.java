@@ -13,7 +13,6 @@ public interface ClusterCalls {
     /**
      * The result of adding a member.
      *
-     * @param member the new member
      * @param members all members, including the new one
      */
     record Added(ClusterMember member, List<ClusterMember> members) {}
@@ -26,13 +25,11 @@ public interface ClusterCalls {
      */
     CompletionStage<Added> add(List<String> peerUrls, boolean isLearner);
 
-    /** Adds a learner that has chosen its own id. */
     CompletionStage<Added> addLearner(long id, List<String> peerUrls);
 
     /** Removes a member permanently. */
     CompletionStage<List<ClusterMember>> remove(long id);
 
-    /** Changes a member's peer URLs. */
     CompletionStage<List<ClusterMember>> update(long id, List<String> peerUrls);
 
     /**

@@ -11,11 +11,7 @@ public abstract class EntryProposal implements Proposal {
         this(requestId, entry, entry.length);
     }
 
-    /**
-     * Uses the start of the array. Do not change it afterwards.
-     *
-     * @param entryLength size of the entry
-     */
+    /** Uses the start of the array. Do not change it afterwards. */
     protected EntryProposal(long requestId, byte[] entry, int entryLength) {
         this.requestId = requestId;
         this.entry = entry;

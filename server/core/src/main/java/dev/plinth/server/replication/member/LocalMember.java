@@ -13,10 +13,8 @@ import org.jspecify.annotations.Nullable;
  * without a log.
  */
 public interface LocalMember {
-    /** This member's id. */
     long memberId();
 
-    /** The cluster's id. */
     long clusterId();
 
     /** Current raft term, 0 before the first one. */
@@ -39,7 +37,6 @@ public interface LocalMember {
         return null;
     }
 
-    /** Highest index known to be committed. */
     long committedIndex();
 
     /**
@@ -55,7 +52,6 @@ public interface LocalMember {
         return 0;
     }
 
-    /** Index of the last entry that was applied on this member. */
     long appliedIndex();
 
     /** The version that this member announces, such as {@code 3.7.1}. */

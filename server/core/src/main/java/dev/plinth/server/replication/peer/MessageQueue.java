@@ -105,7 +105,6 @@ public final class MessageQueue {
         bytes = 0;
     }
 
-    /** The approximate size of an encoded message. */
     static long size(Message message) {
         long size = OVERHEAD_BYTES;
         List<Entry> entries = message.entries();

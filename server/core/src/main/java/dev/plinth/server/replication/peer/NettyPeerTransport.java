@@ -50,8 +50,6 @@ public final class NettyPeerTransport implements PeerTransport, AutoCloseable {
 
     /**
      * @param snapshots how to send and receive snapshots
-     * @param metrics counts the traffic
-     * @param clock the time
      */
     public NettyPeerTransport(
             PeerIdentity self,
@@ -226,7 +224,6 @@ public final class NettyPeerTransport implements PeerTransport, AutoCloseable {
         return peers.get(id);
     }
 
-    /** The metrics for messages from a sender. */
     public ReceiveMetrics received(long senderId) {
         Peer peer = peers.get(senderId);
         if (peer != null) {

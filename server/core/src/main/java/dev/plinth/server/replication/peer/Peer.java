@@ -138,7 +138,6 @@ public final class Peer {
         }
     }
 
-    /** Changes the member's URLs. */
     void update(List<String> newUrls) {
         if (!newUrls.equals(urlTexts)) {
             urlTexts = newUrls;

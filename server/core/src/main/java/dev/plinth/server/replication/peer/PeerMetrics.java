@@ -42,7 +42,6 @@ final class PeerMetrics {
         sentBytes.add(bytes);
     }
 
-    /** The metrics for messages from this member. */
     ReceiveMetrics receive() {
         return receive;
     }

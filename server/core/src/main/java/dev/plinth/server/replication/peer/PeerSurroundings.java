@@ -10,14 +10,10 @@ import dev.plinth.walio.io.Clock;
 /**
  * Shared by all parts of a peer.
  *
- * @param self this member
- * @param dialer opens connections
  * @param http sends single requests
  * @param receiver receives messages, and reports of lost ones
  * @param snapshots how to send and receive snapshots
- * @param metrics counts the traffic
  * @param clock monotonic time
- * @param log receives log lines
  */
 public record PeerSurroundings(
         PeerIdentity self,

@@ -35,7 +35,6 @@ public final class ReceiveMetrics {
         snapshotsUnderWay.add(1);
     }
 
-    /** Records the end of a snapshot transfer. */
     public void snapshotEnded(boolean isTaken, long nanos) {
         snapshotsUnderWay.add(-1);
         if (isTaken) {
@@ -46,7 +45,6 @@ public final class ReceiveMetrics {
         }
     }
 
-    /** Counts an invalid snapshot. */
     public void snapshotMalformed() {
         failures.increment();
         snapshotFailures.increment();

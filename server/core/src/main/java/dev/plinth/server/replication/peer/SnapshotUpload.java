@@ -47,7 +47,6 @@ final class SnapshotUpload implements WritableByteChannel {
      */
     private static final long RESPONSE_NANOS = 60 * NANOS_PER_SECOND;
 
-    /** The receiver has rejected the snapshot. */
     static final class RefusedException extends IOException {
         private static final long serialVersionUID = 1;
 

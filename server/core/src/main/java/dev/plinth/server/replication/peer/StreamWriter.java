@@ -180,7 +180,6 @@ final class StreamWriter {
         return (nanos + LINK_HEARTBEAT_NANOS / 2) / LINK_HEARTBEAT_NANOS;
     }
 
-    /** Whether the member has opened the stream. */
     synchronized boolean isOpen() {
         return link != null;
     }

@@ -28,7 +28,6 @@ final class UrlPicker {
         at = 0;
     }
 
-    /** The current URL. */
     synchronized PeerUrl pick() {
         return urls.get(at % urls.size());
     }

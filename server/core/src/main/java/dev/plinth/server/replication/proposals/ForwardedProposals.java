@@ -91,7 +91,6 @@ public final class ForwardedProposals {
         return bytes >= bytesMax;
     }
 
-    /** How many entries wait. */
     public int entries() {
         return entries;
     }

@@ -83,7 +83,6 @@ public final class ProposalQueue {
         return waitingBytes.get();
     }
 
-    /** Number of waiting proposals. */
     public int size() {
         return queue.size();
     }

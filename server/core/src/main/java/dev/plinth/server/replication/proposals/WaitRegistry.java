@@ -86,7 +86,6 @@ public final class WaitRegistry implements Waiters {
         return late.size();
     }
 
-    /** Fails all waiting proposals. */
     public void failAll(RefusedException reason) {
         List<Waiting> all = new ArrayList<>();
         for (Stripe stripe : stripes) {
@@ -97,7 +96,6 @@ public final class WaitRegistry implements Waiters {
         all.forEach(waiting -> waiting.proposal().failed(reason));
     }
 
-    /** Number of waiting proposals. */
     public int size() {
         int size = 0;
         for (Stripe stripe : stripes) {

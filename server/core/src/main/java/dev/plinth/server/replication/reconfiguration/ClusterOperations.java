@@ -39,7 +39,6 @@ public final class ClusterOperations implements ClusterCalls {
 
     /** Learns how promotions end that this member has handled as the leader. Any thread. */
     public interface PromotionListener {
-        /** A learner has become a voter. */
         void promoted();
 
         /** The leader has refused. */
@@ -66,7 +65,6 @@ public final class ClusterOperations implements ClusterCalls {
      * @param cluster the current members, as applied on this member
      * @param peers knows which members are connected
      * @param leader asks the leader
-     * @param promotions gets the outcome of each promotion
      */
     public ClusterOperations(
             ConsensusMember member,

@@ -15,7 +15,6 @@ import java.util.function.LongFunction;
  *
  * <p>Pure functions of the cluster and its connections at one moment.
  *
- * @param cluster the members
  * @param localId this member, which counts as connected
  * @param connectedSinceNanos since when a member has been connected, as monotonic time
  * @param nowNanos monotonic time

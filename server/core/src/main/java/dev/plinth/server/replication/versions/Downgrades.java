@@ -27,10 +27,6 @@ public final class Downgrades {
     private final OwnProposals proposals;
     private final Log log;
 
-    /**
-     * @param member this member
-     * @param log receives errors
-     */
     public Downgrades(LocalMember member, Log log) {
         this.member = member;
         this.proposals = new OwnProposals(member);

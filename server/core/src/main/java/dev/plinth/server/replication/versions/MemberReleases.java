@@ -59,7 +59,6 @@ public final class MemberReleases {
 
     /**
      * @param ask asks a member
-     * @param background runs the requests
      * @param clock monotonic time
      */
     public MemberReleases(LocalMember member, Ask ask, Executor background, Clock clock, Log log) {

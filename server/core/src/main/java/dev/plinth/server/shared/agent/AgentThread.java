@@ -26,7 +26,6 @@ public final class AgentThread implements AutoCloseable {
     private volatile boolean isStopping;
 
     /**
-     * @param agent the loop to run
      * @param spins how many turns without work to do before parking; 0 if there is no spare core
      * @param onFailure called if the agent throws
      */
@@ -38,7 +37,6 @@ public final class AgentThread implements AutoCloseable {
         thread.setDaemon(true);
     }
 
-    /** Starts the thread. */
     public void start() {
         thread.start();
     }

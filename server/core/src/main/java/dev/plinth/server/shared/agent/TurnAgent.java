@@ -7,9 +7,7 @@ import java.util.function.LongToIntFunction;
  * Makes an agent, which a thread can run, of a component whose {@code doWork} expects the current
  * time. Like an agent's, it returns the amount of work done.
  *
- * @param name name of the thread
  * @param turn the component's {@code doWork}
- * @param clock provides the time
  * @param idleNanosMax longest pause when there is no work
  */
 public record TurnAgent(String name, LongToIntFunction turn, Clock clock, long idleNanosMax)

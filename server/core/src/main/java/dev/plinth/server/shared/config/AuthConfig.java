@@ -9,7 +9,6 @@ import org.jspecify.annotations.Nullable;
  *
  * @param tokens the type of tokens and its options, as in {@code --auth-token}
  * @param tokenNanos how long an unused simple token is valid
- * @param bcryptCost cost factor of password hashes
  * @param rootPasswordFile with the password that switches authentication on; null for none
  */
 public record AuthConfig(

@@ -14,7 +14,6 @@ import java.nio.charset.StandardCharsets;
  */
 public record Build(String version, String commit) {
 
-    /** The running build. */
     public static final Build OWN = new Build(ownVersion(), ownCommit());
 
     /**

@@ -7,11 +7,8 @@ import org.jspecify.annotations.Nullable;
  * and the encodings that it writes. A member reads the encodings of all versions.
  */
 public enum CompatVersion {
-    /** etcd 3.5. */
     V3_5("3.5", "3.5.30"),
-    /** etcd 3.6. */
     V3_6("3.6", "3.6.14"),
-    /** etcd 3.7. */
     V3_7("3.7", "3.7.4");
 
     private final String minor;
@@ -22,7 +19,6 @@ public enum CompatVersion {
         this.release = release;
     }
 
-    /** Major and minor version, as in the flag. */
     public String minor() {
         return minor;
     }

@@ -7,7 +7,6 @@ package dev.plinth.server.shared.config;
 public final class ConfigException extends Exception {
     private static final long serialVersionUID = 1L;
 
-    /** Creates an exception with the message for operators. */
     public ConfigException(String message) {
         super(message);
     }

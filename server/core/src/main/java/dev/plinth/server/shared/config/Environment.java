@@ -22,13 +22,7 @@ public final class Environment {
     private static final Set<String> OTHERS =
             Set.of("ETCD_UNSUPPORTED_ARCH", "ETCD_VERIFY", "ETCD_VERSION", "ETCD_CONFIG_FILE");
 
-    /**
-     * A line for the log, which is not available yet.
-     *
-     * @param isWarning whether it is a warning
-     * @param message the text
-     * @param fields keys and values
-     */
+    /** A line for the log, which is not available yet. */
     public record Note(boolean isWarning, String message, List<String> fields) {}
 
     private Environment() {}

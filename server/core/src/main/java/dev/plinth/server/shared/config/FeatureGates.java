@@ -88,7 +88,6 @@ public record FeatureGates(Map<Gate, Boolean> given) {
         }
     }
 
-    /** The given values, as in {@code --feature-gates}. */
     public String text() {
         return given.entrySet().stream()
                 .map(each -> each.getKey().label + "=" + each.getValue())

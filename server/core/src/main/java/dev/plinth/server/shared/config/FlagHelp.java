@@ -6,7 +6,6 @@ public final class FlagHelp {
 
     private FlagHelp() {}
 
-    /** The usage line. */
     public static String usage() {
         return """
         Usage:

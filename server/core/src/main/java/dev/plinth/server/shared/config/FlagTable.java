@@ -37,7 +37,6 @@ public final class FlagTable {
 
     private FlagTable() {}
 
-    /** The flags of this release. */
     public static FlagTable standard() {
         FlagTable table = new FlagTable();
         table.addMember();

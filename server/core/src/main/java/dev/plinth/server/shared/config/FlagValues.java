@@ -31,7 +31,6 @@ public final class FlagValues {
     private final Set<String> formerNames = new LinkedHashSet<>();
     private final Set<String> ignoredNames = new LinkedHashSet<>();
 
-    /** Creates values with all flags at their defaults. */
     public FlagValues(FlagTable table) {
         this(table, false);
     }
@@ -51,7 +50,6 @@ public final class FlagValues {
         return isFromFile;
     }
 
-    /** The flags that these values belong to. */
     public FlagTable table() {
         return table;
     }
@@ -110,12 +108,10 @@ public final class FlagValues {
         return keyNotes;
     }
 
-    /** The old names that were used. */
     public Set<String> formerNames() {
         return formerNames;
     }
 
-    /** The ignored names that were used. */
     public Set<String> ignoredNames() {
         return ignoredNames;
     }
@@ -138,7 +134,6 @@ public final class FlagValues {
         return text(name).equals(GoFlag.AUTO);
     }
 
-    /** The value of a flag as text. */
     public String text(String name) {
         GoFlag flag = flag(name);
         String value = given.getOrDefault(name, flag.defaultText());
@@ -146,7 +141,6 @@ public final class FlagValues {
         return isDefault ? flag.defaultText() : value;
     }
 
-    /** The value of a boolean flag. */
     public boolean bool(String name) {
         return text(name).equals("true");
     }
@@ -167,7 +161,6 @@ public final class FlagValues {
         return text(name).isEmpty() ? null : Path.of(text(name));
     }
 
-    /** The value of a duration flag in nanoseconds. */
     public long nanos(String name) {
         return GoDuration.parseNanos(text(name));
     }
@@ -184,7 +177,6 @@ public final class FlagValues {
         return text.isEmpty() ? List.of() : List.of(text.split(",", -1));
     }
 
-    /** Whether {@code --version} is given. */
     public boolean asksForVersion() {
         return bool("version");
     }

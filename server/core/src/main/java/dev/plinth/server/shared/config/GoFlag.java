@@ -5,8 +5,6 @@ package dev.plinth.server.shared.config;
  *
  * @param name without dashes
  * @param type how to check its value
- * @param defaultText value if the flag is not given
- * @param group its group in the help text
  * @param help one sentence
  * @param standing what the flag does
  */
@@ -52,7 +50,6 @@ public record GoFlag(
 
     /** What a flag does. */
     public sealed interface Standing {
-        /** The flag has an effect. */
         record Active() implements Standing {}
 
         /**
@@ -80,7 +77,6 @@ public record GoFlag(
         record GateAlias(String gate) implements Standing {}
     }
 
-    /** The name of the corresponding environment variable. */
     public String variable() {
         return "ETCD_" + name.toUpperCase(java.util.Locale.ROOT).replace('-', '_');
     }

@@ -11,7 +11,6 @@ import java.util.TreeSet;
  * The members in {@code --initial-cluster}.
  *
  * @param urlsByName peer URLs of each member, sorted; names in ascending order
- * @param text the value of the flag
  */
 public record InitialCluster(Map<String, List<String>> urlsByName, String text) {
     /**
@@ -44,7 +43,6 @@ public record InitialCluster(Map<String, List<String>> urlsByName, String text) 
         return new InitialCluster(Collections.unmodifiableMap(sorted), text);
     }
 
-    /** Whether two members have the same URL. */
     public boolean hasDuplicateUrl() {
         List<String> all = urlsByName.values().stream().flatMap(List::stream).toList();
         return all.size() != new TreeSet<>(all).size();

@@ -13,7 +13,6 @@ import java.util.Map;
  * @param ageDaysMax delete old files after this many days; 0 keeps them
  * @param backupsMax how many old files to keep; 0 keeps all
  * @param isLocalTime whether their names contain local time instead of UTC
- * @param isCompressed whether to compress them with gzip
  */
 public record LogRotation(
         long fileBytesMax,

@@ -9,21 +9,11 @@ import org.jspecify.annotations.Nullable;
  * All settings of a member, determined once from the flags, the environment and the config file.
  * Each part of the server gets only the record that it needs.
  *
- * @param identity name and directories
- * @param listeners addresses to listen on
- * @param cluster the cluster's members
- * @param raft timing and limits of raft
  * @param storage limits of the write-ahead log and the database
- * @param requests limits for requests and connections
- * @param log which messages to log, and where
- * @param clients what the client port serves
  * @param peers the connections between members
- * @param auth passwords and tokens
- * @param maintenance the periodic tasks
  * @param tracing where traces go; null for nowhere
  * @param compat the highest etcd version to run as
  * @param isCompatFixed whether that is also the only one
- * @param gates feature gates
  * @param flags only for warnings about how they were given
  */
 public record ServerConfig(
@@ -90,8 +80,6 @@ public record ServerConfig(
     /**
      * Name and directories.
      *
-     * @param name this member's name
-     * @param dataDir the data directory
      * @param walDir directory of the log if it is separate, otherwise null
      * @param wasDataDirDefaulted whether the data directory was derived from the name
      */
@@ -104,7 +92,6 @@ public record ServerConfig(
      * @param client for gRPC and, unless {@code clientHttp} is set, HTTP
      * @param clientHttp for HTTP only
      * @param peer for other members
-     * @param metrics for metrics and health only
      * @param reusePort whether to set SO_REUSEPORT on all of them
      * @param reuseAddress whether to set SO_REUSEADDR on all of them
      */
@@ -121,11 +108,9 @@ public record ServerConfig(
      *
      * @param advertisePeer this member's URLs for other members
      * @param advertiseClient this member's URLs for clients
-     * @param initial the initial members
      * @param isExisting whether to join an existing cluster
      * @param token distinguishes clusters with the same URLs
      * @param isStrictReconfig whether to reject changes that would lose the quorum
-     * @param learnersMax maximum number of learners
      * @param forceNewCluster whether to make this member the only one
      */
     public record Cluster(
@@ -142,8 +127,6 @@ public record ServerConfig(
      * Timing and limits of raft.
      *
      * @param tickMillis length of a tick, which is also the heartbeat interval
-     * @param electionMillis election timeout
-     * @param isPreVote whether to use pre-votes
      * @param advancesInitialTicks whether to skip most of the first election timeout
      * @param snapshotCount number of applied entries between two snapshots on disk
      * @param catchUpEntries number of entries to keep in memory for slow followers
@@ -161,7 +144,6 @@ public record ServerConfig(
             long catchUpBytes,
             boolean catchesUpFromDisk,
             boolean isOneRoundTrip) {
-        /** Election timeout in ticks. */
         public int electionTicks() {
             return (int) (electionMillis / tickMillis);
         }
@@ -198,7 +180,6 @@ public record ServerConfig(
      * @param isUnsafeNoSync whether to skip all syncs
      * @param allowsLostLog whether to accept a log that ends before the database
      * @param isStrict whether to refuse storage that can lose acknowledged writes
-     * @param isLockedInMemory whether the database is locked in memory
      * @param walWritePath how to write the log durably, as in {@code --wal-write-path}
      * @param startDefragMegabytes defragment at the start if that frees this much; 0 for never
      * @param v2Deprecation what happens to data of the V2 API, as in {@code --v2-deprecation}
@@ -223,7 +204,6 @@ public record ServerConfig(
      * Limits for requests and connections.
      *
      * @param txnOpsMax maximum number of operations in a transaction
-     * @param requestBytesMax maximum size of a request
      * @param concurrentStreamsMax maximum number of streams per connection
      * @param warningUnaryNanos log requests that take longer than this
      * @param warningApplyNanos log entries that take longer than this to apply
@@ -243,9 +223,7 @@ public record ServerConfig(
     /**
      * Which messages to log, and where.
      *
-     * @param level name of the lowest level to log
      * @param format {@code json} or {@code console}
-     * @param outputs where to write
      * @param rotation when to rotate a log file; null for never
      */
     public record LogConfig(

@@ -105,7 +105,6 @@ public record TlsSettings(
                 && flags.text(prefix + "key-file").isEmpty();
     }
 
-    /** Whether there is a certificate for listeners. */
     public boolean hasCertificate() {
         return certificate != null && key != null;
     }

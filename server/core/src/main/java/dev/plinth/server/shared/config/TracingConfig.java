@@ -6,7 +6,6 @@ import org.jspecify.annotations.Nullable;
  * Where traces go.
  *
  * @param address host and port of the collector; the connection is not encrypted
- * @param serviceName the name of the service in each trace
  * @param instanceId distinguishes the members; may be empty
  * @param sampledOfAMillion how many calls get a trace if their client has not decided that
  */

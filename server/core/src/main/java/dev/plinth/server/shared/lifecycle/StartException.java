@@ -7,12 +7,10 @@ package dev.plinth.server.shared.lifecycle;
 public class StartException extends Exception {
     private static final long serialVersionUID = 1L;
 
-    /** Creates an exception without a cause. */
     public StartException(String message) {
         super(message);
     }
 
-    /** Creates an exception with a cause. */
     public StartException(String message, Throwable cause) {
         super(message, cause);
     }

@@ -12,8 +12,6 @@ package dev.plinth.server.shared.memory;
  *
  * <p>Requests get what leases and watchers leave of the shared part, up to the budget. So each of
  * the three can be large, but not all at once. The sums hold from a container of 256 MiB on.
- *
- * @param heapBytes maximum size of the heap
  */
 public record MemoryPlan(long heapBytes) {
     /** The JVM's code, classes and threads, the network's buffers, and a little page cache. */
@@ -42,7 +40,6 @@ public record MemoryPlan(long heapBytes) {
      */
     private static final long HEAP_BYTES_PER_STREAM = 32 << 10;
 
-    /** The plan for this process's heap. */
     public static MemoryPlan ofProcess() {
         return new MemoryPlan(Runtime.getRuntime().maxMemory());
     }

@@ -66,7 +66,6 @@ public final class MemoryPool {
         return small.taken.get() + large.taken.get();
     }
 
-    /** Number of calls that wait. */
     public int waiting() {
         return small.waiting + large.waiting;
     }

@@ -28,7 +28,6 @@ public final class Buckets {
         return new Buckets(bounds);
     }
 
-    /** Creates buckets with these bounds. */
     public static Buckets of(double... bounds) {
         return new Buckets(bounds.clone());
     }

@@ -8,7 +8,6 @@ public final class Counter implements Series {
 
     Counter() {}
 
-    /** Adds one. */
     public void increment() {
         value.increment();
     }
@@ -19,7 +18,6 @@ public final class Counter implements Series {
         value.add(amount);
     }
 
-    /** The current value. */
     public long value() {
         return value.sum();
     }

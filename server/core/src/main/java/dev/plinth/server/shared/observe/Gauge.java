@@ -8,7 +8,6 @@ public final class Gauge implements Series {
 
     Gauge() {}
 
-    /** Sets the value. */
     public void set(long now) {
         value.set(now);
     }
@@ -18,7 +17,6 @@ public final class Gauge implements Series {
         value.addAndGet(amount);
     }
 
-    /** The current value. */
     public long value() {
         return value.get();
     }

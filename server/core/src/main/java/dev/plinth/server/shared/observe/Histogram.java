@@ -36,12 +36,10 @@ public final class Histogram implements Series {
         return buckets;
     }
 
-    /** Number of values in a single bucket. */
     long count(int bucket) {
         return counts[bucket].sum();
     }
 
-    /** Number of all values. */
     public long count() {
         long all = 0;
         for (LongAdder count : counts) {
@@ -50,7 +48,6 @@ public final class Histogram implements Series {
         return all;
     }
 
-    /** Sum of all values. */
     public double sum() {
         return sum.sum();
     }

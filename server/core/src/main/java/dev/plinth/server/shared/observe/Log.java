@@ -32,7 +32,6 @@ public final class Log implements System.Logger {
     private final @Nullable Object[] firstFields;
 
     /**
-     * @param sink receives the lines
      * @param name appears in each line, unless it is empty or a Java name. The exception is the
      *     package {@code dev.plinth.raft}, which appears as {@code raft}, as in etcd
      */
@@ -74,12 +73,10 @@ public final class Log implements System.Logger {
         return all;
     }
 
-    /** Logs details for developers. */
     public void debug(String message, @Nullable Object... keysAndValues) {
         sink.write(LogLevel.DEBUG, shownName, message, fields(keysAndValues), null);
     }
 
-    /** Logs a normal event. */
     public void info(String message, @Nullable Object... keysAndValues) {
         sink.write(LogLevel.INFO, shownName, message, fields(keysAndValues), null);
     }
@@ -89,12 +86,10 @@ public final class Log implements System.Logger {
         sink.write(LogLevel.WARN, shownName, message, fields(keysAndValues), null);
     }
 
-    /** Logs a failure. */
     public void error(String message, @Nullable Object... keysAndValues) {
         sink.write(LogLevel.ERROR, shownName, message, fields(keysAndValues), null);
     }
 
-    /** Logs a failure with its cause and stack trace. */
     public void error(String message, Throwable cause, @Nullable Object... keysAndValues) {
         sink.write(LogLevel.ERROR, shownName, message, fields(keysAndValues), cause);
     }

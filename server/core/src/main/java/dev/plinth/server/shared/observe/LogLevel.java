@@ -17,7 +17,6 @@ public enum LogLevel {
     PANIC,
     FATAL;
 
-    /** The lower-case name, as in the log. */
     public String text() {
         return name().toLowerCase(Locale.ROOT);
     }

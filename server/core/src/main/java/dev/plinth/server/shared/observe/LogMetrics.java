@@ -17,7 +17,6 @@ public final class LogMetrics implements WalObserver {
     private final Counter segments;
     private final Counter reservedSegments;
 
-    /** Registers the metrics. */
     public LogMetrics(Metrics metrics) {
         syncSeconds = syncSeconds(metrics);
         writeSeconds =
@@ -44,7 +43,6 @@ public final class LogMetrics implements WalObserver {
                                 + "makes commits slower.");
     }
 
-    /** The durations of the log's syncs. */
     public static Histogram syncSeconds(Metrics metrics) {
         return metrics.histogram(
                 "etcd_disk_wal_fsync_duration_seconds",

@@ -90,12 +90,10 @@ public final class Metrics {
         gauges(name, help, labelName).with(labelValue).set(1);
     }
 
-    /** A histogram. */
     public Histogram histogram(String name, String help, Buckets buckets) {
         return histograms(name, help, buckets).with();
     }
 
-    /** Histograms with labels. */
     public Labeled<Histogram> histograms(
             String name, String help, Buckets buckets, String... labelNames) {
         return new Labeled<>(

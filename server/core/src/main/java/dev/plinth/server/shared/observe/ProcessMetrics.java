@@ -37,7 +37,6 @@ public final class ProcessMetrics {
 
     private ProcessMetrics() {}
 
-    /** Registers the metrics. */
     public static void register(Metrics metrics) {
         metrics.counter(
                 "process_cpu_seconds_total",

@@ -21,12 +21,10 @@ public final class SafeText {
 
     private SafeText() {}
 
-    /** The text for a name. */
     public static String of(String name) {
         return of(name.getBytes(UTF_8));
     }
 
-    /** The text for a key. */
     public static String of(byte[] key) {
         if (isPlain(key)) {
             return new String(key, US_ASCII);

@@ -42,7 +42,6 @@ public enum TextForm {
         return values.contains("openmetrics") ? OPEN_METRICS : PROMETHEUS;
     }
 
-    /** The value of the {@code Content-Type} header. */
     public String contentType() {
         return contentType;
     }

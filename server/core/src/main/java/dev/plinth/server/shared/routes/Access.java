@@ -26,7 +26,6 @@ public enum Access {
         this.text = text;
     }
 
-    /** The text for the documentation. */
     public String text() {
         return text;
     }

@@ -15,7 +15,6 @@ public record Route(Access access, @Nullable String flag, List<String> paths) {
         paths = List.copyOf(paths);
     }
 
-    /** A route that is always enabled. */
     public static Route to(Access access, String... paths) {
         return new Route(access, null, List.of(paths));
     }
@@ -25,7 +24,6 @@ public record Route(Access access, @Nullable String flag, List<String> paths) {
         return new Route(access, flag, List.of(paths));
     }
 
-    /** Whether one of the paths matches the request's. */
     public boolean matches(String asked) {
         for (String path : paths) {
             int last = path.length() - 1;

@@ -43,7 +43,6 @@ record AddressMatch(List<String> hosts, List<InetAddress> addresses) {
         return false;
     }
 
-    /** Whether the host name resolves to the address. */
     private static boolean resolvesTo(String host, InetAddress remote) {
         if (host.startsWith("*.")) {
             return false;

@@ -7,7 +7,6 @@ import org.jspecify.annotations.Nullable;
 /**
  * The client of an accepted connection.
  *
- * @param session the TLS session
  * @param commonName common name in the client's certificate; empty if it sent none
  */
 public record RemoteIdentity(SSLSession session, String commonName) {

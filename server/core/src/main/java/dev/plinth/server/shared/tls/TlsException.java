@@ -4,12 +4,10 @@ package dev.plinth.server.shared.tls;
 public final class TlsException extends Exception {
     private static final long serialVersionUID = 1L;
 
-    /** Creates an exception without a cause. */
     public TlsException(String message) {
         super(message);
     }
 
-    /** Creates an exception with a cause. */
     public TlsException(String message, Throwable cause) {
         super(message, cause);
     }

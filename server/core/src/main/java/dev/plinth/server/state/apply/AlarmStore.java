@@ -36,7 +36,6 @@ public final class AlarmStore {
     private volatile List<AlarmMember> active = List.of();
     private volatile @Nullable Instant pausedSince;
 
-    /** Loads the alarms from a database. */
     public AlarmStore(Backend backend) {
         this.backend = backend;
         recover(backend);
@@ -90,7 +89,6 @@ public final class AlarmStore {
         return pausedSince;
     }
 
-    /** All active alarms. */
     public List<AlarmMember> active() {
         return active;
     }
@@ -106,7 +104,6 @@ public final class AlarmStore {
                 : active.stream().filter(alarm -> alarm.getAlarmValue() == type).toList();
     }
 
-    /** Whether any member has an alarm of this type. */
     public boolean isActive(AlarmType type) {
         for (AlarmMember alarm : active) {
             if (alarm.getAlarm() == type) {
@@ -116,7 +113,6 @@ public final class AlarmStore {
         return false;
     }
 
-    /** Whether a certain member has an alarm of this type. */
     public boolean isActive(AlarmType type, long memberId) {
         for (AlarmMember alarm : active) {
             if (alarm.getAlarm() == type && alarm.getMemberID() == memberId) {

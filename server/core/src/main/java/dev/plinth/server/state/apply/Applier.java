@@ -56,9 +56,6 @@ public final class Applier {
     /**
      * The replicated state, which entries change.
      *
-     * @param store the keys, with their leases
-     * @param alarms the alarms
-     * @param auth users and roles
      * @param cluster the cluster's attributes
      * @param v2 decides about keys of the V2 API
      * @param consistentIndex index of the last entry whose effects are in the database: the one
@@ -98,7 +95,6 @@ public final class Applier {
      * @param raiseNoSpace proposes an alarm that this member is out of space, without waiting for
      *     it
      * @param clock monotonic time, for the expiry of leases on this member
-     * @param recorder records what was applied
      */
     public Applier(
             State state,
@@ -130,8 +126,6 @@ public final class Applier {
      *
      * @param data array with the entry's bytes: an {@code InternalRaftRequest} or a V2 request of
      *     an old member
-     * @param offset start of the entry
-     * @param length size of the entry
      * @param newer false if the database already contains the effects of this entry, because its
      *     index is not above the consistent index; then only the cluster's attributes in memory are
      *     updated

@@ -102,7 +102,6 @@ public final class ApplyRecorder {
         return clock.monotonicNanos();
     }
 
-    /** Counts the operations on keys. */
     public OperationMetrics operations() {
         return operations;
     }

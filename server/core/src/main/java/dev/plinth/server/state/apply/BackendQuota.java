@@ -13,10 +13,8 @@ import java.util.function.LongSupplier;
  * no charge is always allowed. Any thread.
  */
 public final class BackendQuota {
-    /** The default limit. */
     public static final long DEFAULT_BYTES = 2L << 30;
 
-    /** The charge for granting a lease. */
     public static final long LEASE_CHARGE_BYTES = 64;
 
     private static final long PUT_OVERHEAD_BYTES = 256;
@@ -26,7 +24,6 @@ public final class BackendQuota {
 
     /**
      * @param configuredBytes 0 for the default; negative for no limit
-     * @param sizeBytes returns the current size of the database
      */
     public BackendQuota(long configuredBytes, LongSupplier sizeBytes) {
         this.limitBytes = configuredBytes == 0 ? DEFAULT_BYTES : configuredBytes;
@@ -45,7 +42,6 @@ public final class BackendQuota {
                 || sizeBytes.getAsLong() + chargeBytes < limitBytes;
     }
 
-    /** The charge for a put. */
     public static long charge(PutRequest request) {
         return PUT_OVERHEAD_BYTES + request.getKey().size() + request.getValue().size();
     }

@@ -83,7 +83,6 @@ public final class EntryWriter {
         return entry;
     }
 
-    /** Encodes a complete entry. */
     public static byte[] encode(int field, MessageLite request, RequestHeader header) {
         int headerField = InternalRaftRequest.HEADER_FIELD_NUMBER;
         byte[] entry =
@@ -111,12 +110,10 @@ public final class EntryWriter {
         return array;
     }
 
-    /** Offset of the request's bytes. */
     public int bodyOffset() {
         return bodyOffset;
     }
 
-    /** Length of the request in bytes. */
     public int bodyLength() {
         return bodyLength;
     }

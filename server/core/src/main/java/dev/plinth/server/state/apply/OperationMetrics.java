@@ -35,17 +35,14 @@ public final class OperationMetrics {
                         "The total size of put kv pairs seen by this member.");
     }
 
-    /** Counts a separate range. */
     public void range() {
         ranges.increment();
     }
 
-    /** Counts a separate put. */
     void put(PutRequest request) {
         endStep(countPut(request));
     }
 
-    /** Counts a separate delete. */
     void delete(DeleteRangeRequest request) {
         endStep(countDelete(request));
     }

@@ -17,7 +17,6 @@ public final class RangeQueries {
 
     private RangeQueries() {}
 
-    /** The query for a validated request. */
     public static RangeQuery of(RangeRequest request) {
         return of(request, request.getKey(), request.getLimit(), request.getRevision());
     }

@@ -25,7 +25,6 @@ public final class RangeSize {
         this.from = query.key();
     }
 
-    /** The size of a query's complete result. */
     public static RangeSize of(RangeQuery query, RangeResult result) {
         RangeSize size = new RangeSize(query);
         size.add(result);
@@ -59,7 +58,6 @@ public final class RangeSize {
         return pairs;
     }
 
-    /** The size of the pairs in a response. */
     public long bytes() {
         return bytes;
     }

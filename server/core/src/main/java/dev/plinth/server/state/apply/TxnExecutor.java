@@ -50,7 +50,6 @@ public final class TxnExecutor {
     /** Only for the apply thread. */
     private DatabaseException.@Nullable Corrupted unread;
 
-    /** Creates an executor. */
     public TxnExecutor(Lessor lessor, NamespaceCheck namespaces, OperationMetrics metrics) {
         this.lessor = lessor;
         this.namespaces = namespaces;

@@ -19,7 +19,6 @@ final class TxnPath {
 
     private TxnPath() {}
 
-    /** Determines the path of a transaction in a certain state. */
     static TxnPath choose(TxnRequest request, ReadView view) {
         TxnPath path = new TxnPath();
         path.add(request, view);
@@ -46,7 +45,6 @@ final class TxnPath {
         return true;
     }
 
-    /** Notes that a check has looked at a pair. */
     void lookedUp() {
         lookups++;
     }

@@ -105,7 +105,6 @@ public final class AuthStore {
         return state;
     }
 
-    /** Whether authentication is on. */
     public boolean isEnabled() {
         return state.enabled;
     }
@@ -135,12 +134,10 @@ public final class AuthStore {
         state.checkUser(caller);
     }
 
-    /** Throws unless the caller is an administrator. */
     public void checkAdmin(Caller caller) throws RefusedException {
         state.checkAdmin(caller);
     }
 
-    /** Whether there is a user with this name. */
     public boolean hasUser(String name) {
         return state.users.containsKey(name);
     }
@@ -233,7 +230,6 @@ public final class AuthStore {
                 ByteBuffer.allocate(Long.BYTES).putLong(revision).array());
     }
 
-    /** Stores or deletes a user. */
     void putUser(String name, @Nullable User user) {
         TreeMap<String, User> users = new TreeMap<>(state.users);
         if (user == null) {
@@ -247,7 +243,6 @@ public final class AuthStore {
         countChange();
     }
 
-    /** Stores a role. */
     void putRole(String name, Role role) {
         TreeMap<String, Role> roles = new TreeMap<>(state.roles);
         roles.put(name, role);

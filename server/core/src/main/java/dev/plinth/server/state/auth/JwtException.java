@@ -4,12 +4,10 @@ package dev.plinth.server.state.auth;
 public final class JwtException extends Exception {
     private static final long serialVersionUID = 1L;
 
-    /** Creates an exception without a cause. */
     public JwtException(String message) {
         super(message);
     }
 
-    /** Creates an exception with a cause. */
     public JwtException(String message, Throwable cause) {
         super(message, cause);
     }

@@ -50,7 +50,6 @@ public final class Names {
         }
     }
 
-    /** The name that consists of these bytes. */
     public static String decode(byte[] array, int offset, int length) {
         String text = new String(array, offset, length, UTF_8);
         return text.indexOf(REPLACEMENT) < 0
@@ -73,7 +72,6 @@ public final class Names {
         return out.flip().toString();
     }
 
-    /** The bytes of a name. */
     static byte[] encode(String name) {
         if (isText(name)) {
             return name.getBytes(UTF_8);
@@ -113,7 +111,6 @@ public final class Names {
         return point >= ESCAPE_MIN && point <= ESCAPE_MAX;
     }
 
-    /** Encodes a user for the database. */
     static byte[] encode(User user) {
         if (user.getRolesList().stream().allMatch(Names::isText)) {
             return user.toByteArray();

@@ -31,11 +31,7 @@ public sealed interface Tokens permits SimpleTokens, JwtTokens, NoTokens {
      */
     long index(String token);
 
-    /**
-     * The user of a token.
-     *
-     * @param authRevision the current revision of the auth store
-     */
+    /** The user of a token. */
     Caller caller(String token, long authRevision) throws RefusedException;
 
     /** Call this when a user was deleted or has a new password. */

@@ -9,7 +9,6 @@ import java.util.List;
  * @param name empty until the member has published it
  * @param peerUrls its URLs for other members
  * @param clientUrls its URLs for clients; empty until the member has published them
- * @param isLearner whether it has no vote
  */
 public record ClusterMember(
         long id, String name, List<String> peerUrls, List<String> clientUrls, boolean isLearner) {

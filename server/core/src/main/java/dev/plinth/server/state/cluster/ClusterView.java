@@ -43,7 +43,6 @@ public record ClusterView(
         return ConfState.of(voters, learners);
     }
 
-    /** Number of members without a vote. */
     public long learnerCount() {
         return members.values().stream().filter(ClusterMember::isLearner).count();
     }

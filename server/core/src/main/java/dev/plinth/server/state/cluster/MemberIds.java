@@ -24,7 +24,6 @@ import java.util.TreeSet;
 public final class MemberIds {
     private MemberIds() {}
 
-    /** The id of an initial member. */
     public static long ofInitialMember(Collection<String> peerUrls, String token) {
         return firstEight(urls(peerUrls).append(token).toString().getBytes(StandardCharsets.UTF_8));
     }
@@ -35,14 +34,12 @@ public final class MemberIds {
                 urls(peerUrls).append(unixSeconds).toString().getBytes(StandardCharsets.UTF_8));
     }
 
-    /** The id of a cluster with the given initial members. */
     public static long ofCluster(List<Long> memberIds) {
         ByteBuffer bytes = ByteBuffer.allocate(8 * memberIds.size());
         memberIds.stream().sorted(Long::compareUnsigned).forEach(bytes::putLong);
         return firstEight(bytes.array());
     }
 
-    /** The id as text. */
     public static String text(long id) {
         return Long.toHexString(id);
     }

@@ -21,17 +21,11 @@ import java.util.List;
  * empty. A promotion adds {@code "isPromote":true}. Ids are unsigned and may exceed 2^53.
  */
 public final class MemberJson {
-    /**
-     * The part of a configuration change entry that describes a member.
-     *
-     * @param member the member
-     * @param isPromotion whether the change promotes a learner
-     */
+    /** The part of a configuration change entry that describes a member. */
     public record Change(ClusterMember member, boolean isPromotion) {}
 
     private MemberJson() {}
 
-    /** Formats a member. */
     public static String write(ClusterMember member) {
         StringBuilder out = new StringBuilder(128);
         out.append("{\"id\":").append(Long.toUnsignedString(member.id())).append(",\"peerURLs\":");

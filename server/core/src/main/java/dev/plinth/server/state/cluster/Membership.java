@@ -39,11 +39,7 @@ public final class Membership implements ClusterState {
     /**
      * Creates an instance without members; {@link #load} reads them.
      *
-     * @param backend the database
-     * @param localId this member
-     * @param clusterId the cluster
      * @param learnersMax maximum number of learners that can be added
-     * @param log receives changes
      */
     public Membership(Backend backend, long localId, long clusterId, long learnersMax, Log log) {
         this.backend = backend;
@@ -53,22 +49,18 @@ public final class Membership implements ClusterState {
         this.log = log;
     }
 
-    /** The current state of the cluster. */
     public ClusterView view() {
         return view;
     }
 
-    /** This member's id. */
     public long localId() {
         return localId;
     }
 
-    /** Whether this member was removed from the cluster. */
     public boolean isRemoved() {
         return view.removed().contains(localId);
     }
 
-    /** The cluster's id. */
     public long clusterId() {
         return clusterId;
     }

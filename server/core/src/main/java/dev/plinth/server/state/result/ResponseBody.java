@@ -12,7 +12,6 @@ import java.io.IOException;
  * creating message objects. Immutable. The size is computed once, at creation or on demand.
  */
 public interface ResponseBody {
-    /** Encoded size in bytes. */
     int size();
 
     /** Writes exactly {@link #size()} bytes. */
@@ -26,7 +25,6 @@ public interface ResponseBody {
     /** A response that consists only of its header. */
     ResponseBody EMPTY = new EmptyBody();
 
-    /** A message as a body. */
     record MessageBody(MessageLite message) implements ResponseBody {
         @Override
         public int size() {
@@ -39,7 +37,6 @@ public interface ResponseBody {
         }
     }
 
-    /** An empty body. */
     record EmptyBody() implements ResponseBody {
         @Override
         public int size() {

@@ -26,7 +26,6 @@ public final class PinnedStates implements SnapshotSource {
     private final AtomicBoolean hasMetDamage = new AtomicBoolean();
 
     /**
-     * @param backend the member's database
      * @param viewAt returns the cluster's state at an index
      */
     public PinnedStates(Supplier<Backend> backend, LongFunction<ClusterView> viewAt) {

@@ -84,12 +84,10 @@ public final class ReceivedSnapshots implements SnapshotSink {
                         Buckets.doubling(0.1, 10));
     }
 
-    /** Path of the database for the snapshot at an index. */
     public Path path(long index) {
         return folder.resolve("%016x.snap.db".formatted(index));
     }
 
-    /** Whether there is a database for the snapshot at an index. */
     public boolean has(long index) throws IOException {
         return disk.exists(path(index));
     }

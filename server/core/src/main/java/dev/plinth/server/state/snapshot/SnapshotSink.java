@@ -9,7 +9,6 @@ import java.nio.ByteBuffer;
 public interface SnapshotSink {
     /** A database that is being received. Only one thread at a time may use it. */
     interface IncomingDatabase {
-        /** Adds bytes. */
         void write(ByteBuffer bytes) throws IOException;
 
         /**
@@ -23,10 +22,8 @@ public interface SnapshotSink {
          */
         Snapshot keep(Snapshot announced) throws IOException;
 
-        /** Deletes the file. */
         void discard();
     }
 
-    /** Starts receiving a database. */
     IncomingDatabase begin(SnapshotMetadata snapshot) throws IOException;
 }

@@ -11,7 +11,6 @@ public interface SnapshotSource {
         /** raft's message with the index, term and members of the state. */
         Message message();
 
-        /** Size of the database in bytes. */
         long databaseBytes();
 
         /** Writes the database from an offset to its end. */

@@ -29,10 +29,7 @@ public final class DataDir {
     private final Log log;
 
     /**
-     * @param disk the disk with the directories
-     * @param root the data directory
      * @param walDir directory of the log if it is separate, otherwise null
-     * @param log receives warnings
      */
     public DataDir(Disk disk, Path root, @Nullable Path walDir, Log log) {
         this.disk = disk;
@@ -110,7 +107,6 @@ public final class DataDir {
         }
     }
 
-    /** Whether there is a database file. */
     public boolean hasDatabase() throws StartException {
         try {
             return disk.exists(database());

@@ -10,11 +10,8 @@ import java.util.List;
  * The content of an opened log.
  *
  * @param log the log, open for appending
- * @param metadata whose log it is
  * @param snapshotIndex index of the last valid snapshot record; 0 for the one with which every log
  *     begins
- * @param snapshotTerm its term
- * @param state the last hard state
  * @param entries entries after the snapshot
  * @param endFile the file in which reading ended
  * @param endOffset offset in that file
@@ -28,7 +25,6 @@ public record FoundLog(
         List<Entry> entries,
         Path endFile,
         long endOffset) {
-    /** Returns this log with another hard state and other entries. */
     FoundLog with(HardState newState, List<Entry> newEntries) {
         return new FoundLog(
                 log,

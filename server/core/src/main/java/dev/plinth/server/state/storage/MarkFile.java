@@ -59,7 +59,6 @@ public final class MarkFile {
         return new MarkFile(disk, dir.member(), "damaged-learner");
     }
 
-    /** Whether the file exists. */
     public boolean isSet() throws IOException {
         return disk.exists(path);
     }

@@ -44,8 +44,6 @@ public final class RestoredMember {
      *
      * @param snapshots directory for the snapshot file; must exist
      * @param log directory for the log; must not contain one
-     * @param memberId this member
-     * @param clusterId the cluster
      * @param founders the members
      * @param compat the etcd version whose encoding to use
      */

@@ -25,7 +25,6 @@ public final class WalEntryLog implements EntryLog {
     private byte[] scratch = new byte[16 << 10];
 
     /**
-     * @param wal the log
      * @param form which release's encoding to use for snapshot records
      */
     public WalEntryLog(WriteAheadLog wal, WireForm form) {

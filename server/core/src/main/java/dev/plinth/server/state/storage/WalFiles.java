@@ -54,7 +54,6 @@ public final class WalFiles {
         this.log = log;
     }
 
-    /** The encoding for entries. */
     public static WireForm form(CompatVersion compat) {
         return compat == CompatVersion.V3_7 ? WireForm.V3_7 : WireForm.V3_5;
     }

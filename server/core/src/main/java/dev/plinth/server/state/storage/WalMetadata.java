@@ -13,9 +13,6 @@ import java.io.UncheckedIOException;
  * <pre>
  *  08 member-id 10 cluster-id      both varints, always written
  * </pre>
- *
- * @param memberId the member that writes the log
- * @param clusterId its cluster
  */
 public record WalMetadata(long memberId, long clusterId) {
     private static final int MEMBER = 1;

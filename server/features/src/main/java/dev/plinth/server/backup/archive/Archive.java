@@ -23,12 +23,7 @@ public final class Archive {
     private static final Pattern PART = Pattern.compile("(" + Ids.ID + ")_\\d{6}");
     private static final int ALL = Integer.MAX_VALUE;
 
-    /**
-     * A stored part, whether or not its copy is complete.
-     *
-     * @param name the name of the object
-     * @param run the ID of its run
-     */
+    /** A stored part, whether or not its copy is complete. */
     public record Part(String name, String run, long bytes) {}
 
     /** Pieces in the order of their ends. They are listed page by page. */
@@ -70,12 +65,10 @@ public final class Archive {
         return keyIds.getFirst();
     }
 
-    /** Whether objects with this key can be read. */
     public boolean hasKey(String id) {
         return keyIds.contains(id);
     }
 
-    /** Makes the name for a new segment. */
     public String newSegment(long millis, RandomGenerator random) {
         return Ids.make(millis, random) + (keyId().isEmpty() ? "" : Ids.ENCRYPTED);
     }
@@ -135,7 +128,6 @@ public final class Archive {
         }
     }
 
-    /** All parts in a segment. */
     public List<Part> parts(String segment) throws IOException {
         String folder = segment + Copy.PARTS_FOLDER;
         List<Part> parts = new ArrayList<>();
@@ -257,7 +249,6 @@ public final class Archive {
         }
     }
 
-    /** Deletes an object. */
     public void delete(String name) throws IOException {
         target.delete(name);
     }

@@ -21,7 +21,6 @@ public record Draft(String segment, String id, Moment start, List<Copy.Run> earl
         earlier = List.copyOf(earlier);
     }
 
-    /** The name of the object. */
     public static String name(String segment, String id) {
         return segment + FOLDER + "/" + id;
     }

@@ -10,14 +10,12 @@ import java.util.Objects;
 public final class Failures {
     private Failures() {}
 
-    /** What is wrong, and with which file. */
     public static String text(Throwable error) {
         return error instanceof FileSystemException refused && refused.getFile() != null
                 ? refused.getFile() + ": " + reason(error)
                 : reason(error);
     }
 
-    /** What is wrong. */
     public static String reason(Throwable error) {
         return switch (error) {
             case NoSuchFileException _ -> "no such file or directory";

@@ -43,7 +43,6 @@ public final class FileTarget implements Target {
     /**
      * Space that a backup leaves to a member on the same file system.
      *
-     * @param folders the member's directories
      * @param bytes how much stays free, but at most a quarter of the file system
      */
     public record Reserve(List<Path> folders, long bytes) {

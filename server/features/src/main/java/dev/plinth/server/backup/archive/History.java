@@ -19,7 +19,6 @@ public final class History {
      *     has beyond that may come from another cluster
      */
     public record Stretch(Segment segment, @Nullable Moment limit) {
-        /** Whether an index is not beyond the limit. */
         public boolean reaches(long index) {
             return limit == null || index <= limit.index();
         }
@@ -86,7 +85,6 @@ public final class History {
         this.last = last;
     }
 
-    /** The newest segment. */
     public Segment last() {
         return last;
     }

@@ -26,14 +26,12 @@ public final class Ids {
 
     private Ids() {}
 
-    /** Makes a new ID. */
     public static String make(long millis, RandomGenerator random) {
         return TIME.format(Instant.ofEpochMilli(millis))
                 + "-"
                 + HexFormat.of().toHexDigits(random.nextInt());
     }
 
-    /** Whether the copies and changes of a segment are encrypted. */
     public static boolean isEncrypted(String segment) {
         return segment.endsWith(ENCRYPTED);
     }

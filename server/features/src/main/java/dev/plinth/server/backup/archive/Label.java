@@ -42,7 +42,6 @@ public record Label(
         seen = Collections.unmodifiableMap(new TreeMap<>(Map.copyOf(seen)));
     }
 
-    /** The name of the object. */
     public static String name(String segment) {
         return segment + "/label";
     }

@@ -12,7 +12,6 @@ import java.util.ServiceLoader;
 public interface Libraries {
     /** Authenticated encryption with one key. */
     interface Cipher {
-        /** Encrypts {@code plain}, and binds it to {@code context}. */
         byte[] encrypt(byte[] plain, byte[] context) throws GeneralSecurityException;
 
         /** Fails unless key and context are those of the encryption, and no byte has changed. */
@@ -28,7 +27,6 @@ public interface Libraries {
     /** Reads a zstd frame whose content has exactly {@code length} bytes. */
     byte[] decompress(byte[] frame, int length) throws IOException;
 
-    /** A cipher for a key of 32 bytes. */
     Cipher cipher(byte[] key) throws GeneralSecurityException;
 
     /** Opens a target without contacting it. */

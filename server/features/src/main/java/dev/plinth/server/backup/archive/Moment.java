@@ -9,7 +9,6 @@ import java.util.Locale;
 /**
  * The state of a cluster after one entry of its log.
  *
- * @param index the entry's index
  * @param checksum CRC-32C of the entry's data. That contains the ID of a request, so it tells apart
  *     clusters that have reached the same index in different ways
  * @param revision the store's revision after the entry
@@ -27,7 +26,6 @@ public record Moment(long index, int checksum, long revision, long millis) {
             DateTimeFormatter.ofPattern("uuuu-MM-dd'T'HH:mm:ss.SSS'Z'", Locale.ROOT)
                     .withZone(ZoneOffset.UTC);
 
-    /** Whether both are the same entry of the same cluster. */
     public boolean isSameEntry(Moment other) {
         return index == other.index && checksum == other.checksum && revision == other.revision;
     }

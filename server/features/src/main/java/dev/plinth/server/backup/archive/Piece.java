@@ -16,7 +16,6 @@ public record Piece(String segment, Moment after, Moment last, long bytes) {
 
     private static final Pattern NAME = Pattern.compile(Moment.NAME + "_" + Moment.NAME);
 
-    /** The name of the object. */
     public String name() {
         return segment + FOLDER + "/" + last.toName() + "_" + after.toName();
     }

@@ -82,7 +82,6 @@ public final class Records {
                 : 0;
     }
 
-    /** Splits the content of a piece. */
     public static List<Entry> entries(String name, byte[] content) throws BadObjectException {
         ByteBuffer in = ByteBuffer.wrap(content);
         List<Entry> entries = new ArrayList<>();

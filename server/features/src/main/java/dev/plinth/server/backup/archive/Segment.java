@@ -32,7 +32,6 @@ public final class Segment {
         }
     }
 
-    /** The name of the folder. */
     public String name() {
         return name;
     }

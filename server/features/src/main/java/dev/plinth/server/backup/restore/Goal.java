@@ -15,7 +15,6 @@ public record Goal(long revision, long millis) {
 
     static final long SKEW_MILLIS = Moment.SKEW_MILLIS;
 
-    /** The newest state. */
     public static final Goal NEWEST = new Goal(ANY, ANY);
 
     /** Whether a moment is not after the goal. */

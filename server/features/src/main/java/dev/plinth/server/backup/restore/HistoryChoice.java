@@ -102,7 +102,6 @@ public final class HistoryChoice {
         return found;
     }
 
-    /** The highest revision that any history has reached. */
     public long highestRevision() {
         return all.stream().mapToLong(each -> each.last().revision()).max().orElseThrow();
     }

@@ -57,7 +57,6 @@ final class ClusterTls {
         return context;
     }
 
-    /** The flags of a member. */
     List<String> flags() {
         return own.memberFlags();
     }

@@ -14,7 +14,6 @@ import java.util.random.RandomGenerator;
  * @param backendBatch changes in a transaction of the database file
  * @param compactionBatch revisions that a compaction processes at once
  * @param logFiles number of old log files that are kept
- * @param electionMillis the election timeout
  * @param catchUpMebibytes size of the entries that stay for slow followers
  */
 public record MemberLimits(
@@ -49,7 +48,6 @@ public record MemberLimits(
         return values[random.nextInt(values.length)];
     }
 
-    /** The limits as flags of the server. */
     List<String> flags() {
         return List.of(
                 "--snapshot-count=" + snapshotCount,

@@ -63,7 +63,6 @@ public record MemberProgram(String name, List<String> words, String help, String
         return help.contains("--compat-version");
     }
 
-    /** Whether the program has a flag, such as {@code --autopilot}. */
     public boolean has(String flag) {
         return help.contains(flag + " ");
     }

@@ -64,7 +64,6 @@ public final class ProcessGuardian implements AutoCloseable {
         pipe.flush();
     }
 
-    /** Kills the processes that still run. */
     @Override
     public void close() throws IOException {
         synchronized (this) {

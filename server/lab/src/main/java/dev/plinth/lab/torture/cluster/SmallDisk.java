@@ -102,7 +102,6 @@ public final class SmallDisk implements AutoCloseable {
         }
     }
 
-    /** Frees the space again. */
     void empty() throws IOException {
         for (int bytes = BLOCK_BYTES * BLOCKS_AT_ONCE; bytes >= BLOCK_BYTES; bytes /= 2) {
             Files.deleteIfExists(balloon(bytes));

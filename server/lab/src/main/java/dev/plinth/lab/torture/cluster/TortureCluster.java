@@ -277,7 +277,6 @@ public final class TortureCluster implements AutoCloseable {
         }
     }
 
-    /** Kills all processes. */
     @Override
     public void close() {
         network.healAll();

@@ -74,7 +74,6 @@ public final class TortureMember extends MemberProcess implements AutoCloseable 
     /**
      * Creates a member that does not run yet.
      *
-     * @param folder of the cluster
      * @param firstPort for clients. The next port is the one where the member listens for peers,
      *     the third is where the peers connect, and the fourth serves metrics.
      * @param disk for the data; null to keep it in the cluster's folder
@@ -127,12 +126,10 @@ public final class TortureMember extends MemberProcess implements AutoCloseable 
         return program;
     }
 
-    /** Where the member listens for peers. */
     int listenPort() {
         return clientPort() + 1;
     }
 
-    /** Where the peers connect. */
     int peerPort() {
         return clientPort() + 2;
     }
@@ -271,7 +268,6 @@ public final class TortureMember extends MemberProcess implements AutoCloseable 
         }
     }
 
-    /** Frees the disk space again. */
     public void emptyDisk() throws IOException {
         if (disk != null) {
             disk.empty();
@@ -314,7 +310,6 @@ public final class TortureMember extends MemberProcess implements AutoCloseable 
         }
     }
 
-    /** Whether the member believes that it is the leader. */
     boolean isLeader() {
         try {
             return runs() && client.maintenance().status().isLeader();

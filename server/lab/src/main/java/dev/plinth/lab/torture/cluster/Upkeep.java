@@ -13,7 +13,6 @@ public record Upkeep(boolean hasAutopilot, @Nullable BackupFolder backup) {
     /** Small enough to be reached within seconds, and three times what any traffic keeps. */
     public static final int QUOTA_BYTES = 16 << 20;
 
-    /** The flags for the member with this index. */
     List<String> flags(int index) {
         List<String> flags = new ArrayList<>();
         if (hasAutopilot) {

@@ -54,7 +54,6 @@ public record Fault(Kind kind, Duration at, int victim, Duration length, Directi
             this.membersMin = membersMin;
         }
 
-        /** The name on the command line. */
         public String word() {
             return word;
         }

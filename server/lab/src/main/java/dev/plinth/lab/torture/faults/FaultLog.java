@@ -8,8 +8,6 @@ public final class FaultLog {
     /**
      * A fault that happened.
      *
-     * @param member name of the member that it hit
-     * @param what description for people
      * @param begin nanoseconds since the start of the round
      * @param end on the same clock; {@link Long#MAX_VALUE} while it lasts
      */

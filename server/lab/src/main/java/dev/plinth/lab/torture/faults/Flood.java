@@ -14,7 +14,6 @@ import java.util.function.BooleanSupplier;
 
 /** A client that writes until the database is full, and later deletes what it wrote. */
 public final class Flood {
-    /** The size of each value. */
     public static final int VALUE_BYTES = 256 << 10;
 
     private static final String ROOT = StoreCheck.UNRECORDED + "flood/";

@@ -31,7 +31,6 @@ public record KeyVersion(
         return new KeyVersion(key, 0, 0, 0, 0, 0);
     }
 
-    /** A key that was deleted at a revision. */
     public static KeyVersion deletion(String key, long revision) {
         return new KeyVersion(key, 0, 0, revision, 0, 0);
     }

@@ -22,7 +22,6 @@ public final class LongKeys {
         return String.format(Locale.ROOT, "%s%06d~%c", ROOT, padding, last);
     }
 
-    /** The key that a name stands for. */
     public static Bytes key(String name) {
         if (!name.startsWith(ROOT)) {
             return Bytes.of(name);

@@ -6,9 +6,7 @@ import java.util.Locale;
 /**
  * A client's call and its outcome.
  *
- * @param client number of the client
  * @param member that was asked
- * @param what description for people
  * @param begin nanoseconds since the start of the round
  * @param end when the client learned the outcome
  * @param revision in the response; 0 without a response

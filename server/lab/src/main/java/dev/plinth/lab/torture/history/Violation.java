@@ -7,7 +7,6 @@ import java.util.Locale;
  * A promise of etcd that a member has broken.
  *
  * @param promise in a few words
- * @param text what was seen
  * @param time when it was noticed, in nanoseconds since the start of the round; the report shows
  *     what happened around then
  * @param operations calls that prove it

@@ -46,7 +46,6 @@ public final class Itinerary {
         current = stop;
     }
 
-    /** A call of the current member has failed. */
     void failed(long now) {
         avoidedUntil.put(current.member, now + AVOID_NANOS);
     }

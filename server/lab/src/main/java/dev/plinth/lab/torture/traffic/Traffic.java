@@ -25,7 +25,6 @@ public interface Traffic extends AutoCloseable {
     /** Checks what only this traffic knows. The change log is complete by then. */
     default void check() throws InterruptedException {}
 
-    /** Stops whatever this traffic started. */
     @Override
     default void close() {}
 }

@@ -19,7 +19,6 @@ public enum TrafficKind {
     /** Keys of up to 500 KB, small writes and a slow read. */
     LONG_KEYS;
 
-    /** The name on the command line. */
     public String word() {
         return name().toLowerCase(Locale.ROOT).replace('_', '-');
     }

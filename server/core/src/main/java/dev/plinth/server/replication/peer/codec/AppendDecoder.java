@@ -42,11 +42,6 @@ final class AppendDecoder implements StreamDecoder {
     private long entryBytes;
     private List<Entry> entries = new ArrayList<>();
 
-    /**
-     * @param remoteId the sending member
-     * @param localId this member
-     * @param frameBytesMax largest frame to accept
-     */
     AppendDecoder(long remoteId, long localId, long frameBytesMax) {
         this.remoteId = remoteId;
         this.localId = localId;

@@ -13,9 +13,6 @@ public final class MessageDecoder implements StreamDecoder {
     private final SplitFieldReader frames;
     private boolean isInMessage;
 
-    /**
-     * @param frameBytesMax largest message to accept
-     */
     MessageDecoder(long frameBytesMax) {
         frames = new SplitFieldReader(frameBytesMax);
     }

@@ -26,9 +26,6 @@ public final class SplitFieldReader {
      */
     private int trustedBytes = FIRST_BYTES;
 
-    /**
-     * @param payloadBytesMax longest payload to accept
-     */
     public SplitFieldReader(long payloadBytesMax) {
         this.payloadBytesMax = payloadBytesMax;
     }
@@ -54,7 +51,6 @@ public final class SplitFieldReader {
         return value;
     }
 
-    /** Starts reading a payload of this length. */
     public void beginPayload(long length) throws StreamFormatException {
         if (length < 0 || length > payloadBytesMax) {
             throw new StreamFormatException(

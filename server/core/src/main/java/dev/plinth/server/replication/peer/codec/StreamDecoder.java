@@ -6,7 +6,6 @@ import java.util.function.Consumer;
 
 /** Decodes the stream on one connection. Frames may be split at any point. */
 public sealed interface StreamDecoder permits MessageDecoder, AppendDecoder {
-    /** Largest frame to accept. */
     long FRAME_BYTES_MAX = 512L << 20;
 
     /**

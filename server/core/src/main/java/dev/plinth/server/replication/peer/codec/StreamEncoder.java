@@ -9,7 +9,6 @@ import io.netty.buffer.ByteBuf;
  * encoder. Only for the event loop.
  */
 public sealed interface StreamEncoder permits MessageEncoder, AppendEncoder {
-    /** Appends a message. */
     void encode(Message message, ByteBuf out);
 
     /** Appends a heartbeat that keeps an idle connection alive. */

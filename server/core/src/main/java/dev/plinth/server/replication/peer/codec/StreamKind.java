@@ -24,12 +24,6 @@ public enum StreamKind {
         return this == MESSAGE ? new MessageEncoder(form) : new AppendEncoder(form);
     }
 
-    /**
-     * Creates the decoder for one connection.
-     *
-     * @param remoteId the sending member
-     * @param localId this member
-     */
     public StreamDecoder newDecoder(long remoteId, long localId) {
         return this == MESSAGE
                 ? new MessageDecoder(StreamDecoder.FRAME_BYTES_MAX)

@@ -35,8 +35,6 @@ public final class ForwardedPromotions implements ClusterOperations.LeaderPromot
 
     /**
      * @param member knows the leader and its URLs
-     * @param dialer opens connections
-     * @param timeoutNanos the request timeout
      * @param clock monotonic time
      */
     public ForwardedPromotions(

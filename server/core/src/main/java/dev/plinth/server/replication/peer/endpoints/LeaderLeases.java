@@ -52,11 +52,6 @@ public final class LeaderLeases implements LeaseCalls {
     private final long timeoutNanos;
     private final Clock clock;
 
-    /**
-     * @param member this member
-     * @param own this member's leases
-     * @param timeoutNanos the request timeout
-     */
     public LeaderLeases(
             LocalMember member, LeaseCalls own, PeerDialer dialer, long timeoutNanos, Clock clock) {
         this.member = member;

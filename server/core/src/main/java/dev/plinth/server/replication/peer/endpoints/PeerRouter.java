@@ -18,7 +18,6 @@ import org.jspecify.annotations.Nullable;
 public final class PeerRouter implements PeerRequests {
     /** Handles the requests for one path, or for everything below a path. */
     public interface Endpoint {
-        /** Starts handling a request. */
         RequestBody begin(PeerExchange exchange);
     }
 
@@ -36,7 +35,6 @@ public final class PeerRouter implements PeerRequests {
 
     /**
      * @param transport receives raft messages
-     * @param snapshots stores received snapshots
      * @param members responds to questions about this member and the cluster
      * @param leases renews leases for other members; null to respond with 404
      * @param promotions promotes learners; null to respond with 404

@@ -43,7 +43,6 @@ final class RaftEndpoint implements PeerRouter.Endpoint {
         }
     }
 
-    /** The metrics for the sender of a request. */
     static ReceiveMetrics sender(NettyPeerTransport transport, PeerExchange exchange) {
         Long sender = PeerHeaders.sender(exchange.headers());
         return transport.received(sender == null ? 0 : sender);

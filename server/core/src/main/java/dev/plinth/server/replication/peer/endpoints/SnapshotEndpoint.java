@@ -71,7 +71,6 @@ final class SnapshotEndpoint implements PeerRouter.Endpoint {
         exchange.done();
     }
 
-    /** A snapshot that is being received. */
     private final class Reception implements RequestBody {
         private final PeerExchange exchange;
         private final Channel channel;
