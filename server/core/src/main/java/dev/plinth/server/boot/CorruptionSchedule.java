@@ -20,15 +20,11 @@ import java.util.concurrent.Executor;
 import java.util.concurrent.atomic.AtomicBoolean;
 
 /** Decides when to compare the members' keys, based on flags and feature gates. */
-final class CorruptionSchedule {
+record CorruptionSchedule(
+        ServerConfig config, LocalMember member, CorruptionChecks checks, Log log) {
     private interface Check {
         void run() throws InterruptedException, MvccException;
     }
-
-    private final ServerConfig config;
-    private final LocalMember member;
-    private final CorruptionChecks checks;
-    private final Log log;
 
     CorruptionSchedule(
             ServerConfig config,
@@ -37,13 +33,6 @@ final class CorruptionSchedule {
             RemoteCluster remote,
             Log log) {
         this(config, member, checks(config, member, store, remote, log), log);
-    }
-
-    CorruptionSchedule(ServerConfig config, LocalMember member, CorruptionChecks checks, Log log) {
-        this.config = config;
-        this.member = member;
-        this.checks = checks;
-        this.log = log;
     }
 
     private static CorruptionChecks checks(

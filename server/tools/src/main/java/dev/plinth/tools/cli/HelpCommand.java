@@ -5,17 +5,7 @@ import java.util.ArrayList;
 import java.util.List;
 
 /** The command {@code help}: prints the help text of any command. */
-public final class HelpCommand {
-    private final Command root;
-    private final Console console;
-
-    /** Knows the commands below {@code root}. */
-    public HelpCommand(Command root, Console console) {
-        this.root = root;
-        this.console = console;
-    }
-
-    /** The command. */
+public record HelpCommand(Command root, Console console) {
     public Command command() {
         return new Command("help [command]", "Help about any command")
                 .describe(

@@ -20,14 +20,8 @@ import java.nio.file.Path;
 import java.util.Optional;
 
 /** {@code migrate}: sets the storage version in a stopped member's database. */
-final class MigrateCommand {
+record MigrateCommand(UtilContext context) {
     private static final String STORAGE_VERSION = "storage-version";
-
-    private final UtilContext context;
-
-    MigrateCommand(UtilContext context) {
-        this.context = context;
-    }
 
     Command command() {
         return new Command(

@@ -9,13 +9,7 @@ import java.util.Map;
 import java.util.function.ToDoubleFunction;
 
 /** Metrics about the usage of each prefix with a quota. */
-final class NamespaceMetrics {
-    private final Metrics metrics;
-
-    NamespaceMetrics(Metrics metrics) {
-        this.metrics = metrics;
-    }
-
+record NamespaceMetrics(Metrics metrics) {
     void register(NamespaceQuotas quotas) {
         metrics.gauges(
                 "plinth_namespace_used_bytes",

@@ -18,14 +18,8 @@ import java.util.List;
 import java.util.TreeSet;
 
 /** Creates a new cluster from the flags. */
-public final class NewCluster {
+public record NewCluster(ServerConfig config) {
     private static final long ASK_NANOS = 1_000_000_000L;
-
-    private final ServerConfig config;
-
-    public NewCluster(ServerConfig config) {
-        this.config = config;
-    }
 
     /**
      * Computes the ids of the initial members.

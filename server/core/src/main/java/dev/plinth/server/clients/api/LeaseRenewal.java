@@ -25,7 +25,8 @@ import java.util.concurrent.Executor;
  * has expired and is being revoked, it waits for the result and tries again. Any thread; nothing
  * blocks.
  */
-final class LeaseRenewal {
+record LeaseRenewal(
+        LocalMember member, Lessor lessor, Proposer proposer, Executor background, Clock clock) {
     /** How long to wait until committed entries are applied. */
     static final long APPLIED_WAIT_NANOS = 1_000_000_000L;
 
@@ -35,25 +36,6 @@ final class LeaseRenewal {
         void renewed(long ttlSeconds);
 
         void failed(RefusedException reason);
-    }
-
-    private final LocalMember member;
-    private final Lessor lessor;
-    private final Proposer proposer;
-    private final Executor background;
-    private final Clock clock;
-
-    LeaseRenewal(
-            LocalMember member,
-            Lessor lessor,
-            Proposer proposer,
-            Executor background,
-            Clock clock) {
-        this.member = member;
-        this.lessor = lessor;
-        this.proposer = proposer;
-        this.background = background;
-        this.clock = clock;
     }
 
     void renew(long id, Result result) {

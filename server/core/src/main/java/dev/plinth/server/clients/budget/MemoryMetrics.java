@@ -7,13 +7,7 @@ import java.util.function.LongSupplier;
 import java.util.function.ToDoubleFunction;
 
 /** Metrics about the memory that requests and the store use. */
-public final class MemoryMetrics {
-    private final Metrics metrics;
-
-    public MemoryMetrics(Metrics metrics) {
-        this.metrics = metrics;
-    }
-
+public record MemoryMetrics(Metrics metrics) {
     /**
      * Adds the metrics to the registry.
      *

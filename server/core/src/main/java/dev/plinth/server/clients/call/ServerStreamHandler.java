@@ -19,7 +19,13 @@ import org.jspecify.annotations.Nullable;
 /**
  * Receives the request of a server-streaming call and runs its method on a thread that may block.
  */
-public final class ServerStreamHandler<Q>
+public record ServerStreamHandler<Q>(
+        CallGuard guard,
+        boolean allowedOnLearner,
+        Callers callers,
+        Executor background,
+        Measurements measurements,
+        Method<Q> method)
         implements ServerCallHandler<ReceivedMessage<Q>, EncodedResponse> {
     /** Produces the whole stream. */
     public interface Method<Q> {
@@ -31,28 +37,6 @@ public final class ServerStreamHandler<Q>
 
         void run(Q request, Caller caller, StreamSender sender)
                 throws RefusedException, InterruptedException;
-    }
-
-    private final CallGuard guard;
-    private final boolean allowedOnLearner;
-    private final Callers callers;
-    private final Executor background;
-    private final Measurements measurements;
-    private final Method<Q> method;
-
-    public ServerStreamHandler(
-            CallGuard guard,
-            boolean allowedOnLearner,
-            Callers callers,
-            Executor background,
-            Measurements measurements,
-            Method<Q> method) {
-        this.measurements = measurements;
-        this.callers = callers;
-        this.guard = guard;
-        this.allowedOnLearner = allowedOnLearner;
-        this.background = background;
-        this.method = method;
     }
 
     @Override

@@ -13,14 +13,7 @@ import java.util.concurrent.Executor;
 import org.jspecify.annotations.Nullable;
 
 /** The listeners of {@code --listen-metrics-urls}, which only offer metrics and health. */
-public final class MetricsHttp implements DispatchedHttp {
-    private final StatusEndpoints endpoints;
-
-    /** Offers the given endpoints. */
-    public MetricsHttp(StatusEndpoints endpoints) {
-        this.endpoints = endpoints;
-    }
-
+public record MetricsHttp(StatusEndpoints endpoints) implements DispatchedHttp {
     @Override
     public Exchange dispatch(
             HttpRequest request,

@@ -2,7 +2,6 @@ package dev.plinth.lab.torture.faults;
 
 import dev.plinth.lab.torture.history.Operation;
 import dev.plinth.lab.torture.history.Operation.Outcome;
-import dev.plinth.lab.torture.history.Violation;
 import dev.plinth.lab.torture.history.Violations;
 import java.time.Duration;
 import java.util.List;
@@ -10,8 +9,10 @@ import java.util.List;
 /**
  * Reports calls that failed for no good reason. During a fault and for some time after it, any
  * error is fine. At other times, calls may only fail with the errors of a busy machine.
+ *
+ * @param mayBeFull whether the quota is so small that the traffic may reach it
  */
-public final class ErrorCheck {
+public record ErrorCheck(FaultLog disturbances, Violations violations, boolean mayBeFull) {
     private static final long AFTERMATH_NANOS = Duration.ofSeconds(10).toNanos();
     private static final List<String> EXCUSED =
             List.of(
@@ -22,27 +23,13 @@ public final class ErrorCheck {
                     // checked apart.
                     "NOT_FOUND: etcdserver: requested lease not found");
 
-    private final FaultLog disturbances;
-    private final Violations violations;
-    private final boolean mayBeFull;
-
-    /**
-     * @param mayBeFull whether the quota is so small that the traffic may reach it
-     */
-    public ErrorCheck(FaultLog disturbances, Violations violations, boolean mayBeFull) {
-        this.disturbances = disturbances;
-        this.violations = violations;
-        this.mayBeFull = mayBeFull;
-    }
-
     public void run(List<Operation> operations) {
         for (Operation each : operations) {
             if (each.outcome() != Outcome.DONE
                     && EXCUSED.stream().noneMatch(each.error()::startsWith)
                     && !(mayBeFull && each.error().contains("database space exceeded"))
                     && !disturbances.isAnyBetween(each.begin() - AFTERMATH_NANOS, each.end())) {
-                violations.add(
-                        Violation.of("calls succeed while there is no fault", "it failed", each));
+                violations.add("calls succeed while there is no fault", "it failed", each);
             }
         }
     }
