@@ -189,22 +189,14 @@ final class MemberControls implements Controls {
     }
 
     private CompletableFuture<Void> liftNoSpace(long memberId) {
-        CompletableFuture<Void> done = new CompletableFuture<>();
-        new OwnProposals(member)
-                .propose(
+        return new OwnProposals(member)
+                .executed(
                         InternalRaftRequest.ALARM_FIELD_NUMBER,
                         AlarmRequest.newBuilder()
                                 .setAction(AlarmRequest.AlarmAction.DEACTIVATE)
                                 .setAlarm(AlarmType.NOSPACE)
                                 .setMemberID(memberId)
-                                .build(),
-                        refusal -> {
-                            if (refusal == null) {
-                                done.complete(null);
-                            } else {
-                                done.completeExceptionally(refusal);
-                            }
-                        });
-        return done;
+                                .build())
+                .toCompletableFuture();
     }
 }

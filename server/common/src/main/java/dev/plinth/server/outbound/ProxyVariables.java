@@ -2,6 +2,7 @@ package dev.plinth.server.outbound;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 
+import dev.plinth.server.x509.CertificateNames;
 import java.io.IOException;
 import java.math.BigInteger;
 import java.net.InetAddress;
@@ -11,6 +12,7 @@ import java.util.Map;
 import java.util.Objects;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -26,7 +28,6 @@ public final class ProxyVariables {
             Map.of("http", 80, "https", 443, "socks5", 1080, "socks5h", 1080);
     private static final Pattern WITH_PORT = Pattern.compile("([^:]+|\\[.+]):(\\d*)");
     private static final Pattern NETWORK = Pattern.compile("(.+)/(\\d{1,3})");
-    private static final Pattern ADDRESS = Pattern.compile("\\d+(\\.\\d+){3}|.*:.*");
 
     /**
      * A proxy. Its text has no password.
@@ -47,7 +48,6 @@ public final class ProxyVariables {
 
     private final Map<String, String> environment;
 
-    /** Reads the variables from {@code environment}. */
     public ProxyVariables(Map<String, String> environment) {
         this.environment = environment;
     }
@@ -79,16 +79,12 @@ public final class ProxyVariables {
     }
 
     private boolean isExempt(String host, int port) {
-        InetAddress address = address(host);
+        InetAddress address = CertificateNames.address(host);
         if (host.equals("localhost") || (address != null && address.isLoopbackAddress())) {
             return true;
         }
-        for (String entry : value(spelling("NO_PROXY")).split(",")) {
-            if (covers(entry.strip(), host, address, port)) {
-                return true;
-            }
-        }
-        return false;
+        return Stream.of(value(spelling("NO_PROXY")).split(","))
+                .anyMatch(entry -> covers(entry.strip(), host, address, port));
     }
 
     private static boolean covers(
@@ -98,7 +94,10 @@ public final class ProxyVariables {
         }
         Matcher network = NETWORK.matcher(entry);
         if (network.matches()) {
-            return isIn(address, address(network.group(1)), Integer.parseInt(network.group(2)));
+            return isIn(
+                    address,
+                    CertificateNames.address(network.group(1)),
+                    Integer.parseInt(network.group(2)));
         }
         Matcher withPort = WITH_PORT.matcher(entry);
         boolean hasPort = withPort.matches();
@@ -107,7 +106,7 @@ public final class ProxyVariables {
         }
         String name = bare(hasPort ? withPort.group(1) : entry);
         if (address != null) {
-            return address.equals(address(name));
+            return address.equals(CertificateNames.address(name));
         }
         String domain = name.startsWith("*.") ? name.substring(1) : name;
         return domain.startsWith(".")
@@ -125,15 +124,6 @@ public final class ProxyVariables {
                 new BigInteger(1, address.getAddress())
                         .xor(new BigInteger(1, network.getAddress()));
         return difference.bitLength() <= rest;
-    }
-
-    /** Null for a name. Java alone would also take {@code 10.1} for an address. */
-    private static @Nullable InetAddress address(String host) {
-        try {
-            return ADDRESS.matcher(host).matches() ? InetAddress.ofLiteral(host) : null;
-        } catch (IllegalArgumentException _) {
-            return null;
-        }
     }
 
     private static String bare(String host) {

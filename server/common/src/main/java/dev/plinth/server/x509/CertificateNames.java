@@ -104,8 +104,8 @@ public record CertificateNames(String common, List<String> hosts, List<InetAddre
                 : addresses.contains(address);
     }
 
-    /** The address that a text stands for; null if it is none. */
-    static @Nullable InetAddress address(String host) {
+    /** Null for a name. Java alone would also take {@code 10.1} for an address. */
+    public static @Nullable InetAddress address(String host) {
         try {
             return ADDRESS.matcher(host).matches() ? InetAddress.ofLiteral(host) : null;
         } catch (IllegalArgumentException _) {

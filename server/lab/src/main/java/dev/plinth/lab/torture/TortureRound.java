@@ -18,7 +18,6 @@ import dev.plinth.lab.torture.faults.Unevenness;
 import dev.plinth.lab.torture.history.ChangeLog;
 import dev.plinth.lab.torture.history.Operation;
 import dev.plinth.lab.torture.history.StoreCheck;
-import dev.plinth.lab.torture.history.Violation;
 import dev.plinth.lab.torture.history.Violations;
 import dev.plinth.lab.torture.traffic.ChangeWatcher;
 import dev.plinth.lab.torture.traffic.HandoverTraffic;
@@ -88,7 +87,6 @@ final class TortureRound {
     /**
      * The outcome of a round.
      *
-     * @param operations all calls
      * @param lateWrites number of writes that took effect after their client had been told that the
      *     outcome is unknown
      * @param latestNanos the longest delay of such a write; the true one may be longer
@@ -240,11 +238,10 @@ final class TortureRound {
         private volatile LongSupplier clock = () -> 0;
 
         void died(TortureMember member, String log) {
-            violations.add(
-                    Violation.at(
-                            clock.getAsLong(),
-                            "a member does not exit on its own",
-                            member + " did: " + log));
+            violations.addAt(
+                    clock.getAsLong(),
+                    "a member does not exit on its own",
+                    member + " did: " + log);
         }
     }
 
@@ -275,11 +272,10 @@ final class TortureRound {
                                     features.hasAutopilot() ? Flood.VALUE_BYTES : 0),
                             callerCount,
                             text ->
-                                    violations.add(
-                                            Violation.at(
-                                                    clock.getAsLong(),
-                                                    "memory stays within its limits",
-                                                    member + ": " + text)));
+                                    violations.addAt(
+                                            clock.getAsLong(),
+                                            "memory stays within its limits",
+                                            member + ": " + text));
             threads.add(Thread.ofVirtual().start(() -> watchMemory(member, check)));
         }
         return threads;
@@ -369,12 +365,11 @@ final class TortureRound {
         LongSupplier clock = stage.clock();
         for (TortureMember member : cluster.members()) {
             if (!member.awaitServing(QUIET_LIMIT)) {
-                violations.add(
-                        Violation.at(
-                                clock.getAsLong(),
-                                "every member comes back",
-                                "%s does not serve although all faults are over; its log ends with\n%s"
-                                        .formatted(member, member.endOfLog())));
+                violations.addAt(
+                        clock.getAsLong(),
+                        "every member comes back",
+                        "%s does not serve although all faults are over; its log ends with\n%s"
+                                .formatted(member, member.endOfLog()));
                 return false;
             }
         }
@@ -395,10 +390,9 @@ final class TortureRound {
             if (caller.list("").isEmpty()
                     && (!features.hasAutopilot() || caller.list("").isEmpty())) {
                 violations.add(
-                        Violation.of(
-                                "every member comes back",
-                                "it did not answer although all faults were over",
-                                caller.history().getLast()));
+                        "every member comes back",
+                        "it did not answer although all faults were over",
+                        caller.history().getLast());
                 return false;
             }
             last = Math.max(last, caller.history().getLast().revision());
@@ -406,16 +400,15 @@ final class TortureRound {
         boolean isComplete = true;
         for (TortureMember member : cluster.members()) {
             if (!log.await(member.name(), last, QUIET_LIMIT.toMillis())) {
-                violations.add(
-                        Violation.at(
-                                clock.getAsLong(),
-                                "a watch reports every change once, in order",
-                                String.format(
-                                        Locale.ROOT,
-                                        "the watcher at %s reported changes up to revision %d; the store is at %d",
-                                        member,
-                                        log.position(member.name()),
-                                        last)));
+                violations.addAt(
+                        clock.getAsLong(),
+                        "a watch reports every change once, in order",
+                        String.format(
+                                Locale.ROOT,
+                                "the watcher at %s reported changes up to revision %d; the store is at %d",
+                                member,
+                                log.position(member.name()),
+                                last));
                 isComplete = false;
             }
         }
@@ -449,12 +442,10 @@ final class TortureRound {
             }
         }
         if (hashes.stream().distinct().count() != 1) {
-            violations.add(
-                    Violation.at(
-                            clock.getAsLong(),
-                            "all members have the same data",
-                            String.format(
-                                    Locale.ROOT, "hashes at revision %d: %s", revision, hashes)));
+            violations.addAt(
+                    clock.getAsLong(),
+                    "all members have the same data",
+                    String.format(Locale.ROOT, "hashes at revision %d: %s", revision, hashes));
         }
     }
 

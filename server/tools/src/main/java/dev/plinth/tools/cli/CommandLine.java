@@ -118,14 +118,13 @@ public final class CommandLine {
     }
 
     private static void requireFlags(ParsedFlags flags) throws CommandFailure {
-        List<String> missing = new ArrayList<>();
-        for (Flag flag : flags.command().ownFlags()) {
-            if (flag.isRequired() && !flags.isGiven(flag.name())) {
-                missing.add(flag.name());
-            }
-        }
+        List<String> missing =
+                flags.command().ownFlags().stream()
+                        .filter(flag -> flag.isRequired() && !flags.isGiven(flag.name()))
+                        .map(Flag::name)
+                        .sorted()
+                        .toList();
         if (!missing.isEmpty()) {
-            missing.sort(null);
             throw new CommandFailure(
                     "required flag(s) \"" + String.join("\", \"", missing) + "\" not set");
         }

@@ -63,8 +63,7 @@ final class ClusterService {
     }
 
     private void respondMembers(UnaryCall call) {
-        MemberListResponse.Builder response = MemberListResponse.newBuilder();
-        response.addAllMembers(messages(member.members()));
+        var response = MemberListResponse.newBuilder().addAllMembers(messages(member.members()));
         call.respond(0, ResponseBody.of(response.build()));
     }
 
@@ -73,23 +72,19 @@ final class ClusterService {
         asAdmin(
                 call,
                 () -> cluster.add(urls, request.getIsLearner()),
-                added -> {
-                    return MemberAddResponse.newBuilder()
-                            .setMember(message(added.member()))
-                            .addAllMembers(messages(added.members()))
-                            .build();
-                });
+                added ->
+                        MemberAddResponse.newBuilder()
+                                .setMember(message(added.member()))
+                                .addAllMembers(messages(added.members()))
+                                .build());
     }
 
     void memberRemove(MemberRemoveRequest request, UnaryCall call) {
         asAdmin(
                 call,
                 () -> cluster.remove(request.getID()),
-                members -> {
-                    return MemberRemoveResponse.newBuilder()
-                            .addAllMembers(messages(members))
-                            .build();
-                });
+                members ->
+                        MemberRemoveResponse.newBuilder().addAllMembers(messages(members)).build());
     }
 
     /** The URLs are not checked, as in etcd. */
@@ -98,11 +93,8 @@ final class ClusterService {
         asAdmin(
                 call,
                 () -> cluster.update(request.getID(), urls),
-                members -> {
-                    return MemberUpdateResponse.newBuilder()
-                            .addAllMembers(messages(members))
-                            .build();
-                });
+                members ->
+                        MemberUpdateResponse.newBuilder().addAllMembers(messages(members)).build());
     }
 
     void memberPromote(MemberPromoteRequest request, UnaryCall call) {
@@ -111,11 +103,10 @@ final class ClusterService {
         asAdmin(
                 call,
                 () -> cluster.promote(request.getID(), token),
-                members -> {
-                    return MemberPromoteResponse.newBuilder()
-                            .addAllMembers(messages(members))
-                            .build();
-                });
+                members ->
+                        MemberPromoteResponse.newBuilder()
+                                .addAllMembers(messages(members))
+                                .build());
     }
 
     private static List<String> validated(List<String> urls) throws RefusedException {

@@ -176,6 +176,15 @@ final class MaintenanceService {
         call.respond(store.currentRevision(), ResponseBody.of(response.build()));
     }
 
+    private void asAdmin(UnaryCall call, Callers.Action step) {
+        callers.identify(
+                call,
+                caller -> {
+                    auth.checkAdmin(caller);
+                    step.run(caller);
+                });
+    }
+
     private DowngradeInfo downgradeInfo() {
         String target = member.downgradeTarget();
         return target == null
@@ -194,10 +203,9 @@ final class MaintenanceService {
 
     @SuppressWarnings("UnusedVariable") // the request has no fields
     void hash(HashRequest request, UnaryCall call) {
-        callers.identify(
+        asAdmin(
                 call,
-                caller -> {
-                    auth.checkAdmin(caller);
+                _ -> {
                     EarlyCommits.caughtUp(member).join();
                     respondHash(call);
                 });
@@ -212,10 +220,9 @@ final class MaintenanceService {
     }
 
     void hashKv(HashKVRequest request, UnaryCall call) {
-        callers.identify(
+        asAdmin(
                 call,
-                caller -> {
-                    auth.checkAdmin(caller);
+                _ -> {
                     EarlyCommits.caughtUp(member).join();
                     respondHashKv(request, call);
                 });
@@ -240,12 +247,7 @@ final class MaintenanceService {
 
     @SuppressWarnings("UnusedVariable") // the request has no fields
     void defragment(DefragmentRequest request, UnaryCall call) {
-        callers.identify(
-                call,
-                caller -> {
-                    auth.checkAdmin(caller);
-                    defragment(call);
-                });
+        asAdmin(call, _ -> defragment(call));
     }
 
     private void defragment(UnaryCall call) throws RefusedException {
@@ -262,10 +264,9 @@ final class MaintenanceService {
      * If the caller sets no deadline, there is no limit for how long to wait for the new leader.
      */
     void moveLeader(MoveLeaderRequest request, UnaryCall call) {
-        callers.identify(
+        asAdmin(
                 call,
-                caller -> {
-                    auth.checkAdmin(caller);
+                _ -> {
                     if (member.leaderId() != member.memberId()) {
                         throw RefusedException.of(EtcdError.NOT_LEADER);
                     }
@@ -291,10 +292,9 @@ final class MaintenanceService {
     }
 
     void downgrade(DowngradeRequest request, UnaryCall call) {
-        callers.identify(
+        asAdmin(
                 call,
-                caller -> {
-                    auth.checkAdmin(caller);
+                _ -> {
                     var _ =
                             downgradeStep(request)
                                     .whenComplete((version, failure) -> {

@@ -3,54 +3,17 @@ package dev.plinth.server.clients.api;
 import com.google.protobuf.Message;
 import com.google.protobuf.Parser;
 import com.google.protobuf.StringValue;
-import dev.plinth.api.etcdserverpb.AlarmRequest;
-import dev.plinth.api.etcdserverpb.AuthDisableRequest;
-import dev.plinth.api.etcdserverpb.AuthEnableRequest;
 import dev.plinth.api.etcdserverpb.AuthGrpc;
-import dev.plinth.api.etcdserverpb.AuthRoleAddRequest;
-import dev.plinth.api.etcdserverpb.AuthRoleDeleteRequest;
-import dev.plinth.api.etcdserverpb.AuthRoleGetRequest;
-import dev.plinth.api.etcdserverpb.AuthRoleGrantPermissionRequest;
-import dev.plinth.api.etcdserverpb.AuthRoleListRequest;
-import dev.plinth.api.etcdserverpb.AuthRoleRevokePermissionRequest;
-import dev.plinth.api.etcdserverpb.AuthStatusRequest;
-import dev.plinth.api.etcdserverpb.AuthUserAddRequest;
-import dev.plinth.api.etcdserverpb.AuthUserChangePasswordRequest;
-import dev.plinth.api.etcdserverpb.AuthUserDeleteRequest;
-import dev.plinth.api.etcdserverpb.AuthUserGetRequest;
-import dev.plinth.api.etcdserverpb.AuthUserGrantRoleRequest;
-import dev.plinth.api.etcdserverpb.AuthUserListRequest;
-import dev.plinth.api.etcdserverpb.AuthUserRevokeRoleRequest;
-import dev.plinth.api.etcdserverpb.AuthenticateRequest;
 import dev.plinth.api.etcdserverpb.ClusterGrpc;
-import dev.plinth.api.etcdserverpb.CompactionRequest;
-import dev.plinth.api.etcdserverpb.DefragmentRequest;
 import dev.plinth.api.etcdserverpb.DeleteRangeRequest;
-import dev.plinth.api.etcdserverpb.DowngradeRequest;
-import dev.plinth.api.etcdserverpb.HashKVRequest;
-import dev.plinth.api.etcdserverpb.HashRequest;
 import dev.plinth.api.etcdserverpb.InternalRaftRequest;
 import dev.plinth.api.etcdserverpb.KVGrpc;
-import dev.plinth.api.etcdserverpb.LeaseGrantRequest;
 import dev.plinth.api.etcdserverpb.LeaseGrpc;
-import dev.plinth.api.etcdserverpb.LeaseKeepAliveRequest;
-import dev.plinth.api.etcdserverpb.LeaseLeasesRequest;
-import dev.plinth.api.etcdserverpb.LeaseRevokeRequest;
-import dev.plinth.api.etcdserverpb.LeaseTimeToLiveRequest;
 import dev.plinth.api.etcdserverpb.MaintenanceGrpc;
-import dev.plinth.api.etcdserverpb.MemberAddRequest;
-import dev.plinth.api.etcdserverpb.MemberListRequest;
-import dev.plinth.api.etcdserverpb.MemberPromoteRequest;
-import dev.plinth.api.etcdserverpb.MemberRemoveRequest;
-import dev.plinth.api.etcdserverpb.MemberUpdateRequest;
-import dev.plinth.api.etcdserverpb.MoveLeaderRequest;
 import dev.plinth.api.etcdserverpb.PutRequest;
 import dev.plinth.api.etcdserverpb.RangeRequest;
-import dev.plinth.api.etcdserverpb.SnapshotRequest;
-import dev.plinth.api.etcdserverpb.StatusRequest;
 import dev.plinth.api.etcdserverpb.TxnRequest;
 import dev.plinth.api.etcdserverpb.WatchGrpc;
-import dev.plinth.api.etcdserverpb.WatchRequest;
 import dev.plinth.server.clients.call.CallGuard;
 import dev.plinth.server.clients.call.Callers;
 import dev.plinth.server.clients.call.ServerStreamHandler;
@@ -69,6 +32,7 @@ import io.grpc.ServerInterceptors;
 import io.grpc.ServerServiceDefinition;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.Set;
 import java.util.concurrent.TimeUnit;
 import java.util.stream.Stream;
@@ -183,7 +147,6 @@ public final class Services {
                                 TimeUnit.SECONDS);
     }
 
-    /** Whether a method may run on an event loop. */
     static boolean runsOnEventLoop(String fullMethodName) {
         return ON_EVENT_LOOP.contains(fullMethodName);
     }
@@ -198,7 +161,6 @@ public final class Services {
         return Stream.concat(own.stream(), Stream.of(serving.service())).toList();
     }
 
-    /** The services for the in-process transport. */
     public List<ServerServiceDefinition> inProcessDefinitions() {
         return own;
     }
@@ -213,14 +175,9 @@ public final class Services {
     private List<ServerServiceDefinition> bind() {
         return List.of(
                 new Binder(KVGrpc.SERVICE_NAME)
-                        .unary(
-                                KVGrpc.getRangeMethod(),
-                                decoding(RangeRequest.parser()),
-                                RangeRequest::getSerializable,
-                                kv::range)
+                        .unary(KVGrpc.getRangeMethod(), RangeRequest::getSerializable, kv::range)
                         .serverStream(
                                 KVGrpc.getRangeStreamMethod(),
-                                decoding(RangeRequest.parser()),
                                 /* allowedOnLearner= */ false,
                                 new RangeStream(context))
                         .unary(
@@ -241,39 +198,20 @@ public final class Services {
                                         new EncodedTxnCheck(context.limits().txnOperationsMax()),
                                         messageBytesMax),
                                 kv::txn)
-                        .unary(
-                                KVGrpc.getCompactMethod(),
-                                decoding(CompactionRequest.parser()),
-                                kv::compact)
+                        .unary(KVGrpc.getCompactMethod(), kv::compact)
                         .build(),
                 new Binder(WatchGrpc.SERVICE_NAME)
                         .stream(
                                         WatchGrpc.getWatchMethod(),
-                                        decoding(WatchRequest.parser()),
                                         new WatchHandler(context, guard, leaderWatch, callers))
                                 .build(),
                 lease(),
                 new Binder(ClusterGrpc.SERVICE_NAME)
-                        .unary(
-                                ClusterGrpc.getMemberListMethod(),
-                                decoding(MemberListRequest.parser()),
-                                cluster::memberList)
-                        .unary(
-                                ClusterGrpc.getMemberAddMethod(),
-                                decoding(MemberAddRequest.parser()),
-                                cluster::memberAdd)
-                        .unary(
-                                ClusterGrpc.getMemberRemoveMethod(),
-                                decoding(MemberRemoveRequest.parser()),
-                                cluster::memberRemove)
-                        .unary(
-                                ClusterGrpc.getMemberUpdateMethod(),
-                                decoding(MemberUpdateRequest.parser()),
-                                cluster::memberUpdate)
-                        .unary(
-                                ClusterGrpc.getMemberPromoteMethod(),
-                                decoding(MemberPromoteRequest.parser()),
-                                cluster::memberPromote)
+                        .unary(ClusterGrpc.getMemberListMethod(), cluster::memberList)
+                        .unary(ClusterGrpc.getMemberAddMethod(), cluster::memberAdd)
+                        .unary(ClusterGrpc.getMemberRemoveMethod(), cluster::memberRemove)
+                        .unary(ClusterGrpc.getMemberUpdateMethod(), cluster::memberUpdate)
+                        .unary(ClusterGrpc.getMemberPromoteMethod(), cluster::memberPromote)
                         .build(),
                 maintenance(),
                 auth(),
@@ -284,11 +222,7 @@ public final class Services {
     private ServerServiceDefinition insight() {
         Binder binder = new Binder(InsightCalls.SERVICE);
         insightCalls.forEach((method, handler) ->
-                binder.unary(
-                        method,
-                        decoding(StringValue.parser()),
-                        CallGuard.ALSO_ON_LEARNER,
-                        forRoot(handler)));
+                binder.unary(method, CallGuard.ALSO_ON_LEARNER, forRoot(handler)));
         return binder.build();
     }
 
@@ -304,164 +238,95 @@ public final class Services {
 
     private ServerServiceDefinition lease() {
         return new Binder(LeaseGrpc.SERVICE_NAME)
-                        .unary(
-                                LeaseGrpc.getLeaseGrantMethod(),
-                                decoding(LeaseGrantRequest.parser()),
-                                lease::grant)
-                        .unary(
-                                LeaseGrpc.getLeaseRevokeMethod(),
-                                decoding(LeaseRevokeRequest.parser()),
-                                lease::revoke)
+                        .unary(LeaseGrpc.getLeaseGrantMethod(), lease::grant)
+                        .unary(LeaseGrpc.getLeaseRevokeMethod(), lease::revoke)
                         .stream(
                                 LeaseGrpc.getLeaseKeepAliveMethod(),
-                                decoding(LeaseKeepAliveRequest.parser()),
                                 new LeaseKeepAliveStream(context, guard, leaderWatch, callers))
-                        .unary(
-                                LeaseGrpc.getLeaseTimeToLiveMethod(),
-                                decoding(LeaseTimeToLiveRequest.parser()),
-                                lease::timeToLive)
-                        .unary(
-                                LeaseGrpc.getLeaseLeasesMethod(),
-                                decoding(LeaseLeasesRequest.parser()),
-                                lease::leases)
+                        .unary(LeaseGrpc.getLeaseTimeToLiveMethod(), lease::timeToLive)
+                        .unary(LeaseGrpc.getLeaseLeasesMethod(), lease::leases)
                         .build();
     }
 
     private ServerServiceDefinition maintenance() {
         return new Binder(MaintenanceGrpc.SERVICE_NAME)
-                .unary(
-                        MaintenanceGrpc.getAlarmMethod(),
-                        decoding(AlarmRequest.parser()),
-                        maintenance::alarm)
+                .unary(MaintenanceGrpc.getAlarmMethod(), maintenance::alarm)
                 .unary(
                         MaintenanceGrpc.getStatusMethod(),
-                        decoding(StatusRequest.parser()),
                         CallGuard.ALSO_ON_LEARNER,
                         maintenance::status)
-                .unary(
-                        MaintenanceGrpc.getDefragmentMethod(),
-                        decoding(DefragmentRequest.parser()),
-                        maintenance::defragment)
-                .unary(
-                        MaintenanceGrpc.getHashMethod(),
-                        decoding(HashRequest.parser()),
-                        maintenance::hash)
-                .unary(
-                        MaintenanceGrpc.getHashKVMethod(),
-                        decoding(HashKVRequest.parser()),
-                        maintenance::hashKv)
-                .unary(
-                        MaintenanceGrpc.getMoveLeaderMethod(),
-                        decoding(MoveLeaderRequest.parser()),
-                        maintenance::moveLeader)
-                .unary(
-                        MaintenanceGrpc.getDowngradeMethod(),
-                        decoding(DowngradeRequest.parser()),
-                        maintenance::downgrade)
+                .unary(MaintenanceGrpc.getDefragmentMethod(), maintenance::defragment)
+                .unary(MaintenanceGrpc.getHashMethod(), maintenance::hash)
+                .unary(MaintenanceGrpc.getHashKVMethod(), maintenance::hashKv)
+                .unary(MaintenanceGrpc.getMoveLeaderMethod(), maintenance::moveLeader)
+                .unary(MaintenanceGrpc.getDowngradeMethod(), maintenance::downgrade)
                 .serverStream(
                         MaintenanceGrpc.getSnapshotMethod(),
-                        decoding(SnapshotRequest.parser()),
                         /* allowedOnLearner= */ true,
                         new SnapshotStream(context.state(), context.measurements()))
                 .build();
     }
 
     private ServerServiceDefinition auth() {
-        Binder binder =
-                new Binder(AuthGrpc.SERVICE_NAME)
-                        .unary(
-                                AuthGrpc.getAuthenticateMethod(),
-                                decoding(AuthenticateRequest.parser()),
-                                auth::authenticate)
-                        .unary(
-                                AuthGrpc.getUserAddMethod(),
-                                decoding(AuthUserAddRequest.parser()),
-                                auth::addUser)
-                        .unary(
-                                AuthGrpc.getUserChangePasswordMethod(),
-                                decoding(AuthUserChangePasswordRequest.parser()),
-                                auth::changePassword)
-                        .unary(
-                                AuthGrpc.getRoleAddMethod(),
-                                decoding(AuthRoleAddRequest.parser()),
-                                auth::addRole);
-        administration(
-                binder,
-                AuthGrpc.getAuthEnableMethod(),
-                AuthEnableRequest.parser(),
-                InternalRaftRequest.AUTH_ENABLE_FIELD_NUMBER);
-        administration(
-                binder,
-                AuthGrpc.getAuthDisableMethod(),
-                AuthDisableRequest.parser(),
-                InternalRaftRequest.AUTH_DISABLE_FIELD_NUMBER);
-        administration(
-                binder,
-                AuthGrpc.getAuthStatusMethod(),
-                AuthStatusRequest.parser(),
-                InternalRaftRequest.AUTH_STATUS_FIELD_NUMBER);
-        administration(
-                binder,
-                AuthGrpc.getUserGetMethod(),
-                AuthUserGetRequest.parser(),
-                InternalRaftRequest.AUTH_USER_GET_FIELD_NUMBER);
-        administration(
-                binder,
-                AuthGrpc.getUserListMethod(),
-                AuthUserListRequest.parser(),
-                InternalRaftRequest.AUTH_USER_LIST_FIELD_NUMBER);
-        administration(
-                binder,
-                AuthGrpc.getUserDeleteMethod(),
-                AuthUserDeleteRequest.parser(),
-                InternalRaftRequest.AUTH_USER_DELETE_FIELD_NUMBER);
-        administration(
-                binder,
-                AuthGrpc.getUserGrantRoleMethod(),
-                AuthUserGrantRoleRequest.parser(),
-                InternalRaftRequest.AUTH_USER_GRANT_ROLE_FIELD_NUMBER);
-        administration(
-                binder,
-                AuthGrpc.getUserRevokeRoleMethod(),
-                AuthUserRevokeRoleRequest.parser(),
-                InternalRaftRequest.AUTH_USER_REVOKE_ROLE_FIELD_NUMBER);
-        administration(
-                binder,
-                AuthGrpc.getRoleGetMethod(),
-                AuthRoleGetRequest.parser(),
-                InternalRaftRequest.AUTH_ROLE_GET_FIELD_NUMBER);
-        administration(
-                binder,
-                AuthGrpc.getRoleListMethod(),
-                AuthRoleListRequest.parser(),
-                InternalRaftRequest.AUTH_ROLE_LIST_FIELD_NUMBER);
-        administration(
-                binder,
-                AuthGrpc.getRoleDeleteMethod(),
-                AuthRoleDeleteRequest.parser(),
-                InternalRaftRequest.AUTH_ROLE_DELETE_FIELD_NUMBER);
-        administration(
-                binder,
-                AuthGrpc.getRoleGrantPermissionMethod(),
-                AuthRoleGrantPermissionRequest.parser(),
-                InternalRaftRequest.AUTH_ROLE_GRANT_PERMISSION_FIELD_NUMBER);
-        administration(
-                binder,
-                AuthGrpc.getRoleRevokePermissionMethod(),
-                AuthRoleRevokePermissionRequest.parser(),
-                InternalRaftRequest.AUTH_ROLE_REVOKE_PERMISSION_FIELD_NUMBER);
-        return binder.build();
+        return new Binder(AuthGrpc.SERVICE_NAME)
+                .unary(AuthGrpc.getAuthenticateMethod(), auth::authenticate)
+                .unary(AuthGrpc.getUserAddMethod(), auth::addUser)
+                .unary(AuthGrpc.getUserChangePasswordMethod(), auth::changePassword)
+                .unary(AuthGrpc.getRoleAddMethod(), auth::addRole)
+                .unary(
+                        AuthGrpc.getAuthEnableMethod(),
+                        administration(InternalRaftRequest.AUTH_ENABLE_FIELD_NUMBER))
+                .unary(
+                        AuthGrpc.getAuthDisableMethod(),
+                        administration(InternalRaftRequest.AUTH_DISABLE_FIELD_NUMBER))
+                .unary(
+                        AuthGrpc.getAuthStatusMethod(),
+                        administration(InternalRaftRequest.AUTH_STATUS_FIELD_NUMBER))
+                .unary(
+                        AuthGrpc.getUserGetMethod(),
+                        administration(InternalRaftRequest.AUTH_USER_GET_FIELD_NUMBER))
+                .unary(
+                        AuthGrpc.getUserListMethod(),
+                        administration(InternalRaftRequest.AUTH_USER_LIST_FIELD_NUMBER))
+                .unary(
+                        AuthGrpc.getUserDeleteMethod(),
+                        administration(InternalRaftRequest.AUTH_USER_DELETE_FIELD_NUMBER))
+                .unary(
+                        AuthGrpc.getUserGrantRoleMethod(),
+                        administration(InternalRaftRequest.AUTH_USER_GRANT_ROLE_FIELD_NUMBER))
+                .unary(
+                        AuthGrpc.getUserRevokeRoleMethod(),
+                        administration(InternalRaftRequest.AUTH_USER_REVOKE_ROLE_FIELD_NUMBER))
+                .unary(
+                        AuthGrpc.getRoleGetMethod(),
+                        administration(InternalRaftRequest.AUTH_ROLE_GET_FIELD_NUMBER))
+                .unary(
+                        AuthGrpc.getRoleListMethod(),
+                        administration(InternalRaftRequest.AUTH_ROLE_LIST_FIELD_NUMBER))
+                .unary(
+                        AuthGrpc.getRoleDeleteMethod(),
+                        administration(InternalRaftRequest.AUTH_ROLE_DELETE_FIELD_NUMBER))
+                .unary(
+                        AuthGrpc.getRoleGrantPermissionMethod(),
+                        administration(InternalRaftRequest.AUTH_ROLE_GRANT_PERMISSION_FIELD_NUMBER))
+                .unary(
+                        AuthGrpc.getRoleRevokePermissionMethod(),
+                        administration(
+                                InternalRaftRequest.AUTH_ROLE_REVOKE_PERMISSION_FIELD_NUMBER))
+                .build();
     }
 
     /** Adds a method whose request goes through the log unchanged. */
-    private <T extends Message> void administration(
-            Binder binder, MethodDescriptor<?, ?> method, Parser<T> parser, int field) {
-        binder.unary(
-                method, decoding(parser), (request, call) -> auth.administer(field, request, call));
+    private <T extends Message> UnaryHandler.Method<T> administration(int field) {
+        return (request, call) -> auth.administer(field, request, call);
     }
 
-    private <T extends Message> RequestMarshaller<T> decoding(Parser<T> parser) {
-        return RequestMarshaller.decoding(parser, messageBytesMax);
+    @SuppressWarnings("unchecked") // A message's parser returns messages of its type.
+    private <T extends Message> RequestMarshaller<T> decoding(MethodDescriptor<T, ?> method) {
+        var marshaller = (MethodDescriptor.PrototypeMarshaller<T>) method.getRequestMarshaller();
+        T prototype = Objects.requireNonNull(marshaller.getMessagePrototype());
+        return RequestMarshaller.decoding(
+                (Parser<T>) prototype.getParserForType(), messageBytesMax);
     }
 
     private <T extends Message> RequestMarshaller<EncodedRequest<T>> encoding(
@@ -469,12 +334,23 @@ public final class Services {
         return RequestMarshaller.encoding(field, parser, (_, _, _) -> {}, messageBytesMax);
     }
 
-    /** Collects the methods of one service. */
     private final class Binder {
         private final ServerServiceDefinition.Builder service;
 
         Binder(String name) {
             this.service = ServerServiceDefinition.builder(name);
+        }
+
+        <Q extends Message> Binder unary(
+                MethodDescriptor<Q, ?> method, UnaryHandler.Method<Q> start) {
+            return unary(method, decoding(method), start);
+        }
+
+        <Q extends Message> Binder unary(
+                MethodDescriptor<Q, ?> method,
+                CallGuard.LearnerRule<? super Q> learnerRule,
+                UnaryHandler.Method<Q> start) {
+            return unary(method, decoding(method), learnerRule, start);
         }
 
         <Q> Binder unary(
@@ -501,13 +377,12 @@ public final class Services {
             return this;
         }
 
-        <Q> Binder serverStream(
-                MethodDescriptor<?, ?> method,
-                RequestMarshaller<Q> requests,
+        <Q extends Message> Binder serverStream(
+                MethodDescriptor<Q, ?> method,
                 boolean allowedOnLearner,
                 ServerStreamHandler.Method<Q> run) {
             service.addMethod(
-                    method.toBuilder(requests, ResponseMarshaller.INSTANCE).build(),
+                    method.toBuilder(decoding(method), ResponseMarshaller.INSTANCE).build(),
                     new ServerStreamHandler<>(
                             guard,
                             allowedOnLearner,
@@ -518,12 +393,12 @@ public final class Services {
             return this;
         }
 
-        <Q> Binder stream(
-                MethodDescriptor<?, ?> method,
-                RequestMarshaller<Q> requests,
+        <Q extends Message> Binder stream(
+                MethodDescriptor<Q, ?> method,
                 ServerCallHandler<ReceivedMessage<Q>, EncodedResponse> handler) {
             service.addMethod(
-                    method.toBuilder(requests, ResponseMarshaller.INSTANCE).build(), handler);
+                    method.toBuilder(decoding(method), ResponseMarshaller.INSTANCE).build(),
+                    handler);
             return this;
         }
 

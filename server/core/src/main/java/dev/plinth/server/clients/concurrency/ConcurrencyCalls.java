@@ -44,10 +44,8 @@ final class ConcurrencyCalls {
     static void end(StreamObserver<?> observer, Body body) {
         try {
             body.run();
-        } catch (StatusException e) {
-            observer.onError(refusal(e.getStatus()));
-        } catch (StatusRuntimeException e) {
-            observer.onError(refusal(e.getStatus()));
+        } catch (StatusException | StatusRuntimeException e) {
+            observer.onError(refusal(Status.fromThrowable(e)));
         } catch (InterruptedException _) {
             Thread.currentThread().interrupt();
             observer.onError(Status.CANCELLED.asRuntimeException());

@@ -1,9 +1,8 @@
 package dev.plinth.server.clients.json;
 
+import com.google.protobuf.UnsafeByteOperations;
 import io.netty.buffer.ByteBuf;
 import java.io.ByteArrayOutputStream;
-import java.nio.ByteBuffer;
-import java.nio.charset.CharacterCodingException;
 import java.nio.charset.StandardCharsets;
 import java.util.Locale;
 import java.util.function.Consumer;
@@ -54,7 +53,6 @@ public final class JsonSplitter {
         this.documents = documents;
     }
 
-    /** Adds bytes. */
     public void feed(ByteBuf bytes) throws JsonSyntaxException {
         while (bytes.isReadable()) {
             feed(bytes.readByte());
@@ -260,7 +258,9 @@ public final class JsonSplitter {
 
     private void complete() throws JsonSyntaxException {
         String text = document.toString(StandardCharsets.UTF_8);
-        boolean isReplaced = text.indexOf(REPLACEMENT) >= 0 && !isUtf8(document.toByteArray());
+        boolean isReplaced =
+                text.indexOf(REPLACEMENT) >= 0
+                        && !UnsafeByteOperations.unsafeWrap(document.toByteArray()).isValidUtf8();
         document.reset();
         state = State.VALUE;
         hasCompleted = true;
@@ -268,15 +268,6 @@ public final class JsonSplitter {
             throw new JsonSyntaxException("invalid UTF-8");
         }
         documents.accept(text);
-    }
-
-    private static boolean isUtf8(byte[] text) {
-        try {
-            var _ = StandardCharsets.UTF_8.newDecoder().decode(ByteBuffer.wrap(text));
-            return true;
-        } catch (CharacterCodingException _) {
-            return false;
-        }
     }
 
     private static boolean isBlank(byte b) {

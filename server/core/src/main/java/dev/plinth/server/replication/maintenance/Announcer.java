@@ -109,29 +109,27 @@ public final class Announcer {
     }
 
     private void ended(@Nullable RefusedException refusal) {
+        Log own =
+                log.with(
+                        "local-member-id",
+                        MemberIds.text(member.memberId()),
+                        "local-member-attributes",
+                        attributes());
         if (refusal != null) {
             isUnderWay = false;
             if (isPublished) {
                 return;
             }
-            log.warn(
+            own.warn(
                     "failed to publish local member to cluster through raft",
-                    "local-member-id",
-                    MemberIds.text(member.memberId()),
-                    "local-member-attributes",
-                    attributes(),
                     "publish-timeout",
                     GoDuration.format(retryNanos),
                     "error",
                     refusal.error().toString());
             return;
         }
-        log.info(
+        own.info(
                 "published local member to cluster through raft",
-                "local-member-id",
-                MemberIds.text(member.memberId()),
-                "local-member-attributes",
-                attributes(),
                 "cluster-id",
                 MemberIds.text(member.clusterId()),
                 "publish-timeout",

@@ -15,7 +15,7 @@ public final class MessageGate {
 
     MessageGate(long localId, Log log) {
         this.localId = localId;
-        this.log = log;
+        this.log = log.with("local-member-id", MemberIds.text(localId));
     }
 
     void setRemoved(Set<Long> ids) {
@@ -34,8 +34,6 @@ public final class MessageGate {
         if (removed.contains(message.from())) {
             log.warn(
                     "rejected Raft message from removed member",
-                    "local-member-id",
-                    MemberIds.text(localId),
                     "removed-member-id",
                     MemberIds.text(message.from()));
             return false;
@@ -43,8 +41,6 @@ public final class MessageGate {
         if (message.to() != localId) {
             log.warn(
                     "rejected Raft message to mismatch member",
-                    "local-member-id",
-                    MemberIds.text(localId),
                     "mismatch-member-id",
                     MemberIds.text(message.to()));
             return false;

@@ -7,7 +7,7 @@ import java.util.OptionalLong;
 
 /** Whether a member is reachable, and since when. Any thread. */
 final class PeerStatus {
-    private final long memberId;
+
     private final PeerMetrics metrics;
     private final Clock clock;
     private final Log log;
@@ -15,10 +15,10 @@ final class PeerStatus {
     private long sinceNanos;
 
     PeerStatus(long memberId, PeerMetrics metrics, Clock clock, Log log) {
-        this.memberId = memberId;
+
         this.metrics = metrics;
         this.clock = clock;
-        this.log = log;
+        this.log = log.with("peer-id", MemberIds.text(memberId));
     }
 
     /** Records successful communication with the member. */
@@ -27,7 +27,7 @@ final class PeerStatus {
             isActive = true;
             sinceNanos = clock.monotonicNanos();
             metrics.connected();
-            log.info("peer became active", "peer-id", MemberIds.text(memberId));
+            log.info("peer became active");
         }
     }
 
@@ -38,21 +38,12 @@ final class PeerStatus {
             metrics.disconnected();
             log.warn(
                     "peer became inactive (message send to peer failed)",
-                    "peer-id",
-                    MemberIds.text(memberId),
                     "action",
                     action,
                     "error",
                     reason);
         } else {
-            log.debug(
-                    "failed to reach peer",
-                    "peer-id",
-                    MemberIds.text(memberId),
-                    "action",
-                    action,
-                    "error",
-                    reason);
+            log.debug("failed to reach peer", "action", action, "error", reason);
         }
     }
 

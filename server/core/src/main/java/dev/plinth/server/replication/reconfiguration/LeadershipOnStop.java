@@ -29,7 +29,7 @@ public final class LeadershipOnStop implements AutoCloseable {
         this.succession = succession;
         this.limitNanos = limitNanos;
         this.clock = clock;
-        this.log = log;
+        this.log = log.with("local-member-id", MemberIds.text(member.memberId()));
     }
 
     @Override
@@ -38,8 +38,6 @@ public final class LeadershipOnStop implements AutoCloseable {
         if (member.leaderId() != member.memberId()) {
             log.info(
                     "skipped leadership transfer; local server is not leader",
-                    "local-member-id",
-                    self,
                     "current-leader-member-id",
                     MemberIds.text(member.leaderId()));
             return;
@@ -47,8 +45,6 @@ public final class LeadershipOnStop implements AutoCloseable {
         if (member.members().stream().filter(each -> !each.isLearner()).count() < 2) {
             log.info(
                     "skipped leadership transfer for single voting member cluster",
-                    "local-member-id",
-                    self,
                     "current-leader-member-id",
                     self);
             return;
@@ -58,12 +54,12 @@ public final class LeadershipOnStop implements AutoCloseable {
             if (successor.isPresent()) {
                 handOver(self, successor.getAsLong());
             } else {
-                failed(self, "no other voter is connected");
+                failed("no other voter is connected");
             }
         } catch (InterruptedException _) {
             Thread.currentThread().interrupt();
         } catch (ExecutionException | TimeoutException e) {
-            failed(self, reason(e));
+            failed(reason(e));
         }
     }
 
@@ -73,8 +69,6 @@ public final class LeadershipOnStop implements AutoCloseable {
         String target = MemberIds.text(successor);
         log.info(
                 "leadership transfer starting",
-                "local-member-id",
-                self,
                 "current-leader-member-id",
                 self,
                 "transferee-member-id",
@@ -84,8 +78,6 @@ public final class LeadershipOnStop implements AutoCloseable {
                 .get(limitNanos, TimeUnit.NANOSECONDS);
         log.info(
                 "leadership transfer finished",
-                "local-member-id",
-                self,
                 "old-leader-member-id",
                 self,
                 "new-leader-member-id",
@@ -94,8 +86,8 @@ public final class LeadershipOnStop implements AutoCloseable {
                 GoDuration.format(clock.monotonicNanos() - startNanos));
     }
 
-    private void failed(String self, String reason) {
-        log.warn("leadership transfer failed", "local-member-id", self, "error", reason);
+    private void failed(String reason) {
+        log.warn("leadership transfer failed", "error", reason);
     }
 
     private String reason(Exception e) {

@@ -8,9 +8,7 @@ import java.nio.ByteBuffer;
 import java.nio.CharBuffer;
 import java.nio.charset.Charset;
 import java.nio.charset.CoderResult;
-import java.util.ArrayList;
 import java.util.Iterator;
-import java.util.List;
 import java.util.Locale;
 import java.util.Map;
 import java.util.Objects;
@@ -18,6 +16,7 @@ import java.util.Optional;
 import java.util.Set;
 import java.util.TreeMap;
 import java.util.concurrent.TimeUnit;
+import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 import org.snakeyaml.engine.v2.api.LoadSettings;
 import org.snakeyaml.engine.v2.api.lowlevel.Compose;
@@ -407,11 +406,9 @@ public final class ConfigFile {
         }
         // A list stands for its items with commas between them. No flag takes several durations.
         if (node instanceof SequenceNode list && !(flag.type() instanceof FlagSyntax.Time)) {
-            List<String> items = new ArrayList<>();
-            for (Node item : list.getValue()) {
-                items.add(text(flag, item));
-            }
-            return String.join(",", items);
+            return list.getValue().stream()
+                    .map(item -> text(flag, item))
+                    .collect(Collectors.joining(","));
         }
         if (!(node instanceof ScalarNode scalar)) {
             throw new IllegalArgumentException("not a single value");

@@ -13,6 +13,7 @@ import java.util.Locale;
 import java.util.Map;
 import java.util.OptionalLong;
 import java.util.Set;
+import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
@@ -104,9 +105,7 @@ public final class ConfigRules {
     private ServerConfig.LogConfig log() throws ConfigException {
         String logger = flags.text("logger");
         refuseIf(logger.equals("capnslog"), "--logger=capnslog is removed in v3.5");
-        if (!logger.equals("zap")) {
-            throw new ConfigException("unknown logger option \"" + logger + "\"");
-        }
+        refuseIf(!logger.equals("zap"), "unknown logger option \"" + logger + "\"");
         List<String> outputs = flags.words("log-outputs").stream().distinct().toList();
         refuseIf(
                 outputs.size() > 1 && outputs.contains("default"),
@@ -125,9 +124,8 @@ public final class ConfigRules {
         }
         String word = textOr("log-level", "info").toLowerCase(Locale.ROOT);
         String level = word.equals("warning") ? "warn" : word;
-        if (!LEVELS.contains(level)) {
-            throw new ConfigException("unrecognized level: \"" + flags.text("log-level") + "\"");
-        }
+        refuseIf(
+                !LEVELS.contains(level), "unrecognized level: \"" + flags.text("log-level") + "\"");
         return new ServerConfig.LogConfig(level, format, outputs, rotation());
     }
 
@@ -330,9 +328,9 @@ public final class ConfigRules {
 
     private void checkCompaction() throws ConfigException {
         String mode = flags.text("auto-compaction-mode");
-        if (!mode.isEmpty() && !mode.equals("periodic") && !mode.equals("revision")) {
-            throw new ConfigException("unknown auto-compaction-mode \"" + mode + "\"");
-        }
+        refuseIf(
+                !mode.isEmpty() && !mode.equals("periodic") && !mode.equals("revision"),
+                "unknown auto-compaction-mode \"" + mode + "\"");
         String retention = textOr("auto-compaction-retention", "0");
         boolean isNumber =
                 isRetentionNumber(retention) && new BigInteger(retention).bitLength() < Long.SIZE;
@@ -393,11 +391,10 @@ public final class ConfigRules {
         // given.
         String initial = flags.text("initial-cluster");
         if (!flags.isGiven("initial-cluster") || (hasDefaultCluster() && !name.equals("default"))) {
-            List<String> parts = new ArrayList<>();
-            for (ListenUrl url : advertisePeer) {
-                parts.add(name + "=" + url.text());
-            }
-            initial = String.join(",", parts);
+            initial =
+                    advertisePeer.stream()
+                            .map(url -> name + "=" + url.text())
+                            .collect(Collectors.joining(","));
         }
         return new ServerConfig.Cluster(
                 advertisePeer,

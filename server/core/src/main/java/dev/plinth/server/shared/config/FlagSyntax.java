@@ -2,9 +2,9 @@ package dev.plinth.server.shared.config;
 
 import dev.plinth.server.json.JsonStrings;
 import java.math.BigInteger;
-import java.util.ArrayList;
 import java.util.List;
 import java.util.Set;
+import java.util.stream.Collectors;
 
 /**
  * How to check the value of a flag. The messages of the exceptions are those of Go's flag package
@@ -19,7 +19,6 @@ public sealed interface FlagSyntax {
      */
     String check(String text);
 
-    /** Any text. */
     record Text() implements FlagSyntax {
         @Override
         public String check(String text) {
@@ -120,11 +119,9 @@ public sealed interface FlagSyntax {
             if (text.isEmpty()) {
                 return text;
             }
-            List<String> sorted = new ArrayList<>();
-            for (ListenUrl url : ListenUrl.parseList(text)) {
-                sorted.add(url.text());
-            }
-            return String.join(",", sorted);
+            return ListenUrl.parseList(text).stream()
+                    .map(ListenUrl::text)
+                    .collect(Collectors.joining(","));
         }
     }
 

@@ -1,9 +1,9 @@
 package dev.plinth.server.shared.config;
 
-import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.List;
 import java.util.Locale;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -37,12 +37,10 @@ public record ListenUrl(
 
     /** Parses comma-separated URLs. The result is sorted by their text. */
     public static List<ListenUrl> parseList(String text) {
-        List<ListenUrl> urls = new ArrayList<>();
-        for (String part : text.split(",", -1)) {
-            urls.add(parse(part));
-        }
-        urls.sort(Comparator.comparing(ListenUrl::text));
-        return List.copyOf(urls);
+        return Stream.of(text.split(",", -1))
+                .map(ListenUrl::parse)
+                .sorted(Comparator.comparing(ListenUrl::text))
+                .toList();
     }
 
     /** The URLs as text, in the same order. */
@@ -60,12 +58,10 @@ public record ListenUrl(
         return plain == null ? List.of(this) : List.of(plain, this);
     }
 
-    /** Whether the scheme requires TLS. */
     public boolean isSecure() {
         return scheme.equals("https") || scheme.equals("unixs");
     }
 
-    /** Whether this is a Unix socket. */
     public boolean isUnix() {
         return port < 0;
     }

@@ -3,7 +3,6 @@ package dev.plinth.lab.torture.faults;
 import dev.plinth.lab.torture.cluster.BackupFolder;
 import dev.plinth.lab.torture.cluster.TortureCluster;
 import dev.plinth.lab.torture.cluster.TortureMember;
-import dev.plinth.lab.torture.history.Violation;
 import dev.plinth.lab.torture.history.Violations;
 import java.io.IOException;
 import java.time.Duration;
@@ -80,14 +79,13 @@ public final class FaultRunner {
             if (!thread.join(Duration.ofNanos(Math.max(1, limit - System.nanoTime())))) {
                 thread.interrupt();
                 thread.join();
-                violations.add(
-                        Violation.at(
-                                clock.getAsLong(),
-                                MEMBERS_COME_BACK,
-                                String.format(
-                                        Locale.ROOT,
-                                        "a fault could not be undone in %d s",
-                                        2 * RECOVERY_LIMIT.toSeconds())));
+                violations.addAt(
+                        clock.getAsLong(),
+                        MEMBERS_COME_BACK,
+                        String.format(
+                                Locale.ROOT,
+                                "a fault could not be undone in %d s",
+                                2 * RECOVERY_LIMIT.toSeconds()));
             }
         }
     }
@@ -104,9 +102,7 @@ public final class FaultRunner {
         } catch (InterruptedException _) {
             Thread.currentThread().interrupt();
         } catch (IOException e) {
-            violations.add(
-                    Violation.at(
-                            clock.getAsLong(), MEMBERS_COME_BACK, fault + ": " + e.getMessage()));
+            violations.addAt(clock.getAsLong(), MEMBERS_COME_BACK, fault + ": " + e.getMessage());
         }
     }
 
@@ -189,11 +185,8 @@ public final class FaultRunner {
             }
             case ROLLING_RESTART -> {
                 if (!victim.stop(STOP_LIMIT)) {
-                    violations.add(
-                            Violation.at(
-                                    clock.getAsLong(),
-                                    "a member exits when asked to",
-                                    victim + " did not"));
+                    violations.addAt(
+                            clock.getAsLong(), "a member exits when asked to", victim + " did not");
                 }
                 victim.startAgain();
                 awaitServing(victim);
@@ -246,16 +239,15 @@ public final class FaultRunner {
 
     private void awaitServing(TortureMember victim) throws InterruptedException {
         if (!victim.awaitServing(RECOVERY_LIMIT)) {
-            violations.add(
-                    Violation.at(
-                            clock.getAsLong(),
-                            MEMBERS_COME_BACK,
-                            String.format(
-                                    Locale.ROOT,
-                                    "%s did not serve within %d s; its log ends with\n%s",
-                                    victim,
-                                    RECOVERY_LIMIT.toSeconds(),
-                                    victim.endOfLog())));
+            violations.addAt(
+                    clock.getAsLong(),
+                    MEMBERS_COME_BACK,
+                    String.format(
+                            Locale.ROOT,
+                            "%s did not serve within %d s; its log ends with\n%s",
+                            victim,
+                            RECOVERY_LIMIT.toSeconds(),
+                            victim.endOfLog()));
         }
     }
 

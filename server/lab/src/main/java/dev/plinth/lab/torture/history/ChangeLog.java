@@ -41,17 +41,16 @@ public final class ChangeLog {
         long position = positions.getOrDefault(watcher, FIRST_REVISION);
         if (revision != position + 1) {
             String what = revision <= position ? "again or out of order" : "with a gap";
-            violations.add(
-                    Violation.at(
-                            time,
-                            "a watch reports every change once, in order",
-                            String.format(
-                                    Locale.ROOT,
-                                    "the watcher at %s reported revision %d %s, after revision %d",
-                                    watcher,
-                                    revision,
-                                    what,
-                                    position)));
+            violations.addAt(
+                    time,
+                    "a watch reports every change once, in order",
+                    String.format(
+                            Locale.ROOT,
+                            "the watcher at %s reported revision %d %s, after revision %d",
+                            watcher,
+                            revision,
+                            what,
+                            position));
         }
         positions.put(watcher, Math.max(position, revision));
         int index = Math.toIntExact(revision - FIRST_REVISION - 1);
@@ -62,18 +61,17 @@ public final class ChangeLog {
         if (known == null) {
             revisions.set(index, new Reported(List.copyOf(items), watcher, time));
         } else if (!known.items.equals(items)) {
-            violations.add(
-                    Violation.at(
-                            time,
-                            "all watchers report the same changes",
-                            String.format(
-                                    Locale.ROOT,
-                                    "revision %d at %s: %s; at %s: %s",
-                                    revision,
-                                    known.watcher,
-                                    known.items,
-                                    watcher,
-                                    items)));
+            violations.addAt(
+                    time,
+                    "all watchers report the same changes",
+                    String.format(
+                            Locale.ROOT,
+                            "revision %d at %s: %s; at %s: %s",
+                            revision,
+                            known.watcher,
+                            known.items,
+                            watcher,
+                            items));
         }
         notifyAll();
     }

@@ -60,17 +60,16 @@ public final class LeaseLedger {
         }
         lives.forEach((lease, life) -> {
             if (life.seenGone < Math.min(life.promisedUntil, life.revokedFrom)) {
-                violations.add(
-                        Violation.at(
-                                life.seenGone,
-                                NOT_EARLY,
-                                String.format(
-                                        Locale.ROOT,
-                                        "lease %016x was gone at %.3f s or before; %s had promised it until %.3f s",
-                                        lease,
-                                        life.seenGone / 1e9,
-                                        life.promisedBy,
-                                        life.promisedUntil / 1e9)));
+                violations.addAt(
+                        life.seenGone,
+                        NOT_EARLY,
+                        String.format(
+                                Locale.ROOT,
+                                "lease %016x was gone at %.3f s or before; %s had promised it until %.3f s",
+                                lease,
+                                life.seenGone / 1e9,
+                                life.promisedBy,
+                                life.promisedUntil / 1e9));
             }
         });
     }

@@ -73,7 +73,6 @@ public final class StoreCheck {
     private int lateWrites;
     private long latestNanos;
 
-    /** Creates a check of a whole round. */
     public StoreCheck(ChangeLog log, List<Operation> history, Violations violations) {
         this.log = log;
         this.violations = violations;
@@ -131,30 +130,24 @@ public final class StoreCheck {
         }
         for (Operation read : reads.subList(next, reads.size())) {
             violations.add(
-                    Violation.of(
-                            DURABLE,
-                            String.format(
-                                    Locale.ROOT,
-                                    "the answer names revision %d, but the last revision is %d",
-                                    read.revision(),
-                                    last),
-                            read));
+                    DURABLE,
+                    String.format(
+                            Locale.ROOT,
+                            "the answer names revision %d, but the last revision is %d",
+                            read.revision(),
+                            last),
+                    read);
         }
     }
 
     private void recordWrite(Operation write) {
         Operation other = writes.putIfAbsent(write.revision(), write);
         if (other != null) {
-            violations.add(
-                    Violation.of(
-                            LINEARIZABLE, "two writes were given the same revision", other, write));
+            violations.add(LINEARIZABLE, "two writes were given the same revision", other, write);
         }
         if (write.revision() > log.last()) {
             violations.add(
-                    Violation.of(
-                            DURABLE,
-                            "no watcher reported it; the last revision is " + log.last(),
-                            write));
+                    DURABLE, "no watcher reported it; the last revision is " + log.last(), write);
         }
     }
 
@@ -177,21 +170,19 @@ public final class StoreCheck {
         }
         if (each.revision() < before.revision()) {
             violations.add(
-                    Violation.of(
-                            LINEARIZABLE,
-                            each.isWrite()
-                                    ? "a write was placed before a call that had already ended"
-                                    : "stale read: it returned an older state than a call that had"
-                                            + " ended before it began",
-                            before,
-                            each));
+                    LINEARIZABLE,
+                    each.isWrite()
+                            ? "a write was placed before a call that had already ended"
+                            : "stale read: it returned an older state than a call that had"
+                                    + " ended before it began",
+                    before,
+                    each);
         } else if (each.isWrite() && each.revision() == before.revision()) {
             violations.add(
-                    Violation.of(
-                            LINEARIZABLE,
-                            "the revision of a write was seen before the write began",
-                            before,
-                            each));
+                    LINEARIZABLE,
+                    "the revision of a write was seen before the write began",
+                    before,
+                    each);
         }
     }
 
@@ -200,15 +191,14 @@ public final class StoreCheck {
         long unseen = call.isWrite() ? call.revision() : call.revision() + 1;
         if (!call.mayBeStale() && log.reportedAt(unseen) < call.begin()) {
             violations.add(
-                    Violation.of(
-                            "a call reflects earlier watch events",
-                            String.format(
-                                    Locale.ROOT,
-                                    "the watcher at %s had reported revision %d at %.3f s, before the call began",
-                                    log.reporter(unseen),
-                                    unseen,
-                                    log.reportedAt(unseen) / 1e9),
-                            call));
+                    "a call reflects earlier watch events",
+                    String.format(
+                            Locale.ROOT,
+                            "the watcher at %s had reported revision %d at %.3f s, before the call began",
+                            log.reporter(unseen),
+                            unseen,
+                            log.reportedAt(unseen) / 1e9),
+                    call);
         }
     }
 
@@ -223,16 +213,15 @@ public final class StoreCheck {
             checkObservations(write);
             if (!isAllOf(write.changes(), events)) {
                 violations.add(
-                        Violation.of(
-                                DURABLE,
-                                events.isEmpty()
-                                        ? "no watcher reported revision " + revision
-                                        : String.format(
-                                                Locale.ROOT,
-                                                "revision %d changed something else: %s",
-                                                revision,
-                                                events),
-                                write));
+                        DURABLE,
+                        events.isEmpty()
+                                ? "no watcher reported revision " + revision
+                                : String.format(
+                                        Locale.ROOT,
+                                        "revision %d changed something else: %s",
+                                        revision,
+                                        events),
+                        write);
             }
         }
         for (KeyVersion event : events) {
@@ -301,11 +290,10 @@ public final class StoreCheck {
             return null;
         }
         if (events.isEmpty()) {
-            violations.add(
-                    Violation.at(
-                            0,
-                            "a watch reports every change once, in order",
-                            "no watcher reported revision " + revision));
+            violations.addAt(
+                    0,
+                    "a watch reports every change once, in order",
+                    "no watcher reported revision " + revision);
             return null;
         }
         KeyVersion first = events.getFirst();
@@ -313,37 +301,34 @@ public final class StoreCheck {
                 first.exists() ? unknownByValue.get(first.value()) : deletion(first, revision);
         if (index == null) {
             if (!isEndOfLease(events)) {
-                violations.add(
-                        Violation.at(
-                                log.reportedAt(revision),
-                                LINEARIZABLE,
-                                String.format(
-                                        Locale.ROOT,
-                                        "nobody asked for the change at revision %d: %s",
-                                        revision,
-                                        events)));
+                violations.addAt(
+                        log.reportedAt(revision),
+                        LINEARIZABLE,
+                        String.format(
+                                Locale.ROOT,
+                                "nobody asked for the change at revision %d: %s",
+                                revision,
+                                events));
             }
             return null;
         }
         Operation write = operations.get(index);
         if (write.outcome() == Outcome.REFUSED) {
             violations.add(
-                    Violation.of(
-                            "a refused write never takes effect",
-                            "it took effect at revision " + revision,
-                            write));
+                    "a refused write never takes effect",
+                    "it took effect at revision " + revision,
+                    write);
         }
         Operation before = realTime.newestBefore(index);
         if (before != null && before.revision() >= revision) {
             violations.add(
-                    Violation.of(
-                            LINEARIZABLE,
-                            String.format(
-                                    Locale.ROOT,
-                                    "a write took effect at revision %d, which was seen before it began",
-                                    revision),
-                            before,
-                            write));
+                    LINEARIZABLE,
+                    String.format(
+                            Locale.ROOT,
+                            "a write took effect at revision %d, which was seen before it began",
+                            revision),
+                    before,
+                    write);
         }
         recordDelay(write, newestBegin);
         return write;
@@ -400,7 +385,7 @@ public final class StoreCheck {
         for (Observation observation : operation.observations()) {
             String contradiction = observation.contradiction(store);
             if (contradiction != null) {
-                violations.add(Violation.of(LINEARIZABLE, contradiction, operation));
+                violations.add(LINEARIZABLE, contradiction, operation);
             }
         }
     }

@@ -17,6 +17,14 @@ public final class Violations {
         }
     }
 
+    public void add(String promise, String text, Operation... operations) {
+        add(Violation.of(promise, text, operations));
+    }
+
+    public void addAt(long time, String promise, String text) {
+        add(Violation.at(time, promise, text));
+    }
+
     public synchronized List<Violation> first() {
         return List.copyOf(kept);
     }

@@ -11,7 +11,6 @@ import dev.plinth.lab.torture.cluster.TortureMember;
 import dev.plinth.lab.torture.history.ChangeLog;
 import dev.plinth.lab.torture.history.KeyVersion;
 import dev.plinth.lab.torture.history.LongKeys;
-import dev.plinth.lab.torture.history.Violation;
 import dev.plinth.lab.torture.history.Violations;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -60,11 +59,10 @@ public final class ChangeWatcher implements AutoCloseable {
                 compacted(e.compactRevision());
             } catch (EtcdException e) {
                 if (!isClosing) {
-                    violations.add(
-                            Violation.at(
-                                    clock.getAsLong(),
-                                    "a watch stays open",
-                                    "the one at %s ended: %s".formatted(member, e.getMessage())));
+                    violations.addAt(
+                            clock.getAsLong(),
+                            "a watch stays open",
+                            "the one at %s ended: %s".formatted(member, e.getMessage()));
                     pause();
                 }
             }
@@ -106,16 +104,15 @@ public final class ChangeWatcher implements AutoCloseable {
     private void compacted(long compactRevision) {
         long position = log.position(member);
         if (compactRevision <= position + 1) {
-            violations.add(
-                    Violation.at(
-                            clock.getAsLong(),
-                            "a watch ends as compacted only if it missed changes",
-                            String.format(
-                                    Locale.ROOT,
-                                    "the watcher at %s had reported everything up to revision %d; revision %d was compacted",
-                                    member,
-                                    position,
-                                    compactRevision)));
+            violations.addAt(
+                    clock.getAsLong(),
+                    "a watch ends as compacted only if it missed changes",
+                    String.format(
+                            Locale.ROOT,
+                            "the watcher at %s had reported everything up to revision %d; revision %d was compacted",
+                            member,
+                            position,
+                            compactRevision));
             pause();
         }
         log.skipped(member, Math.max(position, compactRevision - 1));

@@ -24,6 +24,7 @@ import java.util.List;
 import java.util.Locale;
 import java.util.Optional;
 import java.util.function.LongSupplier;
+import java.util.function.Supplier;
 import java.util.function.ToLongFunction;
 import java.util.random.RandomGenerator;
 
@@ -60,11 +61,6 @@ public final class RecordingClient {
         this.lastValue = number * CLIENT_STEP;
     }
 
-    @FunctionalInterface
-    private interface Call<T> {
-        T send();
-    }
-
     int number() {
         return number;
     }
@@ -82,7 +78,6 @@ public final class RecordingClient {
         return itinerary.current();
     }
 
-    /** Chooses one of the other members, if this client has several. */
     Itinerary.Stop otherThan(String member) {
         return itinerary.otherThan(member, now(), random);
     }
@@ -237,7 +232,7 @@ public final class RecordingClient {
 
     /** Sends a write without conditions. Returns whether the server confirmed it. */
     private <T> boolean write(
-            String what, List<Change> changes, Call<T> call, ToLongFunction<T> revision) {
+            String what, List<Change> changes, Supplier<T> call, ToLongFunction<T> revision) {
         return call(
                         what,
                         List.of(),
@@ -367,12 +362,12 @@ public final class RecordingClient {
             String what,
             List<Observation> observations,
             List<Change> changes,
-            Call<T> call,
+            Supplier<T> call,
             ResponseHandler<T, R> onResponse) {
         long begin = now();
         T response;
         try {
-            response = call.send();
+            response = call.get();
         } catch (EtcdException e) {
             recordFailure(what, begin, observations, changes, e);
             failed();

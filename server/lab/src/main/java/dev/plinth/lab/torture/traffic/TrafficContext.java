@@ -5,7 +5,6 @@ import dev.plinth.lab.torture.cluster.MemberLimits;
 import dev.plinth.lab.torture.cluster.TortureMember;
 import dev.plinth.lab.torture.faults.FaultLog;
 import dev.plinth.lab.torture.history.ChangeLog;
-import dev.plinth.lab.torture.history.Violation;
 import dev.plinth.lab.torture.history.Violations;
 import java.util.List;
 import java.util.function.BiFunction;
@@ -27,6 +26,6 @@ public record TrafficContext(
         BiFunction<TortureMember, PlinthClient, RecordingClient> callers) {
     /** Reports a violation that was noticed just now. */
     public void broken(String promise, String text) {
-        violations.add(Violation.at(clock.getAsLong(), promise, text));
+        violations.addAt(clock.getAsLong(), promise, text);
     }
 }
