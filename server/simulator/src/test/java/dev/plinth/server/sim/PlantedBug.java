@@ -212,6 +212,13 @@ public enum PlantedBug {
             in("dev.plinth.server.backup.Shift", "hasOwnKeySince", returningTrue()),
             in("dev.plinth.server.backup.Auditor", "isReadable", returningTrue())),
 
+    /** A new member refuses its own database if that does not have its addition yet. */
+    NEW_MEMBER_REFUSES_EARLY_DATABASE(
+            in(
+                    "dev.plinth.server.state.storage.LogChecks",
+                    "requireOwner",
+                    returning("precede", 0))),
+
     /** A removed leader disconnects and exits before the others know of the removal. */
     REMOVED_LEADER_LEAVES_AT_ONCE(
             in(

@@ -4,17 +4,18 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import java.lang.reflect.Method;
 import java.util.List;
+import java.util.stream.Stream;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.condition.EnabledIfSystemProperty;
 import org.junit.jupiter.params.ParameterizedTest;
-import org.junit.jupiter.params.provider.EnumSource;
+import org.junit.jupiter.params.provider.MethodSource;
 
 /**
  * Checks that the simulator finds each planted bug within a few hundred seeds. Each bug runs in its
  * own copy of all classes, which is slow to warm up, so this needs {@code
- * -Dplinth.server.sim.bugs}.
+ * -Dplinth.server.sim.bugs}, with a bug's name or {@code all}.
  */
 @EnabledIfSystemProperty(named = "plinth.server.sim.bugs", matches = ".*")
 class PlantedBugsTest {
@@ -30,8 +31,15 @@ class PlantedBugsTest {
         ServerSimulationCampaign.usualLog();
     }
 
+    static List<PlantedBug> chosen() {
+        String name = System.getProperty("plinth.server.sim.bugs");
+        return Stream.of(PlantedBug.values()).anyMatch(bug -> bug.name().equals(name))
+                ? List.of(PlantedBug.valueOf(name))
+                : List.of(PlantedBug.values());
+    }
+
     @ParameterizedTest
-    @EnumSource(PlantedBug.class)
+    @MethodSource("chosen")
     void isCaught(PlantedBug bug) throws ReflectiveOperationException {
         String violation = firstViolation(new MutantLoader(bug), SEEDS);
         System.out.println(bug + ": " + violation);

@@ -3,6 +3,7 @@ package dev.plinth.server.sim;
 import dev.plinth.mvcc.lease.Lessor;
 import dev.plinth.raft.Entry;
 import dev.plinth.raft.Message;
+import dev.plinth.raft.MessageType;
 import dev.plinth.server.boot.WholeMember;
 import dev.plinth.server.boot.WholeMember.Joining;
 import dev.plinth.server.boot.WholeMember.Loop;
@@ -100,6 +101,7 @@ public final class SimulatedMember implements SimulatedNetwork.Slot, LoopSchedul
     private @Nullable Joining joining;
     private @Nullable Supervisor supervisor;
     private boolean isDamageExpected;
+    private boolean isJoinInterrupted;
 
     /**
      * Counts the members that have used this slot. Each has its own URL and therefore its own ID.
@@ -202,6 +204,7 @@ public final class SimulatedMember implements SimulatedNetwork.Slot, LoopSchedul
         config = WholeMember.config(identity.flags(index, url()));
         disk = new SimulatedDisk();
         record = new LogRecord(time, committed);
+        isJoinInterrupted = options.faults().crash();
         start();
     }
 
@@ -501,15 +504,46 @@ public final class SimulatedMember implements SimulatedNetwork.Slot, LoopSchedul
     }
 
     @Override
-    public void receiving(Message message) {
+    public Message receiving(Message message) {
         Objects.requireNonNull(forwarded).receiving(message);
+        List<Entry> entries = message.entries();
+        if (isJoinInterrupted && message.type() == MessageType.APP && entries.size() > 1) {
+            // A real history takes many messages, and one would hold all of ours.
+            return message.toBuilder().entries(entries.subList(0, entries.size() / 2)).build();
+        }
+        return message;
     }
 
     private void afterBatch(int ownLife) {
         long entries = up().member().appliedIndex() - batchEnd;
         batchEnd += entries;
+        if (isJoinInterrupted && !up().view().members().isEmpty()) {
+            isJoinInterrupted = false;
+            if (!up().view().members().containsKey(memberId)) {
+                afterTurn(() -> interruptJoin(ownLife));
+            }
+        }
         if (time.now() < slowUntil) {
             block(ownLife, Math.min(slowUntil, time.now() + batchNanos.applyAsLong(entries)));
+        }
+    }
+
+    /**
+     * Kills a new member after a checkpoint of a history in which it does not exist yet. Random
+     * crashes seldom hit that short time.
+     */
+    private void interruptJoin(int ownLife) {
+        run(ownLife, () -> up().backend().forceCommit());
+        if (ownLife == life) {
+            end(End.KILL);
+            int ended = life;
+            time.after(
+                    options.electionNanos(),
+                    () -> {
+                        if (life == ended) {
+                            start();
+                        }
+                    });
         }
     }
 

@@ -69,8 +69,8 @@ public final class SimulatedNetwork {
         /** Whether its database may have a damaged page. */
         boolean isDamageExpected();
 
-        /** Called before the running member gets a message. */
-        void receiving(Message message);
+        /** Called before the running member gets a message. Returns what it gets. */
+        Message receiving(Message message);
     }
 
     public interface Work {
@@ -430,8 +430,8 @@ public final class SimulatedNetwork {
         slots[to].run(
                 end.life,
                 () -> {
-                    slots[to].receiving(message);
-                    require(end.receiver.receive(List.of(message), () -> {}));
+                    Message arrived = slots[to].receiving(message);
+                    require(end.receiver.receive(List.of(arrived), () -> {}));
                 });
     }
 
