@@ -20,11 +20,15 @@ import java.util.concurrent.Executor;
 import java.util.concurrent.atomic.AtomicBoolean;
 
 /** Decides when to compare the members' keys, based on flags and feature gates. */
-record CorruptionSchedule(
-        ServerConfig config, LocalMember member, CorruptionChecks checks, Log log) {
+final class CorruptionSchedule {
     private interface Check {
         void run() throws InterruptedException, MvccException;
     }
+
+    private final ServerConfig config;
+    private final LocalMember member;
+    private final CorruptionChecks checks;
+    private final Log log;
 
     CorruptionSchedule(
             ServerConfig config,
@@ -33,6 +37,13 @@ record CorruptionSchedule(
             RemoteCluster remote,
             Log log) {
         this(config, member, checks(config, member, store, remote, log), log);
+    }
+
+    CorruptionSchedule(ServerConfig config, LocalMember member, CorruptionChecks checks, Log log) {
+        this.config = config;
+        this.member = member;
+        this.checks = checks;
+        this.log = log;
     }
 
     private static CorruptionChecks checks(

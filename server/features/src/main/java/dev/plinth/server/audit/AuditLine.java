@@ -25,10 +25,8 @@ import org.jspecify.annotations.Nullable;
  * <p>It takes only named fields from a request, so a value or a secret cannot get in by accident.
  * For the same reason, it leaves out error texts other than etcd's fixed ones: they may quote a
  * request.
- *
- * @param isUser whether a user of this name exists
  */
-record AuditLine(CallObservers observers, Predicate<String> isUser, Clock clock) {
+final class AuditLine {
     /** Methods that change nothing and need no administrator. They are logged only if they fail. */
     private static final Set<String> READING =
             Set.of(
@@ -45,6 +43,19 @@ record AuditLine(CallObservers observers, Predicate<String> isUser, Clock clock)
     private static final DateTimeFormatter TIME =
             DateTimeFormatter.ofPattern("uuuu-MM-dd'T'HH:mm:ss.SSS'Z'", Locale.ROOT)
                     .withZone(ZoneOffset.UTC);
+
+    private final CallObservers observers;
+    private final Predicate<String> isUser;
+    private final Clock clock;
+
+    /**
+     * @param isUser whether a user of this name exists
+     */
+    AuditLine(CallObservers observers, Predicate<String> isUser, Clock clock) {
+        this.observers = observers;
+        this.isUser = isUser;
+        this.clock = clock;
+    }
 
     /** The line for a call, with its end; null if the call is not logged. */
     @Nullable String of(EndedCall call) {

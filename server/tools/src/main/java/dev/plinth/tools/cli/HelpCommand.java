@@ -5,7 +5,17 @@ import java.util.ArrayList;
 import java.util.List;
 
 /** The command {@code help}: prints the help text of any command. */
-public record HelpCommand(Command root, Console console) {
+public final class HelpCommand {
+    private final Command root;
+    private final Console console;
+
+    /** Knows the commands below {@code root}. */
+    public HelpCommand(Command root, Console console) {
+        this.root = root;
+        this.console = console;
+    }
+
+    /** The command. */
     public Command command() {
         return new Command("help [command]", "Help about any command")
                 .describe(

@@ -10,9 +10,19 @@ import java.util.List;
 import java.util.Locale;
 
 /** The command {@code man}: prints manual pages, which have the same texts as the help. */
-public record ManualCommand(Command root, Console console) {
+public final class ManualCommand {
     private static final String DIRECTORY = "directory";
 
+    private final Command root;
+    private final Console console;
+
+    /** Knows the commands below {@code root}. */
+    public ManualCommand(Command root, Console console) {
+        this.root = root;
+        this.console = console;
+    }
+
+    /** The command. */
     public Command command() {
         return new Command("man [command]", "Prints a manual page, for example to `| man -l -`")
                 .flags(

@@ -20,8 +20,14 @@ import java.nio.file.Path;
 import java.util.Optional;
 
 /** {@code migrate}: sets the storage version in a stopped member's database. */
-record MigrateCommand(UtilContext context) {
+final class MigrateCommand {
     private static final String STORAGE_VERSION = "storage-version";
+
+    private final UtilContext context;
+
+    MigrateCommand(UtilContext context) {
+        this.context = context;
+    }
 
     Command command() {
         return new Command(

@@ -6,19 +6,27 @@ import java.util.List;
 /**
  * Finds the servers for clients of a domain through DNS, in the records {@code
  * _etcd-client-ssl[-SUFFIX]._tcp} and {@code _etcd-client[-SUFFIX]._tcp}.
- *
- * @param names does DNS lookups
  */
-public record SrvClients(NameService names) {
+public final class SrvClients {
     /**
      * A server.
      *
      * @param scheme {@code https} or {@code http}
      */
     public record Server(String scheme, NameService.Target target) {
+        /** The server as a URL. */
         public String url() {
             return scheme + "://" + target.host() + ":" + target.port();
         }
+    }
+
+    private final NameService names;
+
+    /**
+     * @param names does DNS lookups
+     */
+    public SrvClients(NameService names) {
+        this.names = names;
     }
 
     /**

@@ -15,14 +15,25 @@ import java.util.Set;
  * http. If a record leads to an address that this member advertises, it is this member and gets its
  * name. The others are numbered, like in etcd from 0 for each of the two services. A record whose
  * host has no address is ignored, because that member would never appear.
- *
- * @param names does DNS lookups
  */
-public record SrvCluster(NameService names, Log log) {
+public final class SrvCluster {
+    private final NameService names;
+    private final Log log;
+
+    /**
+     * @param names does DNS lookups
+     */
+    public SrvCluster(NameService names, Log log) {
+        this.names = names;
+        this.log = log;
+    }
+
     /**
      * Finds the initial members.
      *
+     * @param domain domain of the records
      * @param suffix added to the service's name after a dash, unless empty
+     * @param ownName this member's name
      * @param advertised peer URLs of this member
      * @return a value for {@code --initial-cluster}
      * @throws DiscoveryException if there are none, or this member is not among them

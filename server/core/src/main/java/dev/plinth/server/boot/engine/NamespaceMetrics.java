@@ -9,7 +9,13 @@ import java.util.Map;
 import java.util.function.ToDoubleFunction;
 
 /** Metrics about the usage of each prefix with a quota. */
-record NamespaceMetrics(Metrics metrics) {
+final class NamespaceMetrics {
+    private final Metrics metrics;
+
+    NamespaceMetrics(Metrics metrics) {
+        this.metrics = metrics;
+    }
+
     void register(NamespaceQuotas quotas) {
         metrics.gauges(
                 "plinth_namespace_used_bytes",

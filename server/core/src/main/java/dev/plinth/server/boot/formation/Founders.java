@@ -20,7 +20,19 @@ import java.util.concurrent.TimeUnit;
  * Determines the initial members of the cluster, either from {@code --initial-cluster} or through
  * discovery. Only members without a log need this, because the others already know their cluster.
  */
-public record Founders(ServerConfig config, NameService names, Routes routes, Log log) {
+public final class Founders {
+    private final ServerConfig config;
+    private final NameService names;
+    private final Routes routes;
+    private final Log log;
+
+    public Founders(ServerConfig config, NameService names, Routes routes, Log log) {
+        this.routes = routes;
+        this.config = config;
+        this.names = names;
+        this.log = log;
+    }
+
     /**
      * The settings, with the members' URLs instead of the discovery flags. May wait for the other
      * members, however long that takes.

@@ -18,8 +18,14 @@ import java.util.List;
 import java.util.TreeSet;
 
 /** Creates a new cluster from the flags. */
-public record NewCluster(ServerConfig config) {
+public final class NewCluster {
     private static final long ASK_NANOS = 1_000_000_000L;
+
+    private final ServerConfig config;
+
+    public NewCluster(ServerConfig config) {
+        this.config = config;
+    }
 
     /**
      * Computes the ids of the initial members.

@@ -11,11 +11,18 @@ import dev.plinth.server.shared.observe.ByteSizes;
 import dev.plinth.server.shared.observe.Log;
 import dev.plinth.server.state.apply.BackendQuota;
 import dev.plinth.server.state.cluster.MemberIds;
-import java.util.Objects;
 import java.util.TreeSet;
 
 /** The lines with which a member starts and stops, in etcd's words and with its fields. */
-public record LifeLog(ServerConfig config, Log log) {
+public final class LifeLog {
+    private final ServerConfig config;
+    private final Log log;
+
+    public LifeLog(ServerConfig config, Log log) {
+        this.config = config;
+        this.log = log;
+    }
+
     public void listeners() {
         log.info(
                 "configuring peer listeners",
@@ -30,7 +37,6 @@ public record LifeLog(ServerConfig config, Log log) {
     public void settings(boolean isRestart) {
         ServerConfig.Raft raft = config.raft();
         MaintenanceConfig chores = config.maintenance();
-        String walDir = Objects.toString(config.identity().walDir(), "");
         String retention = GoDuration.format(Math.max(chores.keptNanos(), chores.keptRevisions()));
         log.info(
                 "starting an etcd server",
@@ -55,9 +61,11 @@ public record LifeLog(ServerConfig config, Log log) {
                 "data-dir",
                 config.identity().dataDir().toString(),
                 "wal-dir",
-                walDir,
+                String.valueOf(
+                        config.identity().walDir() == null ? "" : config.identity().walDir()),
                 "wal-dir-dedicated",
-                walDir,
+                String.valueOf(
+                        config.identity().walDir() == null ? "" : config.identity().walDir()),
                 "member-dir",
                 config.identity().dataDir().resolve("member").toString(),
                 "force-new-cluster",

@@ -18,15 +18,22 @@ import java.io.IOException;
  *
  * <p>The limit is the same as in {@link RequestValidator}, which checks all requests after
  * decoding.
- *
- * @param operationsMax value of {@code --max-txn-ops}
  */
-record EncodedTxnCheck(int operationsMax) implements RequestMarshaller.EarlyCheck {
+final class EncodedTxnCheck implements RequestMarshaller.EarlyCheck {
     /** Smaller requests are not checked here, because their objects need little memory. */
     static final int SMALL_BYTES = 64 << 10;
 
     /** The parser rejects requests that are nested deeper. */
     private static final int DEPTH_MAX = RequestValidator.NESTED_MESSAGES_MAX / 2;
+
+    private final int operationsMax;
+
+    /**
+     * @param operationsMax value of {@code --max-txn-ops}
+     */
+    EncodedTxnCheck(int operationsMax) {
+        this.operationsMax = operationsMax;
+    }
 
     @Override
     public void check(byte[] array, int offset, int length) throws RefusedException, IOException {

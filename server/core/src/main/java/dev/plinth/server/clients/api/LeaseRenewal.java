@@ -25,8 +25,7 @@ import java.util.concurrent.Executor;
  * has expired and is being revoked, it waits for the result and tries again. Any thread; nothing
  * blocks.
  */
-record LeaseRenewal(
-        LocalMember member, Lessor lessor, Proposer proposer, Executor background, Clock clock) {
+final class LeaseRenewal {
     /** How long to wait until committed entries are applied. */
     static final long APPLIED_WAIT_NANOS = 1_000_000_000L;
 
@@ -36,6 +35,25 @@ record LeaseRenewal(
         void renewed(long ttlSeconds);
 
         void failed(RefusedException reason);
+    }
+
+    private final LocalMember member;
+    private final Lessor lessor;
+    private final Proposer proposer;
+    private final Executor background;
+    private final Clock clock;
+
+    LeaseRenewal(
+            LocalMember member,
+            Lessor lessor,
+            Proposer proposer,
+            Executor background,
+            Clock clock) {
+        this.member = member;
+        this.lessor = lessor;
+        this.proposer = proposer;
+        this.background = background;
+        this.clock = clock;
     }
 
     void renew(long id, Result result) {

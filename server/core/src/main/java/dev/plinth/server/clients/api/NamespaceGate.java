@@ -20,7 +20,7 @@ import org.jspecify.annotations.Nullable;
  * <p>Any thread. Without quotas, this costs one read of a field. For a write that fits, it costs
  * one key lookup.
  */
-record NamespaceGate(LocalMember member, KeyValueStore store) {
+final class NamespaceGate {
     /** Throws if a write would exceed a quota. */
     interface Check {
         void run(ReadView view) throws RefusedException;
@@ -29,6 +29,14 @@ record NamespaceGate(LocalMember member, KeyValueStore store) {
     /** Passes a write on to the log. */
     interface Proposal {
         void run() throws RefusedException;
+    }
+
+    private final LocalMember member;
+    private final KeyValueStore store;
+
+    NamespaceGate(LocalMember member, KeyValueStore store) {
+        this.member = member;
+        this.store = store;
     }
 
     /** Proposes a write, or responds to the call with an error if the write exceeds a quota. */

@@ -14,16 +14,9 @@ import dev.plinth.server.state.result.RefusedException;
 import dev.plinth.server.state.result.ResponseBody;
 import java.util.function.Consumer;
 
-/**
- * Proposes requests and returns their results to the callers.
- *
- * @param failures called for every request that got no result from the log
- */
-record Proposer(
-        LocalMember member,
-        int requestBytesMax,
-        MemoryBudget memory,
-        Consumer<RefusedException> failures) {
+/** Proposes requests and returns their results to the callers. */
+final class Proposer {
+    /** Receives a result. */
     interface Outcome {
         void applied(ApplyResult result);
 
@@ -38,8 +31,27 @@ record Proposer(
     /** Memory that a proposal needs in addition to its entry. */
     private static final int PROPOSAL_BYTES = 512;
 
+    private final LocalMember member;
+    private final int requestBytesMax;
+    private final MemoryBudget memory;
+    private final Consumer<RefusedException> failures;
+
     Proposer(LocalMember member, int requestBytesMax, MemoryBudget memory) {
         this(member, requestBytesMax, memory, _ -> {});
+    }
+
+    /**
+     * @param failures called for every request that got no result from the log
+     */
+    Proposer(
+            LocalMember member,
+            int requestBytesMax,
+            MemoryBudget memory,
+            Consumer<RefusedException> failures) {
+        this.member = member;
+        this.requestBytesMax = requestBytesMax;
+        this.memory = memory;
+        this.failures = failures;
     }
 
     /**

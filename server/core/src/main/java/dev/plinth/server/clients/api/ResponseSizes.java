@@ -19,7 +19,7 @@ import java.util.function.Predicate;
  * Estimates how much memory a response will need, before creating it. The estimate itself holds no
  * more than {@value #AT_ONCE_KEYS} keys at a time. Any thread.
  */
-record ResponseSizes(Predicate<byte[]> isWatched) {
+final class ResponseSizes {
     /** A range that may hold more keys than this is measured in pieces before it is read. */
     static final int AT_ONCE_KEYS = 16_384;
 
@@ -48,6 +48,12 @@ record ResponseSizes(Predicate<byte[]> isWatched) {
     /** A range is assumed to find this many keys if it may. Counting would cost more. */
     private static final int UNCOUNTED_KEYS_MAX = 600;
 
+    private final Predicate<byte[]> isWatched;
+
+    ResponseSizes(Predicate<byte[]> isWatched) {
+        this.isWatched = isWatched;
+    }
+
     /** The most keys that a range holds at a time. Counting ignores its filter. */
     static long heldKeys(RangeQuery query, ReadView view) {
         long keysMax = query.heldKeysMax();
@@ -58,6 +64,7 @@ record ResponseSizes(Predicate<byte[]> isWatched) {
         return Math.min(keysMax, count(query, view));
     }
 
+    /** Number of keys in the interval of a range. */
     static long count(RangeQuery query, ReadView view) {
         return view.range(RangeQuery.count(query.key(), query.end(), query.revision())).count();
     }

@@ -7,7 +7,13 @@ import java.util.function.LongSupplier;
 import java.util.function.ToDoubleFunction;
 
 /** Metrics about the memory that requests and the store use. */
-public record MemoryMetrics(Metrics metrics) {
+public final class MemoryMetrics {
+    private final Metrics metrics;
+
+    public MemoryMetrics(Metrics metrics) {
+        this.metrics = metrics;
+    }
+
     /**
      * Adds the metrics to the registry.
      *

@@ -1,6 +1,5 @@
 package dev.plinth.server.clients.call;
 
-import com.google.protobuf.UnsafeByteOperations;
 import dev.plinth.pagestore.error.DatabaseException;
 import dev.plinth.server.clients.encoding.ErrorMapping;
 import dev.plinth.server.error.EtcdError;
@@ -11,15 +10,16 @@ import io.grpc.InternalMetadata;
 import io.grpc.Metadata;
 import io.grpc.ServerCall;
 import io.grpc.Status;
+import java.nio.ByteBuffer;
+import java.nio.charset.CharacterCodingException;
+import java.nio.charset.StandardCharsets;
 
 /**
  * The checks at the start of every call. The cluster must have agreed on a version, a learner only
  * supports a few methods unless it is a replica, the metadata must be valid, and if the caller
  * requires a leader, there must be one, or an election that will soon bring one.
- *
- * @param servesAsLearner whether the member is a replica
  */
-public record CallGuard(LocalMember member, boolean servesAsLearner) {
+public final class CallGuard {
     /** Whether a learner may handle this request. */
     public interface LearnerRule<Q> {
         boolean allows(Q request);
@@ -46,6 +46,18 @@ public record CallGuard(LocalMember member, boolean servesAsLearner) {
                             return serialized;
                         }
                     });
+
+    private final LocalMember member;
+
+    private final boolean servesAsLearner;
+
+    /**
+     * @param servesAsLearner whether the member is a replica
+     */
+    public CallGuard(LocalMember member, boolean servesAsLearner) {
+        this.member = member;
+        this.servesAsLearner = servesAsLearner;
+    }
 
     /**
      * Returns whether a call passes the checks for methods that learners do not support. If not,
@@ -84,10 +96,19 @@ public record CallGuard(LocalMember member, boolean servesAsLearner) {
     private static boolean isUtf8(byte[] bytes) {
         for (byte b : bytes) {
             if (b < 0) {
-                return UnsafeByteOperations.unsafeWrap(bytes).isValidUtf8();
+                return decodes(bytes);
             }
         }
         return true;
+    }
+
+    private static boolean decodes(byte[] bytes) {
+        try {
+            StandardCharsets.UTF_8.newDecoder().decode(ByteBuffer.wrap(bytes));
+            return true;
+        } catch (CharacterCodingException e) {
+            return false;
+        }
     }
 
     /** Logs an internal error of a call, and returns the status for its client. */

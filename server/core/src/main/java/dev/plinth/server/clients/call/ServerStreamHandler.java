@@ -19,13 +19,7 @@ import org.jspecify.annotations.Nullable;
 /**
  * Receives the request of a server-streaming call and runs its method on a thread that may block.
  */
-public record ServerStreamHandler<Q>(
-        CallGuard guard,
-        boolean allowedOnLearner,
-        Callers callers,
-        Executor background,
-        Measurements measurements,
-        Method<Q> method)
+public final class ServerStreamHandler<Q>
         implements ServerCallHandler<ReceivedMessage<Q>, EncodedResponse> {
     /** Produces the whole stream. */
     public interface Method<Q> {
@@ -37,6 +31,28 @@ public record ServerStreamHandler<Q>(
 
         void run(Q request, Caller caller, StreamSender sender)
                 throws RefusedException, InterruptedException;
+    }
+
+    private final CallGuard guard;
+    private final boolean allowedOnLearner;
+    private final Callers callers;
+    private final Executor background;
+    private final Measurements measurements;
+    private final Method<Q> method;
+
+    public ServerStreamHandler(
+            CallGuard guard,
+            boolean allowedOnLearner,
+            Callers callers,
+            Executor background,
+            Measurements measurements,
+            Method<Q> method) {
+        this.measurements = measurements;
+        this.callers = callers;
+        this.guard = guard;
+        this.allowedOnLearner = allowedOnLearner;
+        this.background = background;
+        this.method = method;
     }
 
     @Override

@@ -13,7 +13,14 @@ import java.util.concurrent.Executor;
 import org.jspecify.annotations.Nullable;
 
 /** The listeners of {@code --listen-metrics-urls}, which only offer metrics and health. */
-public record MetricsHttp(StatusEndpoints endpoints) implements DispatchedHttp {
+public final class MetricsHttp implements DispatchedHttp {
+    private final StatusEndpoints endpoints;
+
+    /** Offers the given endpoints. */
+    public MetricsHttp(StatusEndpoints endpoints) {
+        this.endpoints = endpoints;
+    }
+
     @Override
     public Exchange dispatch(
             HttpRequest request,

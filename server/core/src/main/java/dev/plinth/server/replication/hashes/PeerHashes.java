@@ -6,16 +6,24 @@ import java.util.ArrayList;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 
-/**
- * Asks all other members for the hashes of their keys. Blocks.
- *
- * @param ask asks one of them
- */
-public record PeerHashes(LocalMember member, Ask ask) {
+/** Asks all other members for the hashes of their keys. Blocks. */
+public final class PeerHashes {
     /** Asks one member over the network. */
     public interface Ask {
         /** The hash at the revision; null if the member has none or cannot be reached. */
         @Nullable MemberHash hash(ClusterMember other, long revision) throws InterruptedException;
+    }
+
+    private final LocalMember member;
+    private final Ask ask;
+
+    /**
+     * @param member this member, which knows the others
+     * @param ask asks one of them
+     */
+    public PeerHashes(LocalMember member, Ask ask) {
+        this.member = member;
+        this.ask = ask;
     }
 
     /** The responses of all members that responded. */

@@ -23,11 +23,22 @@ import java.util.function.LongSupplier;
  * if the target is dead.
  *
  * <p>The raft loop calls this once per tick. Unless a write hangs, it costs one comparison.
- *
- * @param writingNanos how long the log's current write has been running; 0 if there is none
- * @param limitNanos after this time, the disk counts as hanging
  */
-public record StalledDiskHandover(LongSupplier writingNanos, long limitNanos, Log log) {
+public final class StalledDiskHandover {
+    private final LongSupplier writingNanos;
+    private final long limitNanos;
+    private final Log log;
+
+    /**
+     * @param writingNanos how long the log's current write has been running; 0 if there is none
+     * @param limitNanos after this time, the disk counts as hanging
+     */
+    public StalledDiskHandover(LongSupplier writingNanos, long limitNanos, Log log) {
+        this.writingNanos = writingNanos;
+        this.limitNanos = limitNanos;
+        this.log = log;
+    }
+
     public void tick(RawNode node) {
         long running = writingNanos.getAsLong();
         if (running < limitNanos) {

@@ -15,7 +15,13 @@ import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
 /** Proposes requests that no client has sent, such as the end of an expired lease. Any thread. */
-public record OwnProposals(LocalMember member) {
+public final class OwnProposals {
+    private final LocalMember member;
+
+    public OwnProposals(LocalMember member) {
+        this.member = member;
+    }
+
     /**
      * Proposes a request that needs no permissions and may be forwarded to another leader.
      *

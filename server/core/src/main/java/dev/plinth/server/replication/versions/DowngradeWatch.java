@@ -6,7 +6,17 @@ import dev.plinth.server.replication.member.LocalMember;
  * On the leader, ends a downgrade when every member runs the target version. Other members do
  * nothing, because only the leader knows all versions.
  */
-public record DowngradeWatch(LocalMember member, MemberReleases releases, Downgrades downgrades) {
+public final class DowngradeWatch {
+    private final LocalMember member;
+    private final MemberReleases releases;
+    private final Downgrades downgrades;
+
+    public DowngradeWatch(LocalMember member, MemberReleases releases, Downgrades downgrades) {
+        this.member = member;
+        this.releases = releases;
+        this.downgrades = downgrades;
+    }
+
     /**
      * Ends the downgrade if it is complete. The maintenance thread calls this regularly, possibly
      * again before the end has been applied, which does no harm.

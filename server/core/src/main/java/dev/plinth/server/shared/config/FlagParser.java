@@ -7,14 +7,22 @@ import java.util.List;
  * as {@code --name value} or {@code --name=value}; for booleans, only the latter works. The first
  * word that is not a flag ends the flags.
  */
-public record FlagParser(FlagTable table) {
+public final class FlagParser {
     /**
      * The parsed command line.
      *
+     * @param values the flags
      * @param rest the words after the flags
      * @param isHelpAsked whether it contains {@code -h} or {@code --help}
      */
     public record Result(FlagValues values, List<String> rest, boolean isHelpAsked) {}
+
+    private final FlagTable table;
+
+    /** Creates a parser for the flags in a table. */
+    public FlagParser(FlagTable table) {
+        this.table = table;
+    }
 
     /**
      * Parses the arguments.

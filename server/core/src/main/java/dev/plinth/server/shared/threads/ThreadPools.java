@@ -11,9 +11,17 @@ import java.util.concurrent.ThreadPoolExecutor;
 import java.util.concurrent.TimeUnit;
 
 /** Creates the pools of threads for work that may block. They end with the member's other parts. */
-public record ThreadPools(RunningParts parts, int cores) {
+public final class ThreadPools {
     /** How many tasks may wait for a password thread. Further ones are rejected. */
     private static final int PASSWORDS_WAITING_MAX = 1024;
+
+    private final RunningParts parts;
+    private final int cores;
+
+    public ThreadPools(RunningParts parts, int cores) {
+        this.parts = parts;
+        this.cores = cores;
+    }
 
     /** Threads for sending and receiving snapshots, which block on the disk and on the peer. */
     public ExecutorService transfers() {
@@ -37,6 +45,7 @@ public record ThreadPools(RunningParts parts, int cores) {
                         patient("password-")));
     }
 
+    /** Threads for the clients' calls. */
     public CallThreads calls() {
         // At least two, so that a single long call does not hold up all others.
         int threads = Math.max(2, cores);

@@ -24,7 +24,14 @@ import org.jspecify.annotations.Nullable;
  * <p>Stateless. Used with the write view when applying, and with any view before that. The result
  * depends only on the view and its usage counts, so all members decide the same way.
  */
-public record NamespaceCheck(NamespaceQuotas quotas) {
+public final class NamespaceCheck {
+    private final NamespaceQuotas quotas;
+
+    /** Creates a check for the quotas of a store. */
+    public NamespaceCheck(NamespaceQuotas quotas) {
+        this.quotas = quotas;
+    }
+
     /** Checks a put outside a transaction. */
     public void check(PutRequest request, ReadView view) throws RefusedException {
         byte[] key = quotas.isEmpty() ? null : request.getKey().toByteArray();

@@ -18,11 +18,8 @@ import java.util.List;
  *
  * <p>Immutable. Takes time linear in the number of operations, except for {@link #checkOverlap},
  * which sorts keys.
- *
- * @param txnOperationsMax maximum number of compares, and of operations per branch, in a
- *     transaction
  */
-public record RequestValidator(int txnOperationsMax) {
+public final class RequestValidator {
     /**
      * How deep the messages in a request may be nested. Each level of transactions takes two. An
      * etcd member with default flags accepts 127 levels, and all members must read them from the
@@ -31,6 +28,16 @@ public record RequestValidator(int txnOperationsMax) {
     public static final int NESTED_MESSAGES_MAX = 1000;
 
     private static final ByteString QUOTA_SPACE = ByteString.copyFromUtf8(NamespaceQuotas.SPACE);
+
+    private final int txnOperationsMax;
+
+    /**
+     * @param txnOperationsMax maximum number of compares, and of operations per branch, in a
+     *     transaction
+     */
+    public RequestValidator(int txnOperationsMax) {
+        this.txnOperationsMax = txnOperationsMax;
+    }
 
     public void check(RangeRequest request) throws RefusedException {
         if (request.getKey().isEmpty()) {

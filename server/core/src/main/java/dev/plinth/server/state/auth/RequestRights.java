@@ -22,10 +22,17 @@ import java.util.Set;
  * branches, taken or not. To attach a key to a lease or to use the lease, the caller needs write
  * permission for all keys that are already attached, because they are deleted with the lease. Any
  * thread.
- *
- * <p>Uses the lessor to find the keys of leases.
  */
-public record RequestRights(AuthStore auth, Lessor lessor) {
+public final class RequestRights {
+    private final AuthStore auth;
+    private final Lessor lessor;
+
+    /** Uses the lessor to find the keys of leases. */
+    public RequestRights(AuthStore auth, Lessor lessor) {
+        this.auth = auth;
+        this.lessor = lessor;
+    }
+
     /** Throws unless the caller may execute the range. */
     public void check(RangeRequest request, Caller caller) throws RefusedException {
         auth.checkRead(caller, request.getKey(), request.getRangeEnd());

@@ -11,20 +11,36 @@ import dev.plinth.walio.io.Clock;
 import dev.plinth.walio.io.Disk;
 import java.nio.file.Path;
 
-/**
- * Opens database files with the member's settings.
- *
- * @param damage knows the damaged pages of all files that this has opened
- */
-public record BackendOpener(
-        ServerConfig config,
-        EngineOptions options,
-        Disk disk,
-        Clock clock,
-        PageDamage damage,
-        Log log) {
+/** Opens database files with the member's settings. */
+public final class BackendOpener {
     /** etcd only logs this after ten seconds, but an operator should know immediately. */
     private static final long LOCK_NOTICE_NANOS = 100_000_000L;
+
+    private final ServerConfig config;
+    private final EngineOptions options;
+    private final Disk disk;
+    private final Clock clock;
+    private final PageDamage damage;
+    private final Log log;
+
+    public BackendOpener(
+            ServerConfig config,
+            EngineOptions options,
+            Disk disk,
+            Clock clock,
+            PageDamage damage,
+            Log log) {
+        this.damage = damage;
+        this.config = config;
+        this.options = options;
+        this.disk = disk;
+        this.clock = clock;
+        this.log = log;
+    }
+
+    public EngineOptions options() {
+        return options;
+    }
 
     /**
      * Opens the file. Creates it if it does not exist.
@@ -67,6 +83,11 @@ public record BackendOpener(
                 "took",
                 GoDuration.format(clock.monotonicNanos() - start));
         return backend;
+    }
+
+    /** Knows the damaged pages of all files that this has opened. */
+    public PageDamage damage() {
+        return damage;
     }
 
     private BackendOptions backendOptions() {

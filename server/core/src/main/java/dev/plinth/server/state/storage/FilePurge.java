@@ -15,12 +15,31 @@ import java.util.List;
  * locks all segments that a restart needs.
  *
  * <p>Runs on the maintenance thread.
- *
- * @param keptMax most files to keep; 0 keeps all
- * @param respectsLocks whether a locked file ends the purge
  */
-public record FilePurge(
-        Disk disk, Path folder, String suffix, long keptMax, boolean respectsLocks, Log log) {
+public final class FilePurge {
+    private final Disk disk;
+    private final Path folder;
+    private final String suffix;
+    private final long keptMax;
+    private final boolean respectsLocks;
+    private final Log log;
+
+    /**
+     * @param suffix of the files' names
+     * @param keptMax most files to keep; 0 keeps all
+     * @param respectsLocks whether a locked file ends the purge
+     */
+    public FilePurge(
+            Disk disk, Path folder, String suffix, long keptMax, boolean respectsLocks, Log log) {
+        this.disk = disk;
+        this.folder = folder;
+        this.suffix = suffix;
+        this.keptMax = keptMax;
+        this.respectsLocks = respectsLocks;
+        this.log = log;
+    }
+
+    /** Deletes files above the limit. */
     public void run() throws IOException {
         if (keptMax == 0) {
             return;

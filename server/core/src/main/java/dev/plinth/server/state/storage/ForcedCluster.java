@@ -29,14 +29,24 @@ import org.jspecify.annotations.Nullable;
  * <p>The whole log stays, and now counts as committed. etcd drops the entries after the commit
  * index in the log. But that index is only written with the next entry, so the last entries may
  * have been acknowledged.
- *
- * @param form which release's encoding to use for new entries
  */
-public record ForcedCluster(WireForm form, Log log) {
+public final class ForcedCluster {
+    private final WireForm form;
+    private final Log log;
+
+    /**
+     * @param form which release's encoding to use for new entries
+     */
+    public ForcedCluster(WireForm form, Log log) {
+        this.form = form;
+        this.log = log;
+    }
+
     /**
      * Writes the changes durably.
      *
      * @param appliedIndex index of the last entry in the database
+     * @param members the members in the database
      * @return the changed log
      */
     public FoundLog apply(FoundLog found, long appliedIndex, ClusterView members)

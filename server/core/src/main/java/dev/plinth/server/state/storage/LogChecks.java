@@ -19,7 +19,17 @@ import org.jspecify.annotations.Nullable;
  * starts in some of the cases that fail here, and then loses writes or never becomes ready. Each
  * error message contains the indexes involved.
  */
-public record LogChecks(Backend backend, Path database, Log log) {
+public final class LogChecks {
+    private final Backend backend;
+    private final Path database;
+    private final Log log;
+
+    public LogChecks(Backend backend, Path database, Log log) {
+        this.backend = backend;
+        this.database = database;
+        this.log = log;
+    }
+
     /** If there is no log, the database must not contain any entries from one. */
     public void requireNoEntries(Path walDir) throws StartException {
         long held = backend.consistentIndex();

@@ -20,11 +20,18 @@ import java.util.Locale;
  * could lose acknowledged writes. The leader's first heartbeat might also name an entry that this
  * member no longer has.
  */
-public record LostLog(Log log) {
+public final class LostLog {
+    private final Log log;
+
+    public LostLog(Log log) {
+        this.log = log;
+    }
+
     /**
      * If the log ends too early, durably writes a new beginning. Later starts then do not need the
      * flag.
      *
+     * @param members the members in the database
      * @param becomesAlone whether this start removes all other members
      * @return the changed log
      */

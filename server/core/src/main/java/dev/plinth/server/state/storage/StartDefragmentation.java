@@ -5,13 +5,20 @@ import dev.plinth.pagestore.error.DatabaseException;
 import dev.plinth.server.shared.observe.Log;
 import dev.plinth.walio.io.Clock;
 
-/**
- * Defragments the database at start if that frees enough space.
- *
- * @param thresholdMebibytes minimum free space in the file; 0 to never defragment
- */
-public record StartDefragmentation(long thresholdMebibytes, Log log) {
+/** Defragments the database at start if that frees enough space. */
+public final class StartDefragmentation {
     private static final long MEBIBYTE = 1L << 20;
+
+    private final long thresholdMebibytes;
+    private final Log log;
+
+    /**
+     * @param thresholdMebibytes minimum free space in the file; 0 to never defragment
+     */
+    public StartDefragmentation(long thresholdMebibytes, Log log) {
+        this.thresholdMebibytes = thresholdMebibytes;
+        this.log = log;
+    }
 
     public void run(Backend backend, Clock clock) {
         if (thresholdMebibytes == 0) {

@@ -19,15 +19,7 @@ import java.util.concurrent.Executor;
  * Replaces the member's database with a received one, and makes everything that depends on it read
  * the new data. The order follows their dependencies: leases, keys, alarms, auth, members.
  */
-public record StateReplacement(
-        BackendSlot slot,
-        BackendOpener opener,
-        ReceivedSnapshots received,
-        Path database,
-        Readers readers,
-        Executor background,
-        Log log)
-        implements SnapshotInstaller {
+public final class StateReplacement implements SnapshotInstaller {
     private static final int CLOSE_ATTEMPTS_MAX = 60;
 
     /** Everything that must read the new database. */
@@ -38,6 +30,31 @@ public record StateReplacement(
             AuthStore auth,
             Membership membership,
             StorageVersionKeeper storageVersion) {}
+
+    private final BackendSlot slot;
+    private final BackendOpener opener;
+    private final ReceivedSnapshots received;
+    private final Path database;
+    private final Readers readers;
+    private final Executor background;
+    private final Log log;
+
+    public StateReplacement(
+            BackendSlot slot,
+            BackendOpener opener,
+            ReceivedSnapshots received,
+            Path database,
+            Readers readers,
+            Executor background,
+            Log log) {
+        this.slot = slot;
+        this.opener = opener;
+        this.received = received;
+        this.database = database;
+        this.readers = readers;
+        this.background = background;
+        this.log = log;
+    }
 
     @Override
     public Backend install(Snapshot snapshot) {

@@ -2,6 +2,7 @@ package dev.plinth.lab.torture.faults;
 
 import dev.plinth.lab.torture.history.Operation;
 import dev.plinth.lab.torture.history.Operation.Outcome;
+import dev.plinth.lab.torture.history.Violation;
 import dev.plinth.lab.torture.history.Violations;
 import java.time.Duration;
 import java.util.List;
@@ -9,10 +10,8 @@ import java.util.List;
 /**
  * Reports calls that failed for no good reason. During a fault and for some time after it, any
  * error is fine. At other times, calls may only fail with the errors of a busy machine.
- *
- * @param mayBeFull whether the quota is so small that the traffic may reach it
  */
-public record ErrorCheck(FaultLog disturbances, Violations violations, boolean mayBeFull) {
+public final class ErrorCheck {
     private static final long AFTERMATH_NANOS = Duration.ofSeconds(10).toNanos();
     private static final List<String> EXCUSED =
             List.of(
@@ -23,13 +22,27 @@ public record ErrorCheck(FaultLog disturbances, Violations violations, boolean m
                     // checked apart.
                     "NOT_FOUND: etcdserver: requested lease not found");
 
+    private final FaultLog disturbances;
+    private final Violations violations;
+    private final boolean mayBeFull;
+
+    /**
+     * @param mayBeFull whether the quota is so small that the traffic may reach it
+     */
+    public ErrorCheck(FaultLog disturbances, Violations violations, boolean mayBeFull) {
+        this.disturbances = disturbances;
+        this.violations = violations;
+        this.mayBeFull = mayBeFull;
+    }
+
     public void run(List<Operation> operations) {
         for (Operation each : operations) {
             if (each.outcome() != Outcome.DONE
                     && EXCUSED.stream().noneMatch(each.error()::startsWith)
                     && !(mayBeFull && each.error().contains("database space exceeded"))
                     && !disturbances.isAnyBetween(each.begin() - AFTERMATH_NANOS, each.end())) {
-                violations.add("calls succeed while there is no fault", "it failed", each);
+                violations.add(
+                        Violation.of("calls succeed while there is no fault", "it failed", each));
             }
         }
     }

@@ -11,11 +11,17 @@ import java.util.Locale;
  * Clients that learn something from one member, and at once ask another one about it: a watch
  * event, a new lease, or the end of a lease. The checks of the history judge the reads.
  */
-public record HandoverTraffic(TrafficContext stage) implements Traffic {
+public final class HandoverTraffic implements Traffic {
     private static final String PROMISE = "all members know of a lease at once";
     private static final Duration TTL = Duration.ofSeconds(6);
     private static final long PAUSE_MILLIS = 20;
     private static final long EVENT_WAIT_MILLIS = 200;
+
+    private final TrafficContext stage;
+
+    public HandoverTraffic(TrafficContext stage) {
+        this.stage = stage;
+    }
 
     @Override
     public boolean step(RecordingClient caller) throws InterruptedException {

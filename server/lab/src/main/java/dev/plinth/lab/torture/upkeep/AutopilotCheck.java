@@ -14,9 +14,15 @@ import java.time.Duration;
 import java.util.stream.Stream;
 
 /** Checks that a cluster with autopilots needs no person, and that they take turns. */
-public record AutopilotCheck(TrafficContext stage) {
+public final class AutopilotCheck {
     private static final Duration LIMIT = Duration.ofMinutes(3);
     private static final long RETRY_MILLIS = 250;
+
+    private final TrafficContext stage;
+
+    public AutopilotCheck(TrafficContext stage) {
+        this.stage = stage;
+    }
 
     /**
      * Waits until every member accepts a write, after all faults and calls are over. It only

@@ -14,11 +14,18 @@ import io.netty.buffer.ByteBuf;
  *
  * <p>While there are no messages, a <em>link heartbeat</em> keeps the connection alive. It looks
  * like a raft heartbeat, but has no sender and no receiver.
- *
- * @param form the etcd release whose encoding of {@code raftpb.Message} to use
  */
-record MessageEncoder(WireForm form) implements StreamEncoder {
+final class MessageEncoder implements StreamEncoder {
     private static final Message LINK_HEARTBEAT = Message.of(MessageType.HEARTBEAT).build();
+
+    private final WireForm form;
+
+    /**
+     * @param form the etcd release whose encoding of {@code raftpb.Message} to use
+     */
+    MessageEncoder(WireForm form) {
+        this.form = form;
+    }
 
     @Override
     public void encode(Message message, ByteBuf out) {

@@ -15,19 +15,30 @@ import dev.plinth.server.state.cluster.MemberIds;
 import java.nio.charset.StandardCharsets;
 import java.util.concurrent.Executor;
 
-/**
- * {@code /members/hashkv}: lets other members compare their keys with this member's.
- *
- * @param background runs the hasher
- */
-public record HashEndpoint(LocalMember member, Hasher hasher, Executor background)
-        implements PeerRouter.Endpoint {
+/** {@code /members/hashkv}: lets other members compare their keys with this member's. */
+public final class HashEndpoint implements PeerRouter.Endpoint {
     static final String PATH = "/members/hashkv";
     private static final int REQUEST_BYTES_MAX = 64 << 10;
 
     /** Hashes the keys as of a revision, 0 for the current one. This may take a while. */
     public interface Hasher {
+        /** Computes the hash. */
         HashResult hash(long revision) throws MvccException;
+    }
+
+    private final LocalMember member;
+    private final Hasher hasher;
+    private final Executor background;
+
+    /**
+     * @param member this member
+     * @param hasher hashes its keys
+     * @param background runs the hasher
+     */
+    public HashEndpoint(LocalMember member, Hasher hasher, Executor background) {
+        this.member = member;
+        this.hasher = hasher;
+        this.background = background;
     }
 
     @Override

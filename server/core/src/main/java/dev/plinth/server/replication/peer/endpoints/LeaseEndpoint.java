@@ -23,13 +23,23 @@ import dev.plinth.server.state.result.RefusedException;
 /**
  * {@code /leases} and {@code /leases/internal}: lets followers ask the leader about leases, because
  * only the leader knows their remaining time.
- *
- * @param own this member's leases
  */
-public record LeaseEndpoint(LocalMember member, LeaseCalls own) implements PeerRouter.Endpoint {
+public final class LeaseEndpoint implements PeerRouter.Endpoint {
     private static final int REQUEST_BYTES_MAX = 64 << 10;
     private static final long APPLIED_WAIT_NANOS = 1_000_000_000L;
     private static final String PROTOBUF = "application/protobuf";
+
+    private final LocalMember member;
+    private final LeaseCalls own;
+
+    /**
+     * @param member this member
+     * @param own this member's leases
+     */
+    public LeaseEndpoint(LocalMember member, LeaseCalls own) {
+        this.member = member;
+        this.own = own;
+    }
 
     @Override
     public RequestBody begin(PeerExchange exchange) {
@@ -116,12 +126,19 @@ public record LeaseEndpoint(LocalMember member, LeaseCalls own) implements PeerR
         member.awaitApplied(
                 member.committedIndex(),
                 APPLIED_WAIT_NANOS,
-                Barrier.of(
-                        action,
-                        _ ->
-                                exchange.refuse(
-                                        408,
-                                        "waiting for node to catch up its applied index has timed out")));
+                new Barrier() {
+                    @Override
+                    public void passed() {
+                        action.run();
+                    }
+
+                    @Override
+                    public void failed(RefusedException reason) {
+                        exchange.refuse(
+                                408,
+                                "waiting for node to catch up its applied index has timed out");
+                    }
+                });
     }
 
     /**

@@ -13,10 +13,20 @@ import java.time.Instant;
 /**
  * Information about this member and the cluster: {@code /members}, {@code /version}, {@code
  * /downgrade/enabled}, {@code /raft/probing}.
- *
- * @param clock time of day
  */
-public record MemberEndpoints(LocalMember member, Clock clock) implements PeerRouter.Endpoint {
+public final class MemberEndpoints implements PeerRouter.Endpoint {
+    private final LocalMember member;
+    private final Clock clock;
+
+    /**
+     * @param member this member
+     * @param clock time of day
+     */
+    public MemberEndpoints(LocalMember member, Clock clock) {
+        this.member = member;
+        this.clock = clock;
+    }
+
     @Override
     public RequestBody begin(PeerExchange exchange) {
         return RequestBody.ignored(() -> serve(exchange));

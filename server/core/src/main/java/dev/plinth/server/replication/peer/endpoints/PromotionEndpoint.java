@@ -17,11 +17,8 @@ import org.jspecify.annotations.Nullable;
 /**
  * {@code POST /members/promote/ID}: promotes a learner for a client of another member, because only
  * the leader can do that.
- *
- * @param cluster does the promotion
  */
-public record PromotionEndpoint(LocalMember member, ClusterCalls cluster, Permission permission)
-        implements PeerRouter.Endpoint {
+public final class PromotionEndpoint implements PeerRouter.Endpoint {
     static final String PREFIX = "/members/promote/";
     static final String NOT_READY =
             "can only promote a learner member which is in sync with leader";
@@ -34,6 +31,21 @@ public record PromotionEndpoint(LocalMember member, ClusterCalls cluster, Permis
          * @param token empty if there is none
          */
         void check(String token) throws RefusedException;
+    }
+
+    private final LocalMember member;
+    private final ClusterCalls cluster;
+    private final Permission permission;
+
+    /**
+     * @param member this member
+     * @param cluster does the promotion
+     * @param permission checks the caller
+     */
+    public PromotionEndpoint(LocalMember member, ClusterCalls cluster, Permission permission) {
+        this.member = member;
+        this.cluster = cluster;
+        this.permission = permission;
     }
 
     @Override

@@ -21,10 +21,15 @@ import org.jspecify.annotations.Nullable;
 /**
  * Asks the members of a cluster about it. Blocks, so use it only at start or on background threads.
  */
-public record RemoteCluster(PeerHttp http) {
+public final class RemoteCluster {
     private static final int RESPONSE_BYTES_MAX = 1 << 20;
 
-    /** A cluster, as described by one of its members. */
+    /**
+     * A cluster, as described by one of its members.
+     *
+     * @param clusterId its id
+     * @param members its members
+     */
     public record Described(long clusterId, List<ClusterMember> members) {}
 
     /**
@@ -35,6 +40,15 @@ public record RemoteCluster(PeerHttp http) {
      * @param highest the highest version that it can run as without a restart
      */
     public record MemberVersions(String server, String cluster, String highest) {}
+
+    private final PeerHttp http;
+
+    /**
+     * @param http sends the requests
+     */
+    public RemoteCluster(PeerHttp http) {
+        this.http = http;
+    }
 
     /** Returns the first description from any of the URLs; null if there is none. */
     public @Nullable Described describe(List<String> urls, long timeoutNanos)
