@@ -114,12 +114,10 @@ public final class PeerHttp {
             request.headers().set(HttpHeaderNames.CONTENT_LENGTH, body.readableBytes());
         }
         headers.accept(request.headers());
-        Exchange exchange = new Exchange(url, request, bytesMax);
-        exchange.loop.execute(() -> exchange.start(timeoutNanos));
-        return exchange.result;
+        return new Exchange(url, request, bytesMax).start(timeoutNanos);
     }
 
-    /** One request, with its second attempt if it needs one. Runs on one event loop. */
+    /** One request, with its second attempt if it needs one. Its steps run on one event loop. */
     private final class Exchange {
         private final PeerUrl url;
         private final FullHttpRequest request;
@@ -136,13 +134,18 @@ public final class PeerHttp {
             this.loop = kept == null ? dialer.nextLoop() : kept.eventLoop();
         }
 
-        void start(long timeoutNanos) {
+        CompletableFuture<Response> start(long timeoutNanos) {
             var timeout = loop.schedule(this::timeOut, timeoutNanos, TimeUnit.NANOSECONDS);
             var _ =
                     result.whenComplete((_, _) -> {
                         timeout.cancel(false);
                         request.release();
                     });
+            loop.execute(this::attempt);
+            return result;
+        }
+
+        private void attempt() {
             try {
                 if (kept == null) {
                     connect();
