@@ -7,7 +7,6 @@ import java.util.OptionalLong;
 
 /** Whether a member is reachable, and since when. Any thread. */
 final class PeerStatus {
-
     private final PeerMetrics metrics;
     private final Clock clock;
     private final Log log;
@@ -15,7 +14,6 @@ final class PeerStatus {
     private long sinceNanos;
 
     PeerStatus(long memberId, PeerMetrics metrics, Clock clock, Log log) {
-
         this.metrics = metrics;
         this.clock = clock;
         this.log = log.with("peer-id", MemberIds.text(memberId));

@@ -81,7 +81,12 @@ public final class MemberVersion {
 
     /** A downgrade ends when all members have its target, so we must not announce that too soon. */
     private static @Nullable CompatVersion of(ClusterView view) {
-        CompatVersion target = CompatVersion.ofCluster(view.downgradeTarget());
-        return target == null ? CompatVersion.ofCluster(view.version()) : target.next();
+        String target = view.downgradeTarget();
+        CompatVersion nearest = CompatVersion.ofCluster(target);
+        if (target == null || nearest == null) {
+            return CompatVersion.ofCluster(view.version());
+        }
+        // The nearest version to 3.4 is already the one above it.
+        return Versions.compare(target, nearest.clusterVersion()) < 0 ? nearest : nearest.next();
     }
 }

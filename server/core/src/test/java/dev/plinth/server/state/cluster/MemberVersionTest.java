@@ -65,6 +65,17 @@ class MemberVersionTest {
     }
 
     @Test
+    void downgradeBelowTheOldestVersionDoesNotRaiseIt() {
+        assertThat(at("3.5.0")).isEqualTo(V3_5);
+        version.caughtUp();
+        view = view.withDowngrade("3.4.0");
+        assertThat(at("3.4.0")).isEqualTo(V3_5);
+        assertThat(version.beforeDowngrade()).isEqualTo(V3_5);
+        view = view.withDowngrade(null);
+        assertThat(version.current()).isEqualTo(V3_5);
+    }
+
+    @Test
     void fixedVersionIsAlsoTheHighest() {
         assertThat(MemberVersion.fixed(V3_6).current()).isEqualTo(V3_6);
         assertThat(MemberVersion.fixed(V3_6).highest()).isEqualTo(V3_6);
