@@ -159,6 +159,7 @@ public final class IndexReader {
         return root == 0 ? 0 : countNode(root, key.length == 0 ? null : key, high);
     }
 
+    /** A copy of the current key. */
     public byte[] currentKey() {
         return LongKeys.load(IndexNode.keyOf(leaf, leafAt, entry), memory);
     }

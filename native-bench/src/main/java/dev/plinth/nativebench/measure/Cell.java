@@ -53,6 +53,7 @@ public final class Cell {
         return load;
     }
 
+    /** Latencies in nanoseconds. */
     public Histogram latency() {
         return latency;
     }
@@ -65,6 +66,7 @@ public final class Cell {
         return latency.getTotalCount();
     }
 
+    /** A percentile of the latency, in nanoseconds. */
     public long percentile(double percent) {
         return latency.getValueAtPercentile(percent);
     }

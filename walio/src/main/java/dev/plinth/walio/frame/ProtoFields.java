@@ -116,6 +116,7 @@ public final class ProtoFields {
         return varint;
     }
 
+    /** A copy of a bytes field. */
     public byte[] bytes() throws MalformedMessageException {
         return message.asSlice(bytesOffset(), bytesLength()).toArray(ValueLayout.JAVA_BYTE);
     }

@@ -27,6 +27,7 @@ public interface Libraries {
     /** Reads a zstd frame whose content has exactly {@code length} bytes. */
     byte[] decompress(byte[] frame, int length) throws IOException;
 
+    /** A cipher for a key of 32 bytes. */
     Cipher cipher(byte[] key) throws GeneralSecurityException;
 
     /** Opens a target without contacting it. */
