@@ -63,8 +63,10 @@ final class Prober {
         var _ =
                 http.get(url, "/raft/probing", _ -> {}, PERIOD_NANOS, RESPONSE_BYTES_MAX)
                         .whenComplete((response, failure) -> {
-                            if (response == null || response.status() != 200) {
+                            if (response == null) {
                                 unhealthy(url, String.valueOf(failure));
+                            } else if (response.status() != 200) {
+                                unhealthy(url, response.status() + " " + response.text());
                             } else {
                                 received(url, start, response.text());
                             }
