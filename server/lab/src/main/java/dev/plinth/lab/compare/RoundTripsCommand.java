@@ -122,8 +122,11 @@ final class RoundTripsCommand extends PeerMeasurement {
             progress(peer.name() + " warms up");
             SingleCalls.warmUp(leader);
             SingleCalls.warmUp(follower);
-            progress(peer.name() + " is measured");
             SingleCalls timed = new SingleCalls(leader, conditions.roundTrip(), calls);
+            // Members go on compiling after the burst, which would slow down the first figure.
+            var _ = timed.puts(follower);
+            var _ = timed.gets(follower);
+            progress(peer.name() + " is measured");
             add(samples, "put" + at, timed.puts(follower));
             add(samples, "get" + at, timed.gets(follower));
             add(samples, "get" + at + ", busy", timed.busyGets(follower));
