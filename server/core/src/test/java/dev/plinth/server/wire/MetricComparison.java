@@ -72,7 +72,8 @@ final class MetricComparison {
                     "lease/leases {}",
                     "lease/timetolive {\"ID\":50}",
                     "kv/put {\"key\":\"bQ==\",\"value\":\"bQ==\",\"lease\":50}",
-                    "watch {\"create_request\":{\"key\":\"bQ==\"}}",
+                    // No call changes this key. An event would race with the end of the stream.
+                    "watch {\"create_request\":{\"key\":\"dW50b3VjaGVk\"}}",
                     "lease/revoke {\"ID\":50}",
                     "lease/revoke {\"ID\":50}",
                     "kv/put {}",
