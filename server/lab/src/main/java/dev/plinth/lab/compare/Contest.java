@@ -67,6 +67,11 @@ final class Contest {
                 command.contains(flag) ? command : command + " " + flag + "=" + value);
     }
 
+    /** Sets an environment variable for all servers. The value must not contain blanks. */
+    void setVariable(String name, String value) {
+        peers.replaceAll((_, command) -> "env " + name + "=" + value + " " + command);
+    }
+
     /** Names of the servers. Ratios refer to the first one. */
     List<String> names() {
         return List.copyOf(peers.keySet());

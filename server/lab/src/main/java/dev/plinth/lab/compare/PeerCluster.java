@@ -164,6 +164,10 @@ final class PeerCluster implements AutoCloseable {
         return members;
     }
 
+    List<Long> pids() {
+        return members.stream().map(PeerProcess::pid).toList();
+    }
+
     List<String> clientUrls() {
         return members.stream().map(PeerProcess::clientUrl).toList();
     }

@@ -13,6 +13,7 @@ public final class PeerCommands {
         return Stream.of(
                         CompareCommand.command(console),
                         GoClientCommand.command(console),
+                        CountsCommand.command(console),
                         RoundTripsCommand.command(console),
                         ReplicaCommand.command(console),
                         FootprintCommand.command(console),

@@ -1,0 +1,179 @@
+package dev.plinth.lab.compare;
+
+import dev.plinth.client.Bytes;
+import dev.plinth.client.PlinthClient;
+import dev.plinth.client.RetryPolicy;
+import dev.plinth.lab.compare.ComparisonTable.Figure;
+import dev.plinth.lab.conditions.LoopbackCertificate;
+import dev.plinth.lab.counts.ContextSwitches;
+import dev.plinth.lab.counts.CopyCounter;
+import dev.plinth.lab.counts.Counters;
+import dev.plinth.lab.counts.Tally;
+import java.io.IOException;
+import java.time.Duration;
+import java.time.Instant;
+import java.util.Arrays;
+import java.util.List;
+import java.util.concurrent.TimeUnit;
+
+/** What one put costs a cluster. */
+record PutCounts(
+        Tally leaderCopies,
+        Tally followersCopies,
+        Tally leaderObjects,
+        Tally followerObjects,
+        Tally switches,
+        Tally voluntarySwitches) {
+    static final Figure<PutCounts> COPIES =
+            new Figure<>(
+                    "copies, all members", c -> c.leaderCopies.plus(c.followersCopies).total());
+    static final Figure<PutCounts> OBJECTS =
+            new Figure<>("objects, leader", c -> c.leaderObjects.total());
+    static final Figure<PutCounts> VOLUNTARY_SWITCHES =
+            new Figure<>("voluntary switches, all members", c -> c.voluntarySwitches.total());
+    static final List<Figure<PutCounts>> FIGURES =
+            List.of(
+                    COPIES,
+                    new Figure<>("copies, leader", c -> c.leaderCopies.total()),
+                    OBJECTS,
+                    new Figure<>("objects, a follower", c -> c.followerObjects.total()),
+                    new Figure<>("context switches, all members", c -> c.switches.total()),
+                    VOLUNTARY_SWITCHES);
+
+    private static final int VALUE_BYTES = 4096;
+    private static final int KEYS = 100;
+    private static final int PUTS_PER_SECOND = 300;
+    private static final byte UNMARKED = 'v';
+
+    /** Members pack, flush and drop values some entries or some time after a put. */
+    private static final int SETTLING_PUTS = 300;
+
+    /** After the last put, members are not idle until they have flushed it. */
+    private static final Duration AFTERMATH = Duration.ofMillis(300);
+
+    /** The time in which something was counted. */
+    private record Span(Instant from, Instant to) {
+        Duration length() {
+            return Duration.between(from, to);
+        }
+    }
+
+    /**
+     * Counts one thing after the other, so that no counter sees the work of another. Copies come
+     * first, because they need no warm-up, and because the last ones are made long after their put.
+     *
+     * @param peer was started with the option of {@code counters}
+     */
+    static PutCounts of(PeerCluster peer, Counters counters, int puts)
+            throws IOException, InterruptedException {
+        PeerProcess leading = peer.leadingMember();
+        long leader = leading.pid();
+        long follower = peer.follower().pid();
+        // Fails at once for a server without the agent.
+        var _ = counters.copiedBytes(leader);
+        try (PlinthClient client = connect(peer, leading)) {
+            var _ = put(client, puts, CopyCounter.MARK);
+            var _ = put(client, SETTLING_PUTS, UNMARKED);
+
+            ContextSwitches busySwitches = new ContextSwitches(peer.pids());
+            Span busy;
+            try (busySwitches) {
+                busy = put(client, puts, UNMARKED);
+            }
+            PeerMeasurement.runFor(AFTERMATH);
+            ContextSwitches idleSwitches = new ContextSwitches(peer.pids());
+            Span idle;
+            try (idleSwitches) {
+                idle = idle(busy.length());
+            }
+            Tally switches = perPut(busySwitches.all(), busy, idleSwitches.all(), idle, puts);
+            Tally voluntary =
+                    perPut(busySwitches.voluntary(), busy, idleSwitches.voluntary(), idle, puts);
+
+            counters.startRecording(leader);
+            counters.startRecording(follower);
+            busy = put(client, puts, UNMARKED);
+            PeerMeasurement.runFor(AFTERMATH);
+            idle = idle(busy.length());
+            counters.endRecording(leader);
+            counters.endRecording(follower);
+            if (!peer.leadingMember().equals(leading)) {
+                throw new IOException("the leader has changed during the measurement");
+            }
+
+            Tally followersBytes = Tally.NONE;
+            for (long pid : peer.pids()) {
+                if (pid != leader) {
+                    followersBytes = followersBytes.plus(counters.copiedBytes(pid));
+                }
+            }
+            double perValue = 1.0 / puts / VALUE_BYTES;
+            return new PutCounts(
+                    counters.copiedBytes(leader).times(perValue),
+                    followersBytes.times(perValue),
+                    objects(counters, leader, busy, idle, puts),
+                    objects(counters, follower, busy, idle, puts),
+                    switches,
+                    voluntary);
+        }
+    }
+
+    private static PlinthClient connect(PeerCluster peer, PeerProcess member) {
+        PlinthClient.Builder builder =
+                PlinthClient.builder(member.clientUrl())
+                        .checksHealth(false)
+                        .retry(RetryPolicy.NONE);
+        LoopbackCertificate certificate = peer.certificate();
+        if (certificate != null) {
+            builder.tls(certificate.forClients());
+        }
+        return builder.build();
+    }
+
+    private static Span put(PlinthClient client, int puts, byte content)
+            throws InterruptedException {
+        byte[] bytes = new byte[VALUE_BYTES];
+        Arrays.fill(bytes, content);
+        Bytes value = Bytes.copyOf(bytes);
+        Instant from = Instant.now();
+        for (int i = 0; i < puts; i++) {
+            // A late put does not make the next ones hurry, because they would share wake-ups.
+            long next = System.nanoTime() + TimeUnit.SECONDS.toNanos(1) / PUTS_PER_SECOND;
+            var _ = client.kv().put(Bytes.of("/registry/pods/default/pod-" + i % KEYS), value);
+            TimeUnit.NANOSECONDS.sleep(next - System.nanoTime());
+        }
+        return new Span(from, Instant.now());
+    }
+
+    private static Span idle(Duration length) throws InterruptedException {
+        Instant from = Instant.now();
+        PeerMeasurement.runFor(length);
+        return new Span(from, Instant.now());
+    }
+
+    private static Tally objects(Counters counters, long pid, Span busy, Span idle, int puts)
+            throws IOException {
+        return perPut(
+                counters.objects(pid, busy.from, busy.to),
+                busy,
+                counters.objects(pid, idle.from, idle.to),
+                idle,
+                puts);
+    }
+
+    private static Tally perPut(Tally whileBusy, Span busy, Tally whileIdle, Span idle, int puts) {
+        double share = (double) busy.length().toNanos() / idle.length().toNanos();
+        return whileBusy.plus(whileIdle.times(-share)).times(1.0 / puts);
+    }
+
+    /** Lists what is behind each count. */
+    String sites(String peer) {
+        return String.join(
+                "\n",
+                peer + ": copies, leader\n" + leaderCopies.text(),
+                peer + ": copies, both followers\n" + followersCopies.text(),
+                peer + ": objects, leader\n" + leaderObjects.text(),
+                peer + ": objects, a follower\n" + followerObjects.text(),
+                peer + ": voluntary switches, all members\n" + voluntarySwitches.text());
+    }
+}

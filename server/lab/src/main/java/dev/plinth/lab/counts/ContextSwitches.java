@@ -1,0 +1,106 @@
+package dev.plinth.lab.counts;
+
+import java.io.IOException;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.DirectoryIteratorException;
+import java.nio.file.DirectoryStream;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.function.ToLongFunction;
+
+/**
+ * Counts the context switches of processes, from its creation until it is closed.
+ *
+ * <p>Linux shows them only per thread, and only while the thread lives. So a thread of this class
+ * reads them once a second, and a thread that ends loses at most its last second. Thread-safe.
+ */
+public final class ContextSwitches implements AutoCloseable {
+    private static final Duration PERIOD = Duration.ofSeconds(1);
+
+    private record Reading(String thread, long voluntary, long forced) {}
+
+    private final List<Long> pids;
+    private final Map<Path, Reading> first;
+    private final Map<Path, Reading> last = new HashMap<>();
+    private final Thread reader;
+
+    /** Starts to count. */
+    public ContextSwitches(List<Long> pids) {
+        this.pids = pids;
+        read();
+        first = Map.copyOf(last);
+        reader = Thread.ofPlatform().name("context-switches").daemon().start(this::readAlways);
+    }
+
+    /** All switches, by the names of the threads without their numbers. */
+    public Tally all() {
+        return tally(reading -> reading.voluntary + reading.forced);
+    }
+
+    /** The switches of threads that had to wait. Other work on the machine adds to the rest. */
+    public Tally voluntary() {
+        return tally(Reading::voluntary);
+    }
+
+    private synchronized Tally tally(ToLongFunction<Reading> count) {
+        Map<String, Double> byName = new HashMap<>();
+        last.forEach((thread, now) -> {
+            Reading before = first.get(thread);
+            double added =
+                    count.applyAsLong(now) - (before == null ? 0 : count.applyAsLong(before));
+            byName.merge(now.thread.replaceFirst("[-#\\d]+$", ""), added, Double::sum);
+        });
+        return new Tally(byName);
+    }
+
+    private void readAlways() {
+        try {
+            while (true) {
+                Thread.sleep(PERIOD);
+                read();
+            }
+        } catch (InterruptedException _) {
+            // Closed.
+        }
+    }
+
+    synchronized void read() {
+        for (long pid : pids) {
+            try (DirectoryStream<Path> threads =
+                    Files.newDirectoryStream(Path.of("/proc/" + pid + "/task"))) {
+                threads.forEach(this::readThread);
+            } catch (IOException | DirectoryIteratorException _) {
+                // The process has ended, and its last readings stay.
+            }
+        }
+    }
+
+    private void readThread(Path thread) {
+        try {
+            String status = Files.readString(thread.resolve("status"), StandardCharsets.ISO_8859_1);
+            last.put(
+                    thread,
+                    new Reading(
+                            field(status, "Name:"),
+                            Long.parseLong(field(status, "\nvoluntary_ctxt_switches:")),
+                            Long.parseLong(field(status, "\nnonvoluntary_ctxt_switches:"))));
+        } catch (IOException _) {
+            // The thread has ended, and its last reading stays.
+        }
+    }
+
+    private static String field(String status, String label) {
+        int start = status.indexOf(label) + label.length();
+        return status.substring(start, status.indexOf('\n', start)).strip();
+    }
+
+    @Override
+    public void close() {
+        reader.interrupt();
+        read();
+    }
+}

@@ -1,0 +1,101 @@
+package dev.plinth.lab.counts;
+
+import java.lang.invoke.MethodHandle;
+import java.lang.invoke.MethodHandles;
+import java.lang.invoke.MethodType;
+import java.util.List;
+import java.util.Map;
+import java.util.concurrent.ConcurrentHashMap;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Sees each bulk copy of the counted JVM, and counts the bytes that belong to marked values. Keys,
+ * headers and index nodes therefore do not count, and a value that is copied in pieces counts once.
+ * Other copies allocate nothing here. Thread-safe.
+ */
+public final class CopyCounter {
+    /** A marked value consists of this byte. */
+    public static final byte MARK = (byte) 0xA7;
+
+    /** Shorter runs of the mark may be chance. */
+    private static final int RUN_BYTES_MIN = 32;
+
+    private static final Map<String, Long> BYTES_BY_SITE = new ConcurrentHashMap<>();
+    private static final MethodHandle GET_BYTE;
+    private static final long ARRAY_OFFSET;
+
+    static {
+        try {
+            // The JDK names the source of a copy by object and offset, which only Unsafe can read.
+            Class<?> unsafe = Class.forName("jdk.internal.misc.Unsafe");
+            MethodType type = MethodType.methodType(byte.class, Object.class, long.class);
+            GET_BYTE =
+                    MethodHandles.lookup()
+                            .findVirtual(unsafe, "getByte", type)
+                            .bindTo(unsafe.getMethod("getUnsafe").invoke(null));
+            ARRAY_OFFSET = unsafe.getField("ARRAY_BYTE_BASE_OFFSET").getLong(null);
+        } catch (ReflectiveOperationException e) {
+            throw new LinkageError("this JVM's memory cannot be read", e);
+        }
+    }
+
+    private CopyCounter() {}
+
+    /** Replaces {@link System#arraycopy}. */
+    public static void arraycopy(Object from, int fromIndex, Object to, int toIndex, int length) {
+        System.arraycopy(from, fromIndex, to, toIndex, length);
+        if (to instanceof byte[]) {
+            copies(to, ARRAY_OFFSET + toIndex, length);
+        }
+    }
+
+    /** Gets the result of {@code byte[].clone()}. */
+    public static void cloned(Object copy) {
+        copies(copy, ARRAY_OFFSET, ((byte[]) copy).length);
+    }
+
+    /** Gets the source of {@code Unsafe.copyMemory}, which buffers and memory segments use. */
+    public static void copies(@Nullable Object base, long offset, long length) {
+        long marked = markedBytes(base, offset, offset + length);
+        if (marked > 0) {
+            BYTES_BY_SITE.merge(Sites.of(callers()), marked, Long::sum);
+        }
+    }
+
+    static Map<String, Long> bytesBySite() {
+        return BYTES_BY_SITE;
+    }
+
+    private static long markedBytes(@Nullable Object base, long start, long end) {
+        long marked = 0;
+        for (long at = start + RUN_BYTES_MIN - 1; at < end; at += RUN_BYTES_MIN) {
+            if (isMark(base, at)) {
+                long first = at;
+                while (first > start && isMark(base, first - 1)) {
+                    first--;
+                }
+                while (at < end && isMark(base, at)) {
+                    at++;
+                }
+                marked += at - first >= RUN_BYTES_MIN ? at - first : 0;
+            }
+        }
+        return marked;
+    }
+
+    private static boolean isMark(@Nullable Object base, long offset) {
+        try {
+            return (byte) GET_BYTE.invokeExact(base, offset) == MARK;
+        } catch (Throwable e) {
+            throw new LinkageError("this JVM's memory cannot be read", e);
+        }
+    }
+
+    private static List<String> callers() {
+        return StackWalker.getInstance()
+                .walk(frames ->
+                        frames.filter(f -> !f.getClassName().equals(CopyCounter.class.getName()))
+                                .map(f -> f.getClassName() + "." + f.getMethodName())
+                                .toList());
+    }
+}

@@ -1,0 +1,181 @@
+package dev.plinth.lab.counts;
+
+import dev.plinth.tools.cluster.Folders;
+import java.io.IOException;
+import java.io.InputStream;
+import java.lang.constant.ClassDesc;
+import java.net.UnixDomainSocketAddress;
+import java.nio.channels.Channels;
+import java.nio.channels.SocketChannel;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Instant;
+import java.util.HashMap;
+import java.util.IdentityHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.jar.Attributes;
+import java.util.jar.JarEntry;
+import java.util.jar.JarOutputStream;
+import java.util.jar.Manifest;
+import jdk.jfr.consumer.RecordedClass;
+import jdk.jfr.consumer.RecordedEvent;
+import jdk.jfr.consumer.RecordedFrame;
+import jdk.jfr.consumer.RecordedStackTrace;
+import jdk.jfr.consumer.RecordedThread;
+import jdk.jfr.consumer.RecordingFile;
+import org.jspecify.annotations.Nullable;
+
+/** Counts the copies and the objects of JVMs that were started with {@link #javaOption}. */
+public final class Counters implements AutoCloseable {
+    private static final List<Class<?>> AGENT =
+            List.of(CountingAgent.class, CopyCalls.class, CopyCounter.class, Sites.class);
+
+    private final Path folder;
+
+    /**
+     * Writes the agent and its options to a temporary folder.
+     *
+     * @param moreOptions for the counted JVMs
+     */
+    public Counters(String moreOptions) throws IOException {
+        folder = Files.createTempDirectory("plinth-counts-");
+        Path jar = folder.resolve("agent.jar");
+        writeAgent(jar);
+        // The quick compiler neither removes objects nor hides copies, so the counts do not depend
+        // on what has been compiled so far.
+        Files.writeString(
+                folder.resolve("options"),
+                """
+                %s
+                -XX:TieredStopAtLevel=1 -XX:-UseTLAB
+                --add-exports=java.base/jdk.internal.misc=ALL-UNNAMED
+                "-Xbootclasspath/a:%s" "-javaagent:%s=%s"
+                "-XX:FlightRecorderOptions:repository=%s"
+                """
+                        .formatted(moreOptions, jar, jar, folder, folder));
+    }
+
+    private static void writeAgent(Path jar) throws IOException {
+        Manifest manifest = new Manifest();
+        Attributes attributes = manifest.getMainAttributes();
+        attributes.put(Attributes.Name.MANIFEST_VERSION, "1.0");
+        attributes.putValue("Premain-Class", CountingAgent.class.getName());
+        attributes.putValue("Can-Retransform-Classes", "true");
+        try (JarOutputStream out = new JarOutputStream(Files.newOutputStream(jar), manifest)) {
+            for (Class<?> outer : AGENT) {
+                for (Class<?> each : outer.getNestMembers()) {
+                    String file = each.getName().replace('.', '/') + ".class";
+                    out.putNextEntry(new JarEntry(file));
+                    try (InputStream bytes = each.getResourceAsStream("/" + file)) {
+                        Objects.requireNonNull(bytes, file).transferTo(out);
+                    }
+                }
+            }
+        }
+    }
+
+    /** The option of {@code java} that makes a JVM count. */
+    public String javaOption() {
+        return "@" + folder.resolve("options");
+    }
+
+    /** The bytes of marked values that a process has copied since its start. */
+    public Tally copiedBytes(long pid) throws IOException {
+        Map<String, Double> bytes = new HashMap<>();
+        for (String line : request(pid, CountingAgent.COPIES).lines().toList()) {
+            String[] columns = line.split("\t", 2);
+            bytes.put(columns[1], Double.valueOf(columns[0]));
+        }
+        return new Tally(bytes);
+    }
+
+    /** Makes a process record each object that it allocates. */
+    public void startRecording(long pid) throws IOException {
+        var _ = request(pid, CountingAgent.START_RECORDING);
+    }
+
+    /** Ends the recording, which {@link #objects} can then read. */
+    public void endRecording(long pid) throws IOException {
+        var _ = request(pid, CountingAgent.END_RECORDING);
+    }
+
+    /** The recorded objects of a time span, except for those of the counting itself. */
+    public Tally objects(long pid, Instant from, Instant to) throws IOException {
+        Map<String, Double> objects = new HashMap<>();
+        IdentityHashMap<RecordedStackTrace, String> sites = new IdentityHashMap<>();
+        try (RecordingFile file = new RecordingFile(CountingAgent.recordingFile(folder, pid))) {
+            while (file.hasMoreEvents()) {
+                RecordedEvent event = file.readEvent();
+                String kind = event.getEventType().getName();
+                if (kind.equals(CountingAgent.LOSS_EVENT)) {
+                    throw new IOException("the flight recorder of process " + pid + " lost events");
+                }
+                if (kind.equals(CountingAgent.OBJECT_EVENT)
+                        && !event.getStartTime().isBefore(from)
+                        && event.getStartTime().isBefore(to)
+                        && !isCounting(event.getThread())) {
+                    String site = sites.computeIfAbsent(event.getStackTrace(), Counters::site);
+                    objects.merge(
+                            site + ": " + name(event.getClass("objectClass")), 1.0, Double::sum);
+                }
+            }
+        }
+        return new Tally(objects);
+    }
+
+    private static boolean isCounting(@Nullable RecordedThread thread) {
+        String name = thread == null ? null : thread.getJavaName();
+        return name != null && (name.equals(CountingAgent.THREAD) || name.startsWith("JFR "));
+    }
+
+    private static String site(@Nullable RecordedStackTrace stack) {
+        List<RecordedFrame> frames = stack == null ? List.of() : stack.getFrames();
+        return Sites.of(
+                frames.stream()
+                        .map(RecordedFrame::getMethod)
+                        .map(method -> method.getType().getName() + "." + method.getName())
+                        .toList());
+    }
+
+    /** The name of a class as in source code, without its package. */
+    private static String name(RecordedClass type) {
+        String name = type.getName();
+        if (name.contains("$$Lambda")) {
+            return "lambda";
+        }
+        int dimensions = name.lastIndexOf('[') + 1;
+        String element = name.substring(dimensions);
+        if (dimensions > 0 && element.length() == 1) {
+            element = ClassDesc.ofDescriptor(element).displayName();
+        }
+        return element.substring(element.lastIndexOf('.') + 1).replace(";", "")
+                + "[]".repeat(dimensions);
+    }
+
+    private String request(long pid, int request) throws IOException {
+        Path socket = CountingAgent.socket(folder, pid);
+        if (!Files.exists(socket)) {
+            throw new IOException(
+                    "process %s does not count: only a command that becomes Plinth's JVM can"
+                            .formatted(pid));
+        }
+        try (SocketChannel agent = SocketChannel.open(UnixDomainSocketAddress.of(socket))) {
+            Channels.newOutputStream(agent).write(request);
+            String response =
+                    new String(
+                            Channels.newInputStream(agent).readAllBytes(), StandardCharsets.UTF_8);
+            if (!response.startsWith(CountingAgent.DONE)) {
+                throw new IOException("process " + pid + " does not count: " + response);
+            }
+            return response.substring(CountingAgent.DONE.length());
+        }
+    }
+
+    @Override
+    public void close() throws IOException {
+        Folders.delete(folder);
+    }
+}

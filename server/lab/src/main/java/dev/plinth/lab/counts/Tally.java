@@ -1,0 +1,44 @@
+package dev.plinth.lab.counts;
+
+import java.util.HashMap;
+import java.util.Locale;
+import java.util.Map;
+import java.util.stream.Collectors;
+
+/** A count, divided among the sites that caused it. */
+public record Tally(Map<String, Double> bySite) {
+    /** Nothing counted. */
+    public static final Tally NONE = new Tally(Map.of());
+
+    /** A smaller share would be printed as 0.00. */
+    private static final double VISIBLE = 0.005;
+
+    public double total() {
+        return bySite.values().stream().mapToDouble(Double::doubleValue).sum();
+    }
+
+    public Tally plus(Tally other) {
+        Map<String, Double> sum = new HashMap<>(bySite);
+        other.bySite.forEach((site, count) -> sum.merge(site, count, Double::sum));
+        return new Tally(sum);
+    }
+
+    public Tally times(double factor) {
+        Map<String, Double> product = new HashMap<>(bySite);
+        product.replaceAll((_, count) -> count * factor);
+        return new Tally(product);
+    }
+
+    /** One line per site, the largest first. */
+    public String text() {
+        return bySite.entrySet().stream()
+                .filter(site -> Math.abs(site.getValue()) >= VISIBLE)
+                .sorted(
+                        Map.Entry.<String, Double>comparingByValue()
+                                .reversed()
+                                .thenComparing(Map.Entry.comparingByKey()))
+                .map(site ->
+                        String.format(Locale.ROOT, "%8.2f  %s\n", site.getValue(), site.getKey()))
+                .collect(Collectors.joining());
+    }
+}

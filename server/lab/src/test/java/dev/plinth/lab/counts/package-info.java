@@ -1,0 +1,4 @@
+@NullMarked
+package dev.plinth.lab.counts;
+
+import org.jspecify.annotations.NullMarked;
