@@ -1,6 +1,7 @@
 package dev.plinth.walio;
 
 import dev.plinth.walio.io.AllocateMode;
+import dev.plinth.walio.io.Clock;
 import dev.plinth.walio.io.Disk;
 import dev.plinth.walio.io.DiskFile;
 import dev.plinth.walio.io.Errno;
@@ -24,16 +25,16 @@ import org.jspecify.annotations.Nullable;
  *
  * <p>Reserving space with fallocate is not enough: each block must be marked as written on first
  * use, so nearly every sync would commit the file system's journal. The zeros are written in small
- * pieces that wait while a commit is running. If the log needs the segment before it is finished,
- * the rest is only reserved. Released segments are recycled. Their blocks stay allocated, so the
- * log keeps its space even when the disk fills up.
+ * pieces, each just after a commit ({@link FillPace}). If the log needs the segment before it is
+ * finished, the rest is only reserved. Purged segments are recycled ({@link SpareSegments}). Their
+ * blocks stay allocated, so the log keeps its space even when the disk fills up. They need zeros
+ * too: only by these can a reader tell a torn write from damage.
  *
  * <p>{@link #step} does one piece of work. One thread calls it: the log's filler thread, or the
  * caller of {@link #take} if there is no filler. Any thread may call the other methods.
  */
 final class SegmentAllocator implements AutoCloseable {
     private static final System.Logger LOG = System.getLogger("dev.plinth.walio");
-    private static final int PIECE_BYTES = 256 * 1024;
 
     /** A device that zeroes a range itself only changes its tables. */
     private static final int DEVICE_PIECE_BYTES = 4 << 20;
@@ -43,6 +44,9 @@ final class SegmentAllocator implements AutoCloseable {
 
     private static final long YIELD_POLL_NANOS = TimeUnit.MICROSECONDS.toNanos(50);
     private static final long FULL_DISK_RETRY_NANOS = TimeUnit.SECONDS.toNanos(1);
+
+    /** The pause between two steps that shrink a spare file. */
+    static final long SHRINK_PAUSE_NANOS = TimeUnit.MILLISECONDS.toNanos(20);
 
     /** An unfinished segment. */
     private static final class Draft {
@@ -62,20 +66,22 @@ final class SegmentAllocator implements AutoCloseable {
     record Prepared(Path path, SegmentFile file) {}
 
     /** A small job for the filler thread. */
-    private interface Chore {
+    interface Chore {
         void run() throws IOException;
     }
 
     private final Disk disk;
+    private final Clock clock;
     private final Path directory;
     private final WalOptions options;
     private final WritePathChoice choice;
     private final BooleanSupplier isCommitRunning;
-    private final MemorySegment zeros = Arena.ofAuto().allocate(PIECE_BYTES, 4096);
+    private final MemorySegment zeros = Arena.ofAuto().allocate(FillPace.LARGE_PIECE_BYTES, 4096);
+    private final FillPace pace;
+    private final SpareSegments spares;
 
     private final ReentrantLock lock = new ReentrantLock();
     private final Condition changed = lock.newCondition();
-    private final Deque<Path> recyclable = new ArrayDeque<>();
     private final Deque<Chore> chores = new ArrayDeque<>();
     private @Nullable Draft draft;
     private @Nullable Prepared ready;
@@ -90,6 +96,7 @@ final class SegmentAllocator implements AutoCloseable {
     private boolean isOutOfSpace;
     private boolean isClosed;
     private int published;
+    private long shrunkNanos;
 
     /** Whether the device has zeroed the last piece. */
     private boolean doesDeviceZero;
@@ -98,23 +105,20 @@ final class SegmentAllocator implements AutoCloseable {
 
     SegmentAllocator(
             Disk disk,
+            Clock clock,
             Path directory,
             WalOptions options,
             WritePathChoice choice,
             BooleanSupplier isCommitRunning) {
         this.disk = disk;
+        this.clock = clock;
         this.directory = directory;
         this.options = options;
         this.choice = choice;
         this.isCommitRunning = isCommitRunning;
-    }
-
-    /**
-     * Each released segment gets a unique name, because the filler may still be recycling one when
-     * the next arrives.
-     */
-    static String recycledName(Path segment) {
-        return "recycled-" + segment.getFileName() + ".tmp";
+        this.pace = new FillPace(options.segmentBytes());
+        this.spares = new SpareSegments(disk);
+        this.shrunkNanos = clock.monotonicNanos();
     }
 
     /** Removes temporary files that a crashed process left behind. */
@@ -126,8 +130,13 @@ final class SegmentAllocator implements AutoCloseable {
         }
     }
 
-    /** Starts the filler thread if the options ask for one. */
-    void start() {
+    /**
+     * Starts the filler thread if the options ask for one.
+     *
+     * @param logPosition where the log is in its current segment
+     */
+    void start(long logPosition) {
+        pace.begin(logPosition);
         if (options.backgroundFiller()) {
             thread = Thread.ofPlatform().name("wal-filler").daemon().start(this::run);
         }
@@ -135,8 +144,8 @@ final class SegmentAllocator implements AutoCloseable {
 
     private void run() {
         try {
-            while (awaitWork()) {
-                step();
+            for (Chore work = awaitWork(); work != null; work = awaitWork()) {
+                work.run();
             }
         } catch (IOException | RuntimeException | Error e) {
             lock.lock();
@@ -149,56 +158,88 @@ final class SegmentAllocator implements AutoCloseable {
         }
     }
 
-    private boolean awaitWork() {
+    /** Returns null when the log is closed. */
+    private @Nullable Chore awaitWork() {
         lock.lock();
         try {
-            while (!isClosed && (isOutOfSpace || !hasWork())) {
+            while (!isClosed) {
+                Chore work = dueWork();
+                if (work != null) {
+                    return work;
+                }
                 if (isOutOfSpace) {
                     // Nothing signals that space has become free, so check again periodically.
                     if (changed.awaitNanos(FULL_DISK_RETRY_NANOS) <= 0) {
                         isOutOfSpace = false;
                     }
+                } else if (spares.hasSurplus()) {
+                    var _ = changed.awaitNanos(SHRINK_PAUSE_NANOS);
+                } else if (ready == null) {
+                    var _ = changed.awaitNanos(FillPace.IDLE_NANOS);
                 } else {
                     changed.await();
                 }
             }
-            return !isClosed;
+            return null;
         } catch (InterruptedException e) {
-            return false;
+            return null;
         } finally {
             lock.unlock();
         }
     }
 
-    private boolean hasWork() {
-        return ready == null || !chores.isEmpty();
+    /** Chores come first, unless the log is waiting for the next segment. Needs the lock. */
+    private @Nullable Chore dueWork() {
+        boolean isNextWanted = ready == null && !isOutOfSpace;
+        if (isNextWanted && isAwaited) {
+            boolean hurried = isHurried;
+            return () -> prepare(hurried, FillPace.LARGE_PIECE_BYTES);
+        }
+        if (!chores.isEmpty()) {
+            return chores.poll();
+        }
+        long now = clock.monotonicNanos();
+        if (spares.hasSurplus() && now - shrunkNanos >= SHRINK_PAUSE_NANOS) {
+            return this::shrinkSpare;
+        }
+        int pieceBytes = isNextWanted ? pace.takePiece(draft == null ? 0 : draft.zeroedTo, now) : 0;
+        return pieceBytes == 0 ? null : () -> prepare(false, pieceBytes);
     }
 
-    /** Does the next piece of work. Returns false if there is none. */
+    /** Does the next piece of work. Returns false if none is due. */
     boolean step() throws IOException {
-        Chore chore;
-        boolean isNextWanted;
-        boolean isHurriedNow;
+        Chore work;
         lock.lock();
         try {
-            isNextWanted = ready == null;
-            isHurriedNow = isHurried;
-            // Chores come first, unless the log is waiting for the next segment.
-            chore = isNextWanted && isHurriedNow ? null : chores.poll();
+            work = dueWork();
         } finally {
             lock.unlock();
         }
-        if (chore != null) {
-            chore.run();
-        } else if (isNextWanted) {
-            prepare(isHurriedNow);
-        } else {
-            return false;
+        if (work != null) {
+            work.run();
         }
-        return true;
+        return work != null;
     }
 
-    private void prepare(boolean hurried) throws IOException {
+    /** Call this after each commit, with the offset at which it has ended. */
+    void committed(long logPosition) {
+        if (pace.advanceTo(logPosition)) {
+            lock.lock();
+            try {
+                changed.signalAll();
+            } finally {
+                lock.unlock();
+            }
+        }
+    }
+
+    private void shrinkSpare() throws IOException {
+        yieldToCommits();
+        spares.shrink();
+        shrunkNanos = clock.monotonicNanos();
+    }
+
+    private void prepare(boolean hurried, int pieceBytes) throws IOException {
         try {
             if (draft == null) {
                 draft = openDraft();
@@ -209,9 +250,11 @@ final class SegmentAllocator implements AutoCloseable {
                 reserveRest(current);
             } else if (!options.zeroAhead()) {
                 reserveRest(current);
-            } else if (current.zeroedTo < options.segmentBytes()) {
-                zeroPiece(current, hurried);
-                return;
+            } else {
+                zeroPiece(current, hurried, pieceBytes);
+                if (current.zeroedTo < options.segmentBytes()) {
+                    return;
+                }
             }
             current.file.writer().fsync();
             publish(new Prepared(current.path, current.file));
@@ -224,13 +267,7 @@ final class SegmentAllocator implements AutoCloseable {
     }
 
     private Draft openDraft() throws IOException {
-        Path reused;
-        lock.lock();
-        try {
-            reused = recyclable.poll();
-        } finally {
-            lock.unlock();
-        }
+        Path reused = spares.poll();
         // Two names take turns: the log may not have renamed the segment that it took last. So a
         // failed attempt must not use up a name.
         Path name = directory.resolve(published % 2 + ".tmp");
@@ -266,7 +303,7 @@ final class SegmentAllocator implements AutoCloseable {
         }
     }
 
-    private void zeroPiece(Draft current, boolean hurried) throws IOException {
+    private void zeroPiece(Draft current, boolean hurried, int pieceBytes) throws IOException {
         if (!hurried && options.backgroundFiller()) {
             yieldToCommits();
         }
@@ -274,8 +311,13 @@ final class SegmentAllocator implements AutoCloseable {
         long rest = options.segmentBytes() - current.zeroedTo;
         long length = Math.min(DEVICE_PIECE_BYTES, rest);
         if (!zeroOnDevice(current, length)) {
-            length = Math.min(PIECE_BYTES, rest);
+            length = Math.min(pieceBytes, rest);
             writer.pwrite(zeros.asSlice(0, length), current.zeroedTo);
+            if (!current.file.path().isDirect()) {
+                // Otherwise, the last sync would send the whole segment to the device at once.
+                writer.startWriteback(current.zeroedTo, length);
+                writer.awaitWriteback(current.zeroedTo, length);
+            }
         }
         current.zeroedTo += length;
     }
@@ -324,6 +366,7 @@ final class SegmentAllocator implements AutoCloseable {
             draft = null;
             ready = prepared;
             published++;
+            pace.end();
             isHurried = false;
             isOutOfSpace = false;
             changed.signalAll();
@@ -347,6 +390,7 @@ final class SegmentAllocator implements AutoCloseable {
         lock.lock();
         try {
             isOutOfSpace = true;
+            pace.end();
         } finally {
             lock.unlock();
         }
@@ -382,7 +426,7 @@ final class SegmentAllocator implements AutoCloseable {
     private Prepared take(boolean hurry) throws IOException {
         if (!options.backgroundFiller()) {
             while (ready == null && failure == null) {
-                step();
+                prepare(false, FillPace.LARGE_PIECE_BYTES);
             }
         }
         lock.lock();
@@ -403,6 +447,7 @@ final class SegmentAllocator implements AutoCloseable {
             isAwaited = false;
             Prepared taken = ready;
             ready = null;
+            pace.begin(0);
             changed.signalAll();
             return taken;
         } finally {
@@ -423,7 +468,8 @@ final class SegmentAllocator implements AutoCloseable {
         add(file::close);
     }
 
-    private void add(Chore chore) throws IOException {
+    /** Leaves work to the filler thread, if there is one. */
+    void add(Chore chore) throws IOException {
         if (!options.backgroundFiller()) {
             chore.run();
             return;
@@ -437,32 +483,33 @@ final class SegmentAllocator implements AutoCloseable {
         }
     }
 
+    /** Whether purged segments should go to {@link #recycle}. */
     boolean wantsRecycled() {
-        lock.lock();
-        try {
-            return !isClosed && options.zeroAhead() && recyclable.isEmpty();
-        } finally {
-            lock.unlock();
-        }
+        return options.zeroAhead();
     }
 
-    /**
-     * Accepts a released segment for recycling.
-     *
-     * @param segment must already be renamed, durably, so that it no longer has a segment's name.
-     *     It is overwritten piece by piece, and a crash would otherwise leave a log with holes
-     * @return false if one is already waiting, so the caller should delete this file
-     */
-    boolean recycle(Path segment) {
+    /** Call this before each purge, even if it finds nothing. */
+    void beginPurge() throws IOException {
+        spares.beginPurge();
+        sparesChanged(false);
+    }
+
+    /** Reuses or deletes a purged segment, see {@link SpareSegments#offer}. */
+    void recycle(Path file) throws IOException {
+        if (!spares.offer(file)) {
+            disk.unlink(file);
+        }
+        sparesChanged(true);
+    }
+
+    private void sparesChanged(boolean hasNewSpace) throws IOException {
+        while (!options.backgroundFiller() && spares.shrink()) {
+            // Nobody else would do it.
+        }
         lock.lock();
         try {
-            if (isClosed || !options.zeroAhead() || !recyclable.isEmpty()) {
-                return false;
-            }
-            recyclable.add(segment);
-            isOutOfSpace = false;
+            isOutOfSpace &= !hasNewSpace;
             changed.signalAll();
-            return true;
         } finally {
             lock.unlock();
         }
@@ -500,9 +547,7 @@ final class SegmentAllocator implements AutoCloseable {
             unused.file.close();
             disk.unlink(unused.path);
         }
-        for (Path segment : recyclable) {
-            disk.unlink(segment);
-        }
+        spares.close();
         for (Chore chore : chores) {
             chore.run();
         }

@@ -31,6 +31,7 @@ final class SegmentPurge {
         if (segmentsMax == 0 || !directory.hasLog()) { // A new log may not exist yet.
             return removed;
         }
+        allocator.beginPurge();
         List<SegmentName> names = directory.segments(); // oldest first
         for (int i = 0; i < names.size() - segmentsMax; i++) {
             Path path = directory.resolve(names.get(i));
@@ -50,14 +51,12 @@ final class SegmentPurge {
                 return false;
             }
             if (allocator.wantsRecycled()) {
-                Path recycled = path.resolveSibling(SegmentAllocator.recycledName(path));
+                Path recycled = SpareSegments.nameFor(path);
                 disk.rename(path, recycled);
-                // The rename must be durable before the content is overwritten.
+                // The rename must be durable before the content changes.
                 disk.syncDirectory(directory.path());
                 file.unlock(LockKind.OFD_EXCLUSIVE); // the allocator locks the file itself
-                if (!allocator.recycle(recycled)) {
-                    disk.unlink(recycled);
-                }
+                allocator.recycle(recycled);
             } else {
                 disk.unlink(path);
                 // Sync after each removal: if a crash brought back an older segment but not the

@@ -151,7 +151,7 @@ public final class WriteAheadLog implements AutoCloseable {
         SegmentAllocator allocator = allocator(disk, clock, directory, options, timer);
         WriteAheadLog log = null;
         try {
-            allocator.start();
+            allocator.start(0);
             SegmentAllocator.Prepared first = allocator.takeComplete();
             HeldSegments held = new HeldSegments();
             held.add(new SegmentName(0, 0), first.file());
@@ -235,7 +235,7 @@ public final class WriteAheadLog implements AutoCloseable {
                             allocator,
                             held);
             log.goOn(recovery, recovery.replay());
-            allocator.start();
+            allocator.start(log.position());
             return log;
         } catch (IOException | RuntimeException e) {
             if (log != null) {
@@ -254,7 +254,7 @@ public final class WriteAheadLog implements AutoCloseable {
             Disk disk, Clock clock, Path directory, WalOptions options, CommitTimer timer)
             throws IOException {
         WritePathChoice choice = WritePathChoice.make(disk, clock, directory, options);
-        return new SegmentAllocator(disk, directory, options, choice, timer::isRunning);
+        return new SegmentAllocator(disk, clock, directory, options, choice, timer::isRunning);
     }
 
     private static void closeSuppressed(AutoCloseable resource, Exception reason) {
@@ -414,6 +414,7 @@ public final class WriteAheadLog implements AutoCloseable {
         } catch (IOException | RuntimeException | Error e) {
             throw fence(e);
         }
+        allocator.committed(position());
     }
 
     /**
@@ -437,7 +438,8 @@ public final class WriteAheadLog implements AutoCloseable {
             held.add(name, next.file());
             allocator.trim(old, exactSize);
             options.observer().cut(path);
-            LOG.log(System.Logger.Level.INFO, "created a new WAL segment: path={0}", path);
+            allocator.add(() ->
+                    LOG.log(System.Logger.Level.INFO, "created a new WAL segment: path={0}", path));
         } catch (WalFencedException e) {
             throw e;
         } catch (IOException | RuntimeException | Error e) {
@@ -525,8 +527,9 @@ public final class WriteAheadLog implements AutoCloseable {
 
     /**
      * Deletes the oldest segments until at most {@code segmentsMax} are left; 0 keeps all. Stops at
-     * the first segment that this or another process has locked, and keeps one file for recycling.
-     * Any thread except the log writer, because it may wait for the disk.
+     * the first segment that this or another process has locked, and keeps a few files for
+     * recycling until the next purge. Any thread except the log writer, because it may wait for the
+     * disk.
      *
      * @return the deleted files
      */

@@ -1,5 +1,6 @@
 package dev.plinth.walio;
 
+import dev.plinth.walio.WritePathProbe.Timings;
 import dev.plinth.walio.io.Clock;
 import dev.plinth.walio.io.Disk;
 import java.io.IOException;
@@ -9,6 +10,7 @@ import java.util.Comparator;
 import java.util.List;
 import java.util.Locale;
 import java.util.stream.Collectors;
+import java.util.stream.IntStream;
 
 /**
  * The {@link WritePath} that a log uses, and the measurements behind the choice.
@@ -53,8 +55,8 @@ public record WritePathChoice(WritePath path, List<Figure> figures) {
         if (options.writePath().isPresent() || !options.sync()) {
             return unmeasured;
         }
-        List<Figure> measured = new WritePathProbe(disk, clock, directory).measure(isDirect);
-        return measured.isEmpty() ? unmeasured : byFigures(measured);
+        List<Timings> measured = new WritePathProbe(disk, clock, directory).measure(isDirect);
+        return measured.isEmpty() ? unmeasured : byTimings(measured);
     }
 
     /**
@@ -62,22 +64,31 @@ public record WritePathChoice(WritePath path, List<Figure> figures) {
      * clearly faster. Direct writes come first because they do not evict the database from the page
      * cache, and they report device errors directly.
      */
-    static WritePathChoice byFigures(List<Figure> measured) {
-        Figure preferred = Collections.min(measured, Comparator.comparing(Figure::path));
-        List<Figure> sorted =
-                measured.stream().sorted(Comparator.comparingLong(Figure::medianNanos)).toList();
-        Figure chosen =
+    static WritePathChoice byTimings(List<Timings> measured) {
+        Timings preferred = Collections.min(measured, Comparator.comparing(Timings::path));
+        List<Timings> sorted =
+                measured.stream()
+                        .sorted(Comparator.comparingLong(each -> each.quartile(2)))
+                        .toList();
+        Timings chosen =
                 sorted.stream()
-                        .filter(figure -> replaces(figure, preferred))
+                        .filter(each -> replaces(each, preferred))
                         .findFirst()
                         .orElse(preferred);
-        return new WritePathChoice(chosen.path(), sorted);
+        return new WritePathChoice(
+                chosen.path(),
+                sorted.stream().map(each -> new Figure(each.path(), each.quartile(2))).toList());
     }
 
-    private static boolean replaces(Figure other, Figure preferred) {
+    /**
+     * On a busy machine, the median is mostly the wait for a core or for other writers. That only
+     * adds time, so the fastest writes still show the path itself. A path must win with both.
+     */
+    private static boolean replaces(Timings other, Timings preferred) {
         boolean needsCache = preferred.path().isDirect() && !other.path().isDirect();
-        return other.medianNanos()
-                < preferred.medianNanos() * (needsCache ? WORTH_THE_CACHE : WORTHWHILE);
+        double share = needsCache ? WORTH_THE_CACHE : WORTHWHILE;
+        return IntStream.rangeClosed(0, 3)
+                .allMatch(number -> other.quartile(number) < preferred.quartile(number) * share);
     }
 
     /** The measurements as one line for the log. */

@@ -48,9 +48,20 @@ final class WritePathProbe {
             this.file = file;
         }
 
-        WritePathChoice.Figure figure() {
-            long[] sorted = nanos.stream().mapToLong(Long::longValue).sorted().toArray();
-            return new WritePathChoice.Figure(path, sorted[sorted.length / 2]);
+        Timings timings() {
+            return new Timings(path, nanos);
+        }
+    }
+
+    /** How long each write of a path took, the fastest first. */
+    record Timings(WritePath path, List<Long> nanos) {
+        Timings {
+            nanos = nanos.stream().sorted().toList();
+        }
+
+        /** The minimum for 0, the median for 2. */
+        long quartile(int number) {
+            return nanos.get(nanos.size() * number / 4);
         }
     }
 
@@ -61,7 +72,7 @@ final class WritePathProbe {
      * @return the measurements; empty on a full disk, and on one that is too slow to measure
      * @throws IOException if writing fails for another reason; the log could not write either
      */
-    List<WritePathChoice.Figure> measure(boolean isDirectPossible) throws IOException {
+    List<Timings> measure(boolean isDirectPossible) throws IOException {
         List<Lane> lanes = new ArrayList<>();
         long giveUp = clock.monotonicNanos() + LIMIT_NANOS;
         try (Arena arena = Arena.ofConfined()) {
@@ -81,7 +92,7 @@ final class WritePathProbe {
             // A file switches to another path if the system refuses its own.
             return lanes.stream()
                     .filter(lane -> lane.file.path() == lane.path && !lane.nanos.isEmpty())
-                    .map(Lane::figure)
+                    .map(Lane::timings)
                     .toList();
         } catch (PosixException e) {
             if (e.errno() != Errno.ENOSPC && e.errno() != Errno.EDQUOT) {

@@ -109,7 +109,7 @@ class DurablePointsTest {
             commit(log, ++index, 3000);
         }
         log.releaseTo(index);
-        assertThat(log.purge(2)).isNotEmpty();
+        assertThat(log.purge(3)).hasSize(1);
         assertThat(disk.list(WAL))
                 .as("kept to be used again")
                 .anyMatch(DurablePointsTest::isKeptForUse);

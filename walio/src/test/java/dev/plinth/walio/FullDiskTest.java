@@ -156,13 +156,15 @@ class FullDiskTest {
         WritePathChoice choice = WritePathChoice.make(disk, clock, WAL, options);
         // Its filler thread never starts. This test does its work.
         try (SegmentAllocator allocator =
-                new SegmentAllocator(disk, WAL, options, choice, () -> false)) {
+                new SegmentAllocator(disk, clock, WAL, options, choice, () -> false)) {
             prepareNext(allocator);
             SegmentAllocator.Prepared taken = allocator.take();
             disk.faults().capacity(SEGMENT_BYTES);
             assertThat(allocator.step()).isTrue();
             assertThat(allocator.isOutOfSpace()).isTrue();
             disk.faults().capacity(Long.MAX_VALUE);
+            disk.putDurableFile(WAL.resolve("spare"), new byte[0]);
+            allocator.recycle(WAL.resolve("spare")); // ends the pause after the failure
             prepareNext(allocator);
             SegmentAllocator.Prepared next = allocator.take();
             assertThat(next.path()).isNotEqualTo(taken.path());

@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import dev.plinth.walio.WritePathChoice.Figure;
+import dev.plinth.walio.WritePathProbe.Timings;
 import dev.plinth.walio.io.Errno;
 import dev.plinth.walio.io.LinuxDisk;
 import dev.plinth.walio.io.PosixException;
@@ -94,22 +95,33 @@ class WritePathChoiceTest {
 
     @Test
     void directWritesArePreferredUnlessAnotherPathIsClearlyFaster() {
-        Figure direct = new Figure(WritePath.DIRECT_DSYNC, 100_000);
-        Figure little = new Figure(WritePath.BUFFERED_DSYNC, 81_000);
-        Figure much = new Figure(WritePath.BUFFERED_FDATASYNC, 79_000);
-        assertThat(WritePathChoice.byFigures(List.of(direct, little)).path())
+        Timings direct = new Timings(WritePath.DIRECT_DSYNC, List.of(100_000L));
+        Timings little = new Timings(WritePath.BUFFERED_DSYNC, List.of(81_000L));
+        Timings much = new Timings(WritePath.BUFFERED_FDATASYNC, List.of(79_000L));
+        assertThat(WritePathChoice.byTimings(List.of(direct, little)).path())
                 .isEqualTo(WritePath.DIRECT_DSYNC);
-        WritePathChoice choice = WritePathChoice.byFigures(List.of(direct, little, much));
+        WritePathChoice choice = WritePathChoice.byTimings(List.of(direct, little, much));
         assertThat(choice.path()).isEqualTo(WritePath.BUFFERED_FDATASYNC);
         assertThat(choice.measured())
                 .isEqualTo(
                         "buffered+fdatasync 79.0us, buffered+dsync 81.0us, direct+dsync 100.0us");
-        Figure noise = new Figure(WritePath.DIRECT_FDATASYNC, 96_000);
-        Figure faster = new Figure(WritePath.DIRECT_FDATASYNC, 94_000);
-        assertThat(WritePathChoice.byFigures(List.of(direct, little, noise)).path())
+        Timings noise = new Timings(WritePath.DIRECT_FDATASYNC, List.of(96_000L));
+        Timings faster = new Timings(WritePath.DIRECT_FDATASYNC, List.of(94_000L));
+        assertThat(WritePathChoice.byTimings(List.of(direct, little, noise)).path())
                 .isEqualTo(WritePath.DIRECT_DSYNC);
-        assertThat(WritePathChoice.byFigures(List.of(direct, little, faster)).path())
+        assertThat(WritePathChoice.byTimings(List.of(direct, little, faster)).path())
                 .isEqualTo(WritePath.DIRECT_FDATASYNC);
+    }
+
+    @Test
+    void aPathThatOnlyHadLuckOnABusyMachineIsNotChosen() {
+        Timings direct = new Timings(WritePath.DIRECT_DSYNC, List.of(900L, 100L, 700L, 3000L));
+        Timings lucky = new Timings(WritePath.BUFFERED_FDATASYNC, List.of(130L, 140L, 150L, 900L));
+        Timings faster = new Timings(WritePath.BUFFERED_FDATASYNC, List.of(50L, 140L, 150L, 900L));
+        assertThat(WritePathChoice.byTimings(List.of(direct, lucky)).path())
+                .isEqualTo(WritePath.DIRECT_DSYNC);
+        assertThat(WritePathChoice.byTimings(List.of(direct, faster)).path())
+                .isEqualTo(WritePath.BUFFERED_FDATASYNC);
     }
 
     @Test

@@ -1,0 +1,83 @@
+package dev.plinth.walio;
+
+import java.util.concurrent.TimeUnit;
+
+/**
+ * Says when the next segment gets another piece of zeros. Written all at once, they would slow down
+ * every commit for a second. So they follow the log: the next segment is complete when the log has
+ * used half of the room in the current one. An idle log gets its zeros anyway, so that a burst
+ * finds them.
+ *
+ * <p>The log writer calls {@link #advanceTo}. The other methods need the allocator's lock.
+ */
+final class FillPace {
+    /** The next commit's flush takes a tenth of a millisecond longer for this much. */
+    static final int SMALL_PIECE_BYTES = 64 << 10;
+
+    /** For a filler that is behind, and while nobody writes. */
+    static final int LARGE_PIECE_BYTES = 256 << 10;
+
+    /** A log without commits gets a piece this often. */
+    static final long IDLE_NANOS = TimeUnit.MILLISECONDS.toNanos(250);
+
+    private static final long NEVER = Long.MAX_VALUE;
+
+    private final long segmentBytes;
+
+    /** Where the log was in its segment when the work on the next one began. */
+    private long start;
+
+    // Each side writes its field before it reads the other's, so no wake-up is lost.
+    private volatile long position;
+    private volatile long wakePosition = NEVER;
+
+    private long seenPosition = -1;
+    private long seenNanos;
+
+    FillPace(long segmentBytes) {
+        this.segmentBytes = segmentBytes;
+    }
+
+    /** Begins the next segment, while the log is at this offset of the current one. */
+    void begin(long logPosition) {
+        start = logPosition;
+        position = logPosition;
+    }
+
+    /** Notes where a commit has ended. Returns whether the filler must be woken. */
+    boolean advanceTo(long logPosition) {
+        position = logPosition;
+        return logPosition >= wakePosition;
+    }
+
+    /**
+     * The size of the piece to write now. If it is 0, {@link #advanceTo} reports the commit that
+     * makes one due.
+     */
+    int takePiece(long zeroedTo, long nowNanos) {
+        long due = duePosition(zeroedTo);
+        wakePosition = due;
+        long reached = position;
+        if (reached != seenPosition) {
+            seenPosition = reached;
+            seenNanos = nowNanos;
+        }
+        if (reached < due && nowNanos - seenNanos < IDLE_NANOS) {
+            return 0;
+        }
+        wakePosition = NEVER;
+        seenNanos = nowNanos;
+        boolean isInStep = reached >= due && reached < duePosition(zeroedTo + LARGE_PIECE_BYTES);
+        return isInStep ? SMALL_PIECE_BYTES : LARGE_PIECE_BYTES;
+    }
+
+    /** Call this when the segment is complete or abandoned. */
+    void end() {
+        wakePosition = NEVER;
+    }
+
+    private long duePosition(long zeroedTo) {
+        double share = (double) zeroedTo / segmentBytes;
+        return start + (long) (share * Math.max(0, segmentBytes - start) / 2);
+    }
+}

@@ -1,0 +1,115 @@
+package dev.plinth.walio;
+
+import dev.plinth.walio.io.Disk;
+import dev.plinth.walio.io.DiskFile;
+import dev.plinth.walio.io.OpenFlag;
+import dev.plinth.walio.io.PosixException;
+import java.io.IOException;
+import java.nio.file.Path;
+import java.util.ArrayDeque;
+import java.util.Deque;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * The files of purged segments. A file system that discards freed blocks stops all writes for a
+ * millisecond per megabyte. So these files become new segments, and those that the log does not
+ * need shrink in small steps.
+ *
+ * <p>Under a steady load, the log needs as many files until the next purge as the last one gave it.
+ * It keeps these and one more. Any thread.
+ */
+final class SpareSegments {
+    static final int KEPT_MAX = 4;
+
+    /** Beyond this, the disk's space matters more than a pause, and files are deleted at once. */
+    static final int FILES_MAX = 2 * KEPT_MAX;
+
+    static final long STEP_BYTES = 256 << 10;
+
+    private final Disk disk;
+
+    /** The first ones are reused, and the last one shrinks. */
+    private final Deque<Path> files = new ArrayDeque<>();
+
+    private int kept = 1;
+    private boolean isClosed;
+
+    SpareSegments(Disk disk) {
+        this.disk = disk;
+    }
+
+    /** A name that no reader takes for a segment, and that a start deletes. */
+    static Path nameFor(Path segment) {
+        return segment.resolveSibling("recycled-" + segment.getFileName() + ".tmp");
+    }
+
+    /** Gives up all but one of the files that the log has not needed since the last purge. */
+    synchronized void beginPurge() {
+        kept = 1;
+    }
+
+    /**
+     * Takes over a file, unless there are too many.
+     *
+     * @param file must durably have its {@linkplain #nameFor new name}. Otherwise, a crash could
+     *     bring back a segment that is partly overwritten or too short
+     */
+    synchronized boolean offer(Path file) {
+        if (isClosed || files.size() >= FILES_MAX) {
+            return false;
+        }
+        files.addFirst(file);
+        kept = Math.min(kept + 1, KEPT_MAX);
+        return true;
+    }
+
+    /** Hands out a file of any length, if there is one. */
+    synchronized @Nullable Path poll() {
+        return files.pollFirst();
+    }
+
+    synchronized boolean hasSurplus() {
+        return files.size() > kept;
+    }
+
+    /** Frees a piece of a file that is not needed. Returns false if there is none. */
+    boolean shrink() throws IOException {
+        Path file;
+        synchronized (this) {
+            if (!hasSurplus()) {
+                return false;
+            }
+            file = files.removeLast(); // so that it cannot become a segment meanwhile
+        }
+        if (!(shorten(file) && putBack(file)) && disk.exists(file)) {
+            disk.unlink(file);
+        }
+        return true;
+    }
+
+    private boolean shorten(Path path) throws IOException {
+        try (DiskFile file = disk.open(path, 0, OpenFlag.WRITE)) {
+            long rest = file.size() - STEP_BYTES;
+            if (rest > 0) {
+                file.ftruncate(rest);
+            }
+            return rest > 0;
+        } catch (PosixException _) {
+            return false; // Deleting needs no descriptor and no space, and reports a broken disk.
+        }
+    }
+
+    private synchronized boolean putBack(Path file) {
+        return !isClosed && files.offerLast(file);
+    }
+
+    /** Deletes all files, and accepts no more. */
+    void close() throws IOException {
+        synchronized (this) {
+            isClosed = true;
+        }
+        for (Path file = poll(); file != null; file = poll()) {
+            disk.unlink(file);
+        }
+    }
+}
