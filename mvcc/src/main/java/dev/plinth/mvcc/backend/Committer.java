@@ -6,15 +6,13 @@ import java.util.concurrent.atomic.AtomicLong;
  * Flushes the write buffer to the page store and makes checkpoints, as {@link BackendOptions} say.
  * One thread drives it. The apply thread only waits for it while it hands over the buffer.
  *
+ * <p>The intervals count from the first call, not from a write. Otherwise, all members of a cluster
+ * would be busy at the same moments, and no quorum could do without a busy one.
+ *
  * <p>To prevent checkpoints from delaying flushes, call {@link #doFlushes} and {@link
  * #doCheckpoints} from two threads instead of {@link #doWork}.
  */
 public final class Committer {
-    /** With this many waiting operations, the limits for a flush may be reached at any moment. */
-    private static final int BUSY_OPERATIONS = 32;
-
-    private static final long BUSY_PAUSE_NANOS = 10_000_000;
-
     /** Other threads flush too, and wake nobody for the checkpoint that follows. */
     private static final long PAUSE_NANOS_MAX = 500_000_000;
 
@@ -23,8 +21,12 @@ public final class Committer {
 
     private final Backend backend;
     private final BackendOptions options;
-    private long firstPendingNanos;
-    private boolean isPending;
+    private long intervalStartNanos;
+
+    /** Whether the thread wakes by itself for the next flush. It does until the writes pause. */
+    private volatile boolean isFlushTimed;
+
+    private boolean hasFlushTime;
     private long checkPeriod;
     private final AtomicLong flushedBytes = new AtomicLong();
     private long lastCheckpointNanos;
@@ -43,9 +45,14 @@ public final class Committer {
 
     /** Called for each operation, with the number of those that wait for a flush. */
     void pending(int operations) {
-        if (operations == 1 || operations == BUSY_OPERATIONS) {
+        if ((operations == 1 && !isFlushTimed) || isFull(operations)) {
             wakeUp.run();
         }
+    }
+
+    private boolean isFull(int operations) {
+        return operations >= options.flushOperations()
+                || backend.bufferedBytes() >= options.flushBytes();
     }
 
     /**
@@ -53,13 +60,12 @@ public final class Committer {
      * the callback of {@link #onWork} wakes it.
      */
     public long idleNanosMax(long nowNanos) {
-        int operations = flushable();
-        long idleNanos = operations < BUSY_OPERATIONS ? PAUSE_NANOS_MAX : BUSY_PAUSE_NANOS;
-        if (operations > 0 && isPending) {
+        long idleNanos = PAUSE_NANOS_MAX;
+        if (isFlushTimed) {
             idleNanos =
                     Math.min(
                             idleNanos,
-                            options.flushIntervalNanos() - (nowNanos - firstPendingNanos));
+                            options.flushIntervalNanos() - (nowNanos - intervalStartNanos));
         }
         if (backend.flusher().isCheckpointWanted()) {
             idleNanos =
@@ -89,24 +95,34 @@ public final class Committer {
             checkPeriod = nowNanos / RECHECK_NANOS;
             backend.flusher().expireChecks();
         }
+        if (!hasFlushTime) {
+            hasFlushTime = true;
+            intervalStartNanos = nowNanos;
+        }
+        long interval = options.flushIntervalNanos();
+        boolean isTime = isFlushTimed && nowNanos - intervalStartNanos >= interval;
+        if (isTime && flushable() == 0) {
+            isFlushTimed = false; // before the next look, so that no operation goes unnoticed
+        }
         int operations = flushable();
         if (operations == 0) {
             return 0;
         }
-        if (!isPending) {
-            isPending = true;
-            firstPendingNanos = nowNanos;
-        }
-        long bytes = backend.bufferedBytes();
-        if (operations < options.flushOperations()
-                && bytes < options.flushBytes()
-                && nowNanos - firstPendingNanos < options.flushIntervalNanos()) {
+        isFlushTimed = true;
+        intervalStartNanos = lastTick(intervalStartNanos, interval, nowNanos);
+        if (isFull(operations)) {
+            intervalStartNanos = nowNanos;
+        } else if (!isTime) {
             return 0;
         }
-        isPending = false;
+        long bytes = backend.bufferedBytes();
         int flushed = backend.flush();
         flushedBytes.addAndGet(bytes);
         return flushed;
+    }
+
+    private static long lastTick(long earlierTick, long interval, long nowNanos) {
+        return nowNanos - (nowNanos - earlierTick) % interval;
     }
 
     private int flushable() {
@@ -129,8 +145,11 @@ public final class Committer {
                         && nowNanos - lastCheckpointNanos < options.checkpointIntervalNanos())) {
             return 0;
         }
-        flushedBytes.set(0);
-        lastCheckpointNanos = nowNanos;
+        lastCheckpointNanos =
+                flushedBytes.getAndSet(0) >= options.checkpointBytes()
+                        ? nowNanos
+                        : lastTick(
+                                lastCheckpointNanos, options.checkpointIntervalNanos(), nowNanos);
         backend.flusher().checkpoint();
         return 1;
     }

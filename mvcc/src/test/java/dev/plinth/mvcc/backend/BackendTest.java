@@ -223,13 +223,42 @@ class BackendTest {
             for (int i = 0; i < 100; i++) {
                 put(member, "a");
             }
-            assertThat(wakeUps).hasValue(2);
-            assertThat(committer.idleNanosMax(30 * milli)).isEqualTo(10 * milli);
-
+            assertThat(committer.idleNanosMax(30 * milli)).isEqualTo(70 * milli);
             assertThat(committer.doWork(100 * milli)).isPositive();
+            put(member, "a");
+            assertThat(committer.idleNanosMax(100 * milli)).isEqualTo(100 * milli);
+            assertThat(committer.doWork(200 * milli)).isPositive();
+            assertThat(wakeUps).as("steady writes wake nobody").hasValue(1);
+
+            assertThat(committer.doWork(300 * milli)).isZero();
             assertThat(committer.idleNanosMax(4_800 * milli))
                     .as("the checkpoint")
                     .isEqualTo(200 * milli);
+            put(member, "a");
+            assertThat(wakeUps).as("the first write after a pause").hasValue(2);
+            assertThat(committer.doWork(4_800 * milli)).isZero();
+            put(member, "k".repeat((int) BackendOptions.DEFAULT.flushBytes()));
+            assertThat(wakeUps).as("a full buffer").hasValueGreaterThan(2);
+            assertThat(committer.doFlushes(4_800 * milli)).isPositive();
+        }
+    }
+
+    @Test
+    void intervalsCountFromTheStartOfTheMemberAndNotFromAWrite() {
+        try (TestMember member = new TestMember(file())) {
+            long milli = 1_000_000L;
+            Committer committer = member.backend().committer();
+            member.backend().forceCommit();
+            committer.doWork(30 * milli);
+            put(member, "a");
+            assertThat(committer.doWork(9_000 * milli)).isZero();
+            assertThat(committer.idleNanosMax(9_000 * milli)).isEqualTo(30 * milli);
+            assertThat(committer.doFlushes(9_030 * milli)).isPositive();
+            assertThat(committer.doCheckpoints(9_030 * milli)).isEqualTo(1);
+            put(member, "a");
+            assertThat(committer.doFlushes(9_130 * milli)).isPositive();
+            assertThat(committer.doCheckpoints(10_029 * milli)).isZero();
+            assertThat(committer.doCheckpoints(10_030 * milli)).isEqualTo(1);
         }
     }
 

@@ -136,11 +136,8 @@ final class PeriodicTasks {
             timers.every(compaction.intervalNanos(), compaction::turn);
         }
         long snapshotsMax = config.storage().snapshotsMax();
-        boolean respectsLocks = false; // Only log segments are ever locked.
-        FilePurge snapshots =
-                new FilePurge(disk, dir.snap(), "snap", snapshotsMax, respectsLocks, log);
-        FilePurge databases =
-                new FilePurge(disk, dir.snap(), "snap.db", snapshotsMax, respectsLocks, log);
+        FilePurge snapshots = new FilePurge(disk, dir.snap(), "snap", snapshotsMax, log);
+        FilePurge databases = new FilePurge(disk, dir.snap(), "snap.db", snapshotsMax, log);
         corruption.addTo(timers, services.threads().computations());
         timers.every(30 * SECOND, () -> purge(snapshots, databases));
         OldGenerationWatch.ofProcess().ifPresent(watch -> timers.every(SECOND, watch::turn));

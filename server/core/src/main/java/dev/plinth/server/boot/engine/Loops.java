@@ -1,5 +1,6 @@
 package dev.plinth.server.boot.engine;
 
+import dev.plinth.mvcc.watch.WatchHub;
 import dev.plinth.server.boot.process.Lifecycle;
 import dev.plinth.server.replication.consensus.ApplyLoop;
 import dev.plinth.server.replication.consensus.Consensus;
@@ -64,6 +65,7 @@ public final class Loops {
             Agent compactor,
             Agent watches) {
         public static Agents of(Engine engine, Consensus consensus, Clock clock, Metrics metrics) {
+            WatchHub hub = engine.store().watchHub();
             return new Agents(
                     consensus.raftLoop(),
                     consensus.walWriter(),
@@ -71,7 +73,10 @@ public final class Loops {
                     new CommitTurn(engine.backend(), clock, metrics),
                     new CompactionTimer(engine.store(), clock, metrics),
                     new TurnAgent(
-                            "watch-syncer", engine.store().watchHub()::doWork, clock, 100 * MILLI));
+                            "watch-syncer",
+                            hub::doWork,
+                            clock,
+                            () -> (hub.slowWatcherCount() > 0 ? 100 : 5_000) * MILLI));
         }
     }
 

@@ -1,6 +1,7 @@
 package dev.plinth.server.shared.agent;
 
 import dev.plinth.walio.io.Clock;
+import java.util.function.LongSupplier;
 import java.util.function.LongToIntFunction;
 
 /**
@@ -8,12 +9,17 @@ import java.util.function.LongToIntFunction;
  * time. Like an agent's, it returns the amount of work done.
  *
  * @param turn the component's {@code doWork}
- * @param idleNanosMax longest pause when there is no work
+ * @param idleNanos the longest pause when there is no work
  */
-public record TurnAgent(String name, LongToIntFunction turn, Clock clock, long idleNanosMax)
+public record TurnAgent(String name, LongToIntFunction turn, Clock clock, LongSupplier idleNanos)
         implements Agent {
     @Override
     public int doWork() {
         return turn.applyAsInt(clock.monotonicNanos());
+    }
+
+    @Override
+    public long idleNanosMax() {
+        return idleNanos.getAsLong();
     }
 }

@@ -17,7 +17,7 @@ final class RaftTurnsTest {
     private final RaftTurns turns =
             new RaftTurns(
                     new SharedAgent(
-                            new TurnAgent("raft", _ -> 0, TestClock.STOPPED, 1),
+                            new TurnAgent("raft", _ -> 0, TestClock.STOPPED, () -> 1),
                             this::guestTurn,
                             (_, cause) -> events.add(cause.toString())),
                     () -> events.add("wake"),

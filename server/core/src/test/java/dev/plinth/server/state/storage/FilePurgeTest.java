@@ -26,7 +26,7 @@ class FilePurgeTest {
     }
 
     private void purge(long kept) throws IOException {
-        new FilePurge(new LinuxDisk(), folder, "snap", kept, false, log.log()).run();
+        new FilePurge(new LinuxDisk(), folder, "snap", kept, log.log()).run();
     }
 
     private long snapshots() throws IOException {
