@@ -16,11 +16,20 @@ public final class WatchEvents {
     private final List<WatchEvent> events;
     private final List<byte[]> encoded;
     private final long encodedBytes;
+    private final boolean isBulk;
 
     /** Two threads may both create this. They get the same result. */
     private volatile byte @Nullable [] joined;
 
-    WatchEvents(List<WatchEvent> events) {
+    WatchEvents(List<WatchEvent> events, boolean isBulk) {
+        this.isBulk = isBulk;
+        if (events.size() == 1) {
+            WatchEvent only = events.getFirst();
+            this.events = List.of(only);
+            this.encoded = List.of(only.encoded());
+            this.encodedBytes = only.encoded().length;
+            return;
+        }
         this.events = List.copyOf(events);
         byte[][] all = new byte[events.size()][];
         long bytes = 0;
@@ -30,6 +39,14 @@ public final class WatchEvents {
         }
         this.encoded = List.of(all);
         this.encodedBytes = bytes;
+    }
+
+    /**
+     * Whether these come from the history, or from a commit for many watchers. Sending all of that
+     * takes long, so it should not hold up a thread that has other duties.
+     */
+    public boolean isBulk() {
+        return isBulk;
     }
 
     public int size() {
@@ -62,6 +79,9 @@ public final class WatchEvents {
 
     /** {@link WatchEvent#encodedWithPrevious} for each event. */
     public List<byte[]> encodedWithPrevious(PreviousPairs pairs) {
+        if (events.size() == 1) {
+            return List.of(events.getFirst().encodedWithPrevious(pairs));
+        }
         byte[][] all = new byte[events.size()][];
         for (int i = 0; i < all.length; i++) {
             all[i] = events.get(i).encodedWithPrevious(pairs);

@@ -9,6 +9,7 @@ import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Set;
 import java.util.concurrent.locks.ReentrantLock;
+import java.util.function.Consumer;
 
 /**
  * Manages all watchers of a store. A watcher has no queue, just a position: the next revision that
@@ -43,6 +44,9 @@ public final class WatchHub {
     private static final long BYTES_PER_ROUND = 1 << 20;
     private static final int SCANNED_PER_ROUND = 10_000;
 
+    /** A commit for more watchers than this is a fan-out: see {@link WatchEvents#isBulk}. */
+    static final int FEW_WATCHERS_MAX = 16;
+
     private final History history;
     private final ReentrantLock lock = new ReentrantLock();
     private final WatcherIndex synced = new WatcherIndex();
@@ -53,6 +57,11 @@ public final class WatchHub {
 
     /** The streams that have received something and still need a flush. */
     private final List<WatchStream> touched = new ArrayList<>();
+
+    /** The groups that watch the key of one change. */
+    private final List<WatcherGroup> found = new ArrayList<>();
+
+    private final Consumer<WatcherGroup> addToFound = found::add;
 
     private long revision;
 
@@ -174,8 +183,12 @@ public final class WatchHub {
                 announce(newRevision, changes, i);
             }
             boolean fellBehind = false;
-            for (WatcherGroup group : concerned) {
-                fellBehind |= serveGroup(group);
+            int watchers = 0;
+            for (int i = 0; i < concerned.size(); i++) {
+                watchers += concerned.get(i).count();
+            }
+            for (int i = 0; i < concerned.size(); i++) {
+                fellBehind |= serveGroup(concerned.get(i), watchers > FEW_WATCHERS_MAX);
             }
             concerned.clear();
             flushTouched();
@@ -198,17 +211,17 @@ public final class WatchHub {
     }
 
     private void announce(long newRevision, Changes changes, int i) {
-        WatchEvent[] event = new WatchEvent[1];
-        synced.visit(
-                changes.key(i),
-                group -> {
-                    if (event[0] == null) {
-                        event[0] = event(newRevision, changes, i);
-                    }
-                    if (group.collect(event[0])) {
-                        concerned.add(group);
-                    }
-                });
+        synced.visit(changes.key(i), addToFound);
+        if (found.isEmpty()) {
+            return;
+        }
+        WatchEvent event = event(newRevision, changes, i);
+        for (int g = 0; g < found.size(); g++) {
+            if (found.get(g).collect(event)) {
+                concerned.add(found.get(g));
+            }
+        }
+        found.clear();
     }
 
     private static WatchEvent event(long revision, Changes changes, int i) {
@@ -227,7 +240,7 @@ public final class WatchHub {
     /**
      * Sends the collected events to a group's watchers. Returns whether any of them fell behind.
      */
-    private boolean serveGroup(WatcherGroup group) {
+    private boolean serveGroup(WatcherGroup group, boolean isBulk) {
         boolean fellBehind = false;
         // Backwards, because a watcher that falls behind leaves the group.
         for (int i = group.count() - 1; i >= 0; i--) {
@@ -235,7 +248,7 @@ public final class WatchHub {
             if (watcher.next > revision) {
                 continue;
             }
-            WatchEvents events = group.eventsFor(watcher);
+            WatchEvents events = group.eventsFor(watcher, isBulk);
             if (events == null || deliver(watcher, events, revision)) {
                 watcher.next = revision + 1;
             } else {
@@ -267,7 +280,9 @@ public final class WatchHub {
     }
 
     private void flushTouched() {
-        touched.forEach(WatchStream::flush);
+        for (int i = 0; i < touched.size(); i++) {
+            touched.get(i).flush();
+        }
         touched.clear();
     }
 
@@ -415,7 +430,7 @@ public final class WatchHub {
     }
 
     private void serveFromHistory(Watcher watcher, WatcherIndex wanted, History.Slice slice) {
-        WatchEvents events = wanted.groupOf(watcher).eventsFor(watcher);
+        WatchEvents events = wanted.groupOf(watcher).eventsFor(watcher, /* isBulk= */ true);
         if (events != null && !deliver(watcher, events, Math.max(revision, slice.upTo()))) {
             watcher.next = events.get(0).modRevision();
             watcher.waitsForRoom = true;

@@ -64,7 +64,7 @@ final class WatcherGroup {
     }
 
     /** The part of the collected events that a watcher wants; null if there are none. */
-    @Nullable WatchEvents eventsFor(Watcher watcher) {
+    @Nullable WatchEvents eventsFor(Watcher watcher, boolean isBulk) {
         int wanted = countWanted(watcher);
         if (wanted == 0) {
             return null;
@@ -72,12 +72,12 @@ final class WatcherGroup {
         if (wanted == events.size()) {
             WatchEvents all = shared;
             if (all == null) {
-                all = new WatchEvents(events);
+                all = new WatchEvents(events, isBulk);
                 shared = all;
             }
             return all;
         }
-        return new WatchEvents(events.stream().filter(watcher::wants).toList());
+        return new WatchEvents(events.stream().filter(watcher::wants).toList(), isBulk);
     }
 
     private int countWanted(Watcher watcher) {

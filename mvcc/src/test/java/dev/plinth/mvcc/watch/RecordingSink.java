@@ -13,6 +13,7 @@ public final class RecordingSink implements WatchSink {
     private final Map<Long, List<Long>> revisions = new TreeMap<>();
     private int room;
     private int flushes;
+    private int bulkCalls;
 
     public RecordingSink(int room) {
         this.room = room;
@@ -41,6 +42,10 @@ public final class RecordingSink implements WatchSink {
         return flushes;
     }
 
+    public int bulkCalls() {
+        return bulkCalls;
+    }
+
     private boolean take(String call) {
         if (room == 0) {
             return false;
@@ -57,6 +62,7 @@ public final class RecordingSink implements WatchSink {
 
     @Override
     public boolean events(long watchId, WatchEvents batch, long revision) {
+        bulkCalls += batch.isBulk() ? 1 : 0;
         StringBuilder call = new StringBuilder("events " + watchId + " at " + revision + ":");
         for (int i = 0; i < batch.size(); i++) {
             call.append(' ').append(words(batch.get(i)));

@@ -85,6 +85,25 @@ class WatchHubTest {
     }
 
     @Test
+    void onlyFanOutsAndHistoryAreBulk() {
+        RecordingSink sink = new RecordingSink(PLENTY);
+        WatchStream stream = hub().open(sink);
+        for (int i = 0; i < WatchHub.FEW_WATCHERS_MAX; i++) {
+            stream.watch(on("a", null, 0));
+        }
+        put("a");
+        assertThat(sink.bulkCalls()).isZero();
+
+        stream.watch(on("a", key("b"), 2));
+        catchUp();
+        assertThat(sink.bulkCalls()).as("history").isOne();
+        put("a");
+        assertThat(sink.bulkCalls())
+                .as("one watcher too many")
+                .isEqualTo(2 + WatchHub.FEW_WATCHERS_MAX);
+    }
+
+    @Test
     void newWatchesOfKeysPrefixesAndOpenRangesGetNewEvents() {
         put("a");
         RecordingSink sink = new RecordingSink(PLENTY);

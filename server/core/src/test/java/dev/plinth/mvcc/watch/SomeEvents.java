@@ -8,6 +8,6 @@ public final class SomeEvents {
 
     /** The deletion of a key of this length. */
     public static WatchEvents deletion(int keyBytes) {
-        return new WatchEvents(List.of(WatchEvent.delete(new byte[keyBytes], 1)));
+        return new WatchEvents(List.of(WatchEvent.delete(new byte[keyBytes], 1)), false);
     }
 }

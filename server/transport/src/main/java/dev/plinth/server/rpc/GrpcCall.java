@@ -20,6 +20,7 @@ import java.lang.System.Logger;
 import java.lang.System.Logger.Level;
 import java.util.List;
 import java.util.Objects;
+import java.util.concurrent.Executor;
 import java.util.concurrent.Future;
 import java.util.concurrent.RejectedExecutionException;
 import java.util.concurrent.TimeUnit;
@@ -86,6 +87,11 @@ public final class GrpcCall<Q, R> extends ServerCall<Q, R> {
     /** The deadline of the call that this thread is starting, whatever its transport. */
     public static @Nullable Deadline deadlineOf(ServerCall<?, ?> call) {
         return call instanceof GrpcCall<?, ?> own ? own.deadline : Context.current().getDeadline();
+    }
+
+    /** Runs tasks on the event loop of a call's connection; {@code other} if it has none. */
+    public static Executor loopOf(ServerCall<?, ?> call, Executor other) {
+        return call instanceof GrpcCall<?, ?> own ? own::later : other;
     }
 
     /** The call's tracer of this class; null if it has none. This spares the call a context. */

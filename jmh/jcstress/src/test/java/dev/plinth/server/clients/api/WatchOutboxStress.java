@@ -41,6 +41,7 @@ public class WatchOutboxStress {
                     null,
                     1 << 20,
                     Runnable::run,
+                    Runnable::run,
                     MemoryBudget.unbounded(),
                     null,
                     new WatchSendTimes(new Metrics(), new SystemClock()),

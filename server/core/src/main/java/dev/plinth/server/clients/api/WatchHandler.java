@@ -131,6 +131,9 @@ final class WatchHandler
         private @Nullable Future<?> progressTimer;
         private boolean hasEnded;
 
+        /** Whether bulk events came since the last flush. Guarded by the hub's lock. */
+        private boolean hasBulk;
+
         /**
          * The watcher that {@link #add} passes to the hub. The hub calls {@link #created} before
          * {@code add} returns, and that method needs it.
@@ -319,6 +322,7 @@ final class WatchHandler
                 eventsSent.add(events.size());
                 observers.sent(watcher.description, events.encodedBytes());
                 watcher.quiet = false;
+                hasBulk |= events.isBulk();
             }
             return taken;
         }
@@ -347,7 +351,12 @@ final class WatchHandler
 
         @Override
         public void flush() {
-            outbox.wake();
+            if (hasBulk) {
+                hasBulk = false;
+                outbox.wakeForBulk();
+            } else {
+                outbox.wake();
+            }
         }
 
         private void startProgressTimer() {
@@ -382,7 +391,7 @@ final class WatchHandler
 
         @Override
         public void onReady() {
-            outbox.wake();
+            outbox.wakeForBulk();
         }
 
         @Override

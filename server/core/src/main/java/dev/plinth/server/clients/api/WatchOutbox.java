@@ -10,6 +10,7 @@ import dev.plinth.server.clients.context.ServiceContext;
 import dev.plinth.server.clients.encoding.EncodedResponse;
 import dev.plinth.server.clients.encoding.WatchBody;
 import dev.plinth.server.replication.member.LocalMember;
+import dev.plinth.server.rpc.GrpcCall;
 import dev.plinth.server.shared.observe.Log;
 import dev.plinth.server.state.result.ResponseBody;
 import io.grpc.Metadata;
@@ -28,9 +29,11 @@ import org.jspecify.annotations.Nullable;
  * <p>There are two kinds of messages. Responses to requests are always accepted. Events are
  * rejected once there are too many of them or they are too large, and the hub then remembers the
  * stream's position instead of its events. If too many responses are waiting, we stop reading the
- * stream's requests. A task on the delivery pool sends messages while the call accepts them. It is
- * started when a message is added, and when the call becomes ready again. Only one such task runs
- * at a time, so messages are sent in order.
+ * stream's requests.
+ *
+ * <p>A task sends messages while the call accepts them. Only one such task runs at a time, so
+ * messages are sent in order. It runs on the connection's event loop, which has to write them
+ * anyway. Bulk work goes to the delivery pool, so that it does not hold up the loop's other calls.
  *
  * <p>Any thread may add messages; nothing here blocks.
  */
@@ -43,6 +46,12 @@ final class WatchOutbox {
 
     /** Memory that a waiting message needs in addition to its events. */
     private static final int MESSAGE_BYTES = 64;
+
+    /** How many bytes one task may send on the event loop. */
+    static final int LOOP_BYTES_MAX = 64 << 10;
+
+    /** What looking up a previous pair counts against that. Its size is not known before. */
+    private static final int PREVIOUS_PAIR_BYTES = 8 << 10;
 
     /** Which form of events a watcher wants. */
     record Delivery(boolean previousPairs, boolean fragments) {}
@@ -59,7 +68,10 @@ final class WatchOutbox {
     private final Log log;
     private final KeyValueStore store;
     private final int messageBytesMax;
+    private final Executor loop;
     private final Executor delivery;
+    private final Runnable onLoop = this::runOnLoop;
+    private final Runnable onPool = this::runOnPool;
     private final Runnable room;
     private final Consumer<Status> abort;
     private final MemoryBudget memory;
@@ -79,6 +91,9 @@ final class WatchOutbox {
     /** Whether the call was closed with {@link #end}. Only for the task that sends. */
     private boolean isClosed;
 
+    /** How much more that task may send on its present thread. */
+    private long allowedBytes;
+
     /**
      * @param room called when events are accepted again after a rejection
      * @param abort called after an unexpected error; must call {@link #end} with this status
@@ -94,6 +109,7 @@ final class WatchOutbox {
                 context.state().member(),
                 context.state().store(),
                 context.limits().messageBytesMax(),
+                GrpcCall.loopOf(call, context.threads().deliveries()),
                 context.threads().deliveries(),
                 context.memory(),
                 context.measurements().log(),
@@ -107,6 +123,7 @@ final class WatchOutbox {
             LocalMember member,
             KeyValueStore store,
             int messageBytesMax,
+            Executor loop,
             Executor delivery,
             MemoryBudget memory,
             Log log,
@@ -118,6 +135,7 @@ final class WatchOutbox {
         this.member = member;
         this.store = store;
         this.messageBytesMax = messageBytesMax;
+        this.loop = loop;
         this.delivery = delivery;
         this.memory = memory;
         this.times = times;
@@ -231,17 +249,38 @@ final class WatchOutbox {
     /** Starts sending, unless a task is already doing it. */
     void wake() {
         if (wakeUps.getAndIncrement() == 0) {
-            delivery.execute(this::run);
+            loop.execute(onLoop);
         }
     }
 
+    /** The same, if there is probably much to send on this stream or on many others. */
+    void wakeForBulk() {
+        if (wakeUps.getAndIncrement() == 0) {
+            delivery.execute(onPool);
+        }
+    }
+
+    private void runOnLoop() {
+        run(LOOP_BYTES_MAX);
+    }
+
+    private void runOnPool() {
+        run(Long.MAX_VALUE);
+    }
+
     /** Sends until a whole pass is over without another {@link #wake}. */
-    private void run() {
+    private void run(long bytesMax) {
+        allowedBytes = bytesMax;
         int seen;
         do {
             seen = wakeUps.get();
             try {
                 sendWhileReady();
+                if (allowedBytes < 0) {
+                    // The wake-ups stay counted, so no other task starts in between.
+                    delivery.execute(onPool);
+                    return;
+                }
             } catch (RuntimeException | Error fault) {
                 failed(fault);
             }
@@ -272,6 +311,10 @@ final class WatchOutbox {
                 if (!call.isReady() || (messages.isEmpty() && !refused)) {
                     return;
                 }
+                allowedBytes -= cost(messages.peek());
+                if (allowedBytes < 0) {
+                    return;
+                }
                 next = messages.poll();
             }
             if (next == null) {
@@ -296,6 +339,14 @@ final class WatchOutbox {
                 }
             }
         }
+    }
+
+    private static long cost(@Nullable Message message) {
+        if (!(message instanceof Events of)) {
+            return MESSAGE_BYTES;
+        }
+        long perEvent = of.delivery().previousPairs() ? PREVIOUS_PAIR_BYTES : MESSAGE_BYTES;
+        return of.events().encodedBytes() + of.events().size() * perEvent;
     }
 
     /** Stops counting events that were sent or discarded, and reports when there is room again. */

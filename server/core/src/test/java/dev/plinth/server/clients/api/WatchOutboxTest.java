@@ -15,6 +15,7 @@ import io.grpc.Metadata;
 import io.grpc.MethodDescriptor;
 import io.grpc.ServerCall;
 import io.grpc.Status;
+import java.util.ArrayDeque;
 import org.junit.jupiter.api.Test;
 
 /** Tests a watch stream whose client sends requests but does not read the responses. */
@@ -24,6 +25,7 @@ class WatchOutboxTest {
     private static final int BUDGET_BYTES = 4096;
 
     private int resumed;
+    private final ArrayDeque<Runnable> pool = new ArrayDeque<>();
     private final Call call = new Call();
     private final WatchOutbox outbox =
             new WatchOutbox(
@@ -32,6 +34,7 @@ class WatchOutboxTest {
                     null,
                     1 << 20,
                     Runnable::run,
+                    pool::add,
                     new MemoryBudget(BUDGET_BYTES),
                     QuietLog.create(),
                     new WatchSendTimes(new Metrics(), TestClock.STOPPED),
@@ -101,6 +104,30 @@ class WatchOutboxTest {
         assertThat(call.sent).isEqualTo(answered);
         assertThat(respondToWhatIsRead(answered)).isEqualTo(FLOOD);
         assertThat(call.sent).isEqualTo(FLOOD);
+    }
+
+    @Test
+    void loopSendsShortEventsAndLeavesLongOnesToThePoolInOrder() {
+        call.isReady = true;
+        WatchOutbox.Delivery plain = new WatchOutbox.Delivery(false, false);
+        assertThat(outbox.offer(0, plain, SomeEvents.deletion(10), 1)).isTrue();
+        outbox.wake();
+        assertThat(call.sent).isOne();
+        assertThat(pool).isEmpty();
+
+        WatchEvents large = SomeEvents.deletion(WatchOutbox.LOOP_BYTES_MAX);
+        assertThat(outbox.offer(0, plain, large, 2)).isTrue();
+        outbox.wake();
+        outbox.progress(2, WatchResponse.getDefaultInstance());
+        outbox.wake();
+        assertThat(call.sent).as("nothing overtakes the long event").isOne();
+        pool.remove().run();
+        assertThat(call.sent).isEqualTo(3);
+        assertThat(pool).isEmpty();
+
+        assertThat(outbox.offer(0, plain, SomeEvents.deletion(10), 3)).isTrue();
+        outbox.wake();
+        assertThat(call.sent).as("back on the loop").isEqualTo(4);
     }
 
     @Test
