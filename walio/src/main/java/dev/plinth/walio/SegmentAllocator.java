@@ -17,6 +17,7 @@ import java.util.concurrent.locks.Condition;
 import java.util.concurrent.locks.LockSupport;
 import java.util.concurrent.locks.ReentrantLock;
 import java.util.function.BooleanSupplier;
+import java.util.function.LongConsumer;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -102,6 +103,8 @@ final class SegmentAllocator implements AutoCloseable {
     private boolean doesDeviceZero;
 
     private @Nullable Thread thread;
+    private volatile LongConsumer onBegin = _ -> {};
+    private volatile LongConsumer onEnd = _ -> {};
 
     SegmentAllocator(
             Disk disk,
@@ -142,10 +145,18 @@ final class SegmentAllocator implements AutoCloseable {
         }
     }
 
+    /** See {@link WriteAheadLog#observeFiller}. */
+    void observe(LongConsumer begin, LongConsumer end) {
+        onEnd = end;
+        onBegin = begin;
+    }
+
     private void run() {
         try {
             for (Chore work = awaitWork(); work != null; work = awaitWork()) {
+                onBegin.accept(clock.monotonicNanos());
                 work.run();
+                onEnd.accept(clock.monotonicNanos());
             }
         } catch (IOException | RuntimeException | Error e) {
             lock.lock();

@@ -10,6 +10,7 @@ import java.nio.file.Path;
 import java.util.List;
 import java.util.Locale;
 import java.util.concurrent.atomic.AtomicReference;
+import java.util.function.LongConsumer;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -500,6 +501,14 @@ public final class WriteAheadLog implements AutoCloseable {
      */
     public boolean isOutOfSpace() {
         return allocator.isOutOfSpace();
+    }
+
+    /**
+     * Reports when the filler's thread begins and ends each piece of work, in monotonic
+     * nanoseconds. The first report may be an end. Any thread.
+     */
+    public void observeFiller(LongConsumer begin, LongConsumer end) {
+        allocator.observe(begin, end);
     }
 
     /** How the log writes its commits, and the measurements behind that choice. Any thread. */

@@ -1,0 +1,58 @@
+package dev.plinth.server.timeline;
+
+/**
+ * What a member's loops have done lately. Each track has one writer.
+ *
+ * @param appended when it appended entries as the leader, with the last index
+ * @param received when it got entries from a leader, with the last index
+ * @param written its writes to the log with their syncs, with the last index
+ * @param committed when it learned of a commit index
+ * @param applying when it began to apply a batch, with the first index
+ * @param rounds the rounds that have confirmed reads, from request to response
+ * @param lateTicks from when a tick of raft was due until it ran, with the time between ticks
+ * @param flushes moves of changes into the pages of the database file
+ * @param checkpoints writes and syncs of that file
+ * @param compaction the steps of the compactor
+ * @param filling work on the next segment of the log
+ */
+public record Timeline(
+        Track appended,
+        Track received,
+        Track written,
+        Track committed,
+        Track applying,
+        Track rounds,
+        Track lateTicks,
+        Track flushes,
+        Track checkpoints,
+        Track compaction,
+        Track filling) {
+    /** A thread that is this late has not just waited its turn for a core. */
+    public static final long LATE_NANOS = 10_000_000;
+
+    private static final int BATCH_BITS = 10;
+    private static final int BACKGROUND_BITS = 8;
+
+    /** An empty one, of 180 KB. */
+    public Timeline() {
+        this(
+                new Track(BATCH_BITS),
+                new Track(BATCH_BITS),
+                new Track(BATCH_BITS),
+                new Track(BATCH_BITS),
+                new Track(BATCH_BITS),
+                new Track(BATCH_BITS),
+                new Track(BACKGROUND_BITS),
+                new Track(BACKGROUND_BITS),
+                new Track(BACKGROUND_BITS),
+                new Track(BACKGROUND_BITS),
+                new Track(BACKGROUND_BITS));
+    }
+
+    /** Notes a tick if it is late. Only for a thread that never waits for a disk. */
+    public void ticked(long dueNanos, long nowNanos, long tickNanos) {
+        if (nowNanos - dueNanos >= LATE_NANOS) {
+            lateTicks.add(tickNanos, dueNanos, nowNanos);
+        }
+    }
+}

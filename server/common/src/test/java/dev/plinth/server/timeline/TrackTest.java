@@ -1,0 +1,64 @@
+package dev.plinth.server.timeline;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import dev.plinth.server.timeline.Track.Span;
+import java.util.concurrent.CompletableFuture;
+import org.junit.jupiter.api.Test;
+
+class TrackTest {
+    private final Track track = new Track(2);
+
+    @Test
+    void periodHasTheSpansThatTouchItAndTheRunningOne() {
+        track.add(1, 0, 10);
+        track.add(2, 20, 30);
+        track.mark(3, 40);
+        track.begin(50);
+        assertThat(track.between(25, 35)).containsExactly(new Span(2, 20, 30));
+        assertThat(track.between(35, 60))
+                .containsExactly(new Span(3, 40, 40), new Span(Track.RUNNING, 50, 60));
+        assertThat(track.nanosWithin(5, 60)).isEqualTo(5 + 10 + 10);
+    }
+
+    @Test
+    void turnWithoutWorkLeavesNoSpan() {
+        track.begin(0);
+        track.endIf(false, 10);
+        track.end(7, 15);
+        track.begin(20);
+        track.endIf(true, 30);
+        assertThat(track.between(0, 100)).containsExactly(new Span(0, 20, 30));
+    }
+
+    @Test
+    void fullRingTellsWhatItHasLost() {
+        for (int i = 1; i <= 6; i++) {
+            assertThat(track.reaches(0)).isEqualTo(i <= 4);
+            track.mark(i, i);
+        }
+        assertThat(track.between(0, 100)).extracting(Span::value).containsExactly(4L, 5L, 6L);
+        assertThat(track.reaches(3)).isFalse();
+        assertThat(track.reaches(5)).isTrue();
+    }
+
+    @Test
+    void readerNeverSeesAMixOfTwoSpans() {
+        CompletableFuture<Void> writer =
+                CompletableFuture.runAsync(() -> {
+                    for (long i = 0; i < 2_000_000; i++) {
+                        track.mark(i, i);
+                    }
+                });
+        while (!writer.isDone()) {
+            long before = -1;
+            for (Span span : track.between(0, Long.MAX_VALUE)) {
+                if (span.value() != span.endNanos() || span.value() <= before) {
+                    throw new AssertionError(span + " after " + before);
+                }
+                before = span.value();
+            }
+        }
+        writer.join();
+    }
+}
