@@ -125,6 +125,13 @@ public final class Entry {
                 0);
     }
 
+    /** Like {@link #proposal(byte[], int, int)} followed by {@link #placedAt}. */
+    static Entry placed(long term, long index, byte[] data, int offset, int length, WireForm form) {
+        java.util.Objects.checkFromIndexSize(offset, length, data.length);
+        int presence = (form == WireForm.V3_5 ? HAS_TYPE : 0) | HAS_TERM | HAS_INDEX | HAS_DATA;
+        return new Entry(EntryType.NORMAL, presence, term, index, data, offset, length, 0, 0);
+    }
+
     /** This entry with a term and an index. Shares the payload array. */
     Entry placedAt(long newTerm, long newIndex, WireForm form) {
         int typed = form == WireForm.V3_5 ? HAS_TYPE : 0;

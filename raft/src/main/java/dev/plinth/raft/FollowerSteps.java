@@ -112,7 +112,7 @@ final class FollowerSteps {
         long committed = log.committed();
         if (log.maybeAppend(m.index(), m.logTerm(), entries, m.commit())) {
             raft.send(
-                    Message.of(MessageType.APP_RESP)
+                    raft.compose(MessageType.APP_RESP)
                             .to(m.from())
                             .index(m.index() + entries.size()));
             if (log.committed() != committed) {

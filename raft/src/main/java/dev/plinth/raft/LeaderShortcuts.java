@@ -110,7 +110,10 @@ final class LeaderShortcuts {
     }
 
     private Message.Builder declarationTo(long member) {
-        return Notice.LEADER_STORED.to(member).index(declared).logTerm(settledSince);
+        return Notice.LEADER_STORED
+                .to(member, raft.compose(MessageType.HEARTBEAT_RESP))
+                .index(declared)
+                .logTerm(settledSince);
     }
 
     /**

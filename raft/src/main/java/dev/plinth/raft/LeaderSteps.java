@@ -13,6 +13,9 @@ import org.jspecify.annotations.Nullable;
 final class LeaderSteps {
     private final Raft raft;
 
+    /** The entries on their way into the log. Empty between calls. */
+    private final List<Entry> placed = new ArrayList<>();
+
     LeaderSteps(Raft raft) {
         this.raft = raft;
     }
@@ -25,7 +28,7 @@ final class LeaderSteps {
         switch (m.type()) {
             case BEAT -> broadcastHeartbeat();
             case CHECK_QUORUM -> checkQuorum();
-            case PROP -> propose(m);
+            case PROP -> propose(m.entries());
             case READ_INDEX -> readIndex(m);
             case FORGET_LEADER -> {}
             default -> stepFromMember(m);
@@ -44,7 +47,7 @@ final class LeaderSteps {
                 if (m.reject()) {
                     appendRejected(m, progress);
                 } else {
-                    appendAccepted(m, progress);
+                    appendAccepted(m.from(), m.index(), progress);
                 }
             }
             case HEARTBEAT_RESP -> stepHeartbeatResponse(m, progress);
@@ -78,8 +81,7 @@ final class LeaderSteps {
 
     // ---------------------------------------------------------------- proposals
 
-    private void propose(Message m) throws RaftException {
-        List<Entry> entries = m.entries();
+    void propose(List<Entry> entries) throws RaftException {
         if (entries.isEmpty()) {
             throw raft.out.fatal("%x stepped empty MsgProp", raft.id);
         }
@@ -182,7 +184,7 @@ final class LeaderSteps {
     /**
      * Appends proposals to the log in the current term. Returns false if too much is uncommitted.
      * The leader also acknowledges the entries to itself. {@link Raft#send} holds that message back
-     * until they are stored.
+     * until they are stored. With a {@link NodeOutput}, {@link #storedOwn} takes its place.
      */
     boolean appendEntries(List<Entry> proposals) {
         long payload = EntryList.payloadSize(proposals);
@@ -195,15 +197,24 @@ final class LeaderSteps {
         }
         raft.uncommittedSize += payload;
         long lastIndex = raft.log.lastIndex();
-        Entry[] placed = new Entry[proposals.size()];
-        for (int i = 0; i < placed.length; i++) {
-            placed[i] =
-                    proposals.get(i).placedAt(raft.term, lastIndex + 1 + i, raft.config.wireForm());
+        for (int i = 0; i < proposals.size(); i++) {
+            Entry entry = proposals.get(i);
+            lastIndex++;
+            boolean isPlaced =
+                    entry.index() == lastIndex
+                            && entry.term() == raft.term
+                            && !entry.isContiguous();
+            placed.add(
+                    isPlaced
+                            ? entry
+                            : entry.placedAt(raft.term, lastIndex, raft.config.wireForm()));
         }
-        List<Entry> entries = EntryList.of(placed, 0, placed.length);
-        raft.tracing.replicated(entries);
-        raft.log.append(entries);
-        raft.send(Message.of(MessageType.APP_RESP).to(raft.id).index(lastIndex + placed.length));
+        raft.tracing.replicated(placed);
+        raft.log.append(placed);
+        placed.clear();
+        if (raft.output == null) {
+            raft.send(Message.of(MessageType.APP_RESP).to(raft.id).index(lastIndex));
+        }
         return true;
     }
 
@@ -273,7 +284,7 @@ final class LeaderSteps {
             return false;
         }
         raft.send(
-                Message.of(MessageType.APP)
+                raft.compose(MessageType.APP)
                         .to(to)
                         .index(progress.next() - 1)
                         .logTerm(prevTerm)
@@ -380,11 +391,18 @@ final class LeaderSteps {
         maybeSendAppend(m.from(), progress, true);
     }
 
-    private void appendAccepted(Message m, Progress progress) {
+    /** Counts what this leader has stored in its term. */
+    void storedOwn(long index) {
+        Progress own = raft.progressOf(raft.id);
+        if (own != null) {
+            appendAccepted(raft.id, index, own);
+        }
+    }
+
+    private void appendAccepted(long from, long index, Progress progress) {
         // While we probe, a response without news counts too: it shows where the logs agree.
-        boolean news = progress.maybeUpdate(m.index());
-        if (!news
-                && !(progress.match() == m.index() && progress.state() == ReplicationState.PROBE)) {
+        boolean news = progress.maybeUpdate(index);
+        if (!news && !(progress.match() == index && progress.state() == ReplicationState.PROBE)) {
             return;
         }
         switch (progress.state()) {
@@ -394,33 +412,32 @@ final class LeaderSteps {
                     raft.out.debug(
                             "%x recovered from needing snapshot, resumed sending replication"
                                     + " messages to %x [%s]",
-                            raft.id, m.from(), progress);
+                            raft.id, from, progress);
                     progress.becomeReplicate();
                 }
             }
-            case REPLICATE -> progress.freeWindowUpTo(m.index());
+            case REPLICATE -> progress.freeWindowUpTo(index);
         }
-        boolean own = m.from() == raft.id;
+        boolean own = from == raft.id;
         if (maybeCommit()) {
             releasePendingReads();
             broadcastCommit();
         } else if (!own
                 && progress.canBumpCommit(raft.log.committed())
                 && !raft.leaderShortcuts.commitsByItself(progress)) {
-            maybeSendAppend(m.from(), progress, true);
+            maybeSendAppend(from, progress, true);
         }
         if (own) {
-            raft.leaderShortcuts.stored(m.index());
+            raft.leaderShortcuts.stored(index);
         } else {
             boolean sent = true;
             while (sent) {
-                sent = maybeSendAppend(m.from(), progress, false);
+                sent = maybeSendAppend(from, progress, false);
             }
         }
-        if (m.from() == raft.leadTransferee && progress.match() == raft.log.lastIndex()) {
-            raft.out.info(
-                    "%x sent MsgTimeoutNow to %x after received MsgAppResp", raft.id, m.from());
-            raft.send(Message.of(MessageType.TIMEOUT_NOW).to(m.from()));
+        if (from == raft.leadTransferee && progress.match() == raft.log.lastIndex()) {
+            raft.out.info("%x sent MsgTimeoutNow to %x after received MsgAppResp", raft.id, from);
+            raft.send(Message.of(MessageType.TIMEOUT_NOW).to(from));
         }
     }
 

@@ -192,7 +192,7 @@ public final class Message {
 
     /** Builds a message. Lists are not copied, so do not change them afterwards. */
     public static final class Builder {
-        private final MessageType type;
+        private MessageType type;
         private long to;
         private long from;
         private long term;
@@ -298,6 +298,20 @@ public final class Message {
         public Builder responses(List<Message> value) {
             responses = value;
             return this;
+        }
+
+        /** Begins another message in a builder that is clear. */
+        Builder type(MessageType newType) {
+            type = newType;
+            return this;
+        }
+
+        /** Builds the message and forgets its fields, so that the builder can be used again. */
+        Message buildAndClear() {
+            Message message = build();
+            to(0).from(0).term(0).logTerm(0).index(0).commit(0).vote(0).reject(false).rejectHint(0);
+            entries(List.of()).responses(List.of()).snapshot(null).context(Bytes.EMPTY);
+            return message;
         }
 
         /** For the decoder, which learns the type only after it has created the builder. */

@@ -74,6 +74,11 @@ enum Notice {
     }
 
     Message.Builder to(long member) {
-        return Message.of(carrier()).rejectHint(number).to(member);
+        return to(member, Message.of(carrier()));
+    }
+
+    /** The same in a builder that is clear. */
+    Message.Builder to(long member, Message.Builder builder) {
+        return builder.type(carrier()).rejectHint(number).to(member);
     }
 }

@@ -65,6 +65,10 @@ final class Raft {
     /** Reads that arrived before this leader's first commit in its term. */
     List<Message> pendingReads = new ArrayList<>();
 
+    /** Null as long as the application uses {@link Ready}. */
+    @Nullable NodeOutput output;
+
+    private final Message.Builder composing = Message.of(MessageType.APP);
     private SoftState softState = new SoftState(NONE, Role.FOLLOWER);
     private HardState hardState = HardState.EMPTY;
     private List<Message> messages = new ArrayList<>();
@@ -188,6 +192,11 @@ final class Raft {
         }
     }
 
+    /** A builder for a frequent message. There is only one, so send it before the next call. */
+    Message.Builder compose(MessageType type) {
+        return composing.type(type);
+    }
+
     /**
      * Sends a message. Fills in the sender and, unless this type has its own term, the current
      * term.
@@ -210,17 +219,14 @@ final class Raft {
                 m.term(term);
             }
         }
+        Message message = m.buildAndClear();
         if (waitsForAppend(type)) {
-            Message message = m.build();
             messagesAfterAppend.add(message);
-            tracing.sent(message);
-            return;
-        }
-        if (m.to() == id) {
+        } else if (message.to() == id) {
             throw out.fatal("message should not be self-addressed when sending %s", type);
+        } else {
+            messages.add(message);
         }
-        Message message = m.build();
-        messages.add(message);
         tracing.sent(message);
     }
 
@@ -415,7 +421,7 @@ final class Raft {
                     elections.hup(
                             config.preVote() ? CampaignKind.PRE_ELECTION : CampaignKind.ELECTION);
             case STORAGE_APPEND_RESP -> stored(m);
-            case STORAGE_APPLY_RESP -> applied(m);
+            case STORAGE_APPLY_RESP -> applied(m.entries());
             case VOTE, PRE_VOTE -> elections.respondToCandidate(m);
             default -> {
                 switch (role) {
@@ -425,6 +431,11 @@ final class Raft {
                 }
             }
         }
+        advanceShortcuts();
+    }
+
+    /** Call this after each input, which may let a follower commit or complete a read. */
+    void advanceShortcuts() {
         if (config.oneRoundTrip() && role != Role.LEADER) {
             followerShortcuts.advance();
         }
@@ -482,7 +493,7 @@ final class Raft {
         }
     }
 
-    private void stored(Message m) {
+    void stored(Message m) {
         if (m.index() != 0) {
             log.stableTo(m.index(), m.logTerm());
         }
@@ -494,8 +505,7 @@ final class Raft {
         }
     }
 
-    private void applied(Message m) {
-        List<Entry> entries = m.entries();
+    void applied(List<Entry> entries) {
         if (!entries.isEmpty()) {
             appliedTo(entries.getLast().index(), EntryList.encodedSize(entries));
             long payload = EntryList.payloadSize(entries);
@@ -503,7 +513,7 @@ final class Raft {
         }
     }
 
-    private void appliedSnapshot(Snapshot snapshot) {
+    void appliedSnapshot(Snapshot snapshot) {
         log.unstable().stableSnapshotTo(snapshot.index());
         appliedTo(snapshot.index(), 0);
     }

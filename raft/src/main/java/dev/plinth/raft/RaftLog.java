@@ -107,7 +107,8 @@ final class RaftLog {
 
     boolean matchTerm(long index, long term) {
         try {
-            return term(index) == term;
+            // Each new entry is beyond the end, which is no reason for an exception.
+            return U64.le(index, lastIndex()) && term(index) == term;
         } catch (StorageException e) {
             return false;
         }
@@ -140,6 +141,10 @@ final class RaftLog {
         checkBounds(lo, hi);
         if (lo == hi) {
             return List.of();
+        }
+        List<Entry> known = unstable.lastView(lo, hi);
+        if (known != null) {
+            return EntryList.limited(known, sizeMax);
         }
         long offset = unstable.offset();
         if (U64.ge(lo, offset)) {
@@ -229,7 +234,8 @@ final class RaftLog {
                         "entry %d conflict with committed entry [committed(%d)]",
                         conflict, committed);
             }
-            append(entries.subList((int) (conflict - prevIndex - 1), entries.size()));
+            int known = (int) (conflict - prevIndex - 1);
+            append(known == 0 ? entries : entries.subList(known, entries.size()));
         }
         commitTo(U64.min(leaderCommit, lastNew));
         return true;

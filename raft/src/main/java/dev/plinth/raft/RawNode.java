@@ -133,7 +133,26 @@ public final class RawNode {
      * @throws RaftException if the proposal was dropped
      */
     public void propose(List<Entry> proposals) throws RaftException {
-        raft.step(Message.of(MessageType.PROP).from(raft.id).entries(proposals).build());
+        if (isLeader()) {
+            raft.leader().propose(proposals);
+        } else {
+            List<Entry> forwarded = List.copyOf(proposals);
+            raft.step(Message.of(MessageType.PROP).from(raft.id).entries(forwarded).build());
+        }
+    }
+
+    /**
+     * Like {@link Entry#proposal(byte[], int, int)}, for the next call of {@link #propose(List)}. A
+     * leader then appends this very object, instead of a copy with its term and index.
+     *
+     * @param position the entry's place in that list
+     */
+    public Entry proposal(byte[] data, int offset, int length, int position) {
+        if (!isLeader()) {
+            return Entry.proposal(data, offset, length);
+        }
+        long index = raft.log.lastIndex() + 1 + position;
+        return Entry.placed(raft.term, index, data, offset, length, raft.config.wireForm());
     }
 
     /**
@@ -321,8 +340,30 @@ public final class RawNode {
 
     // ---------------------------------------------------------------- output
 
-    /** Whether {@link #ready} has anything to return. */
+    /**
+     * Replaces {@link #ready} for good, by a form that makes fewer objects. Call this after {@link
+     * #bootstrap}, if at all.
+     *
+     * @throws IllegalStateException without {@link RaftConfig#asyncStorageWrites}, or with a
+     *     tracer, whose model needs the messages that this leaves out
+     */
+    public NodeOutput output() {
+        if (!asyncStorageWrites || raft.config.tracer() != null) {
+            throw new IllegalStateException("this needs asynchronous storage writes and no tracer");
+        }
+        NodeOutput output = raft.output;
+        if (output == null) {
+            output = new NodeOutput(raft, previousSoftState, previousHardState);
+            raft.output = output;
+        }
+        return output;
+    }
+
+    /** Whether {@link #ready} or {@link #output} has anything to return. */
     public boolean hasReady() {
+        if (raft.output != null) {
+            return raft.output.hasAny();
+        }
         HardState hardState = raft.hardState();
         return raft.hasMessages()
                 || raft.log.unstable().hasNextEntries()
@@ -363,6 +404,9 @@ public final class RawNode {
      *     them
      */
     private Ready build(boolean handOver) {
+        if (raft.output != null) {
+            throw new IllegalStateException("output() has replaced ready()");
+        }
         SoftState softState = raft.softState();
         HardState hardState = raft.hardState();
         List<Entry> entries = raft.log.unstable().nextEntries();
@@ -612,6 +656,19 @@ public final class RawNode {
     /** Whether this node uses {@link RaftConfig#oneRoundTrip} at present, or why not. */
     public ShortcutStatus shortcutStatus() {
         return raft.shortcutStatus();
+    }
+
+    public long term() {
+        return raft.term;
+    }
+
+    public boolean isLeader() {
+        return raft.role == Role.LEADER;
+    }
+
+    /** The highest index that this node knows to be committed. */
+    public long committedIndex() {
+        return raft.log.committed();
     }
 
     public BasicStatus basicStatus() {

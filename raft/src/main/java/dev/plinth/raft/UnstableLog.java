@@ -34,6 +34,11 @@ final class UnstableLog {
     private long offset;
     private long offsetInProgress;
 
+    /** The last view of this array. A batch is usually sent, stored and applied as a whole. */
+    private List<Entry> view = List.of();
+
+    private long viewIndex;
+
     UnstableLog(long offset, NodeLog log) {
         this.offset = offset;
         this.offsetInProgress = offset;
@@ -95,10 +100,20 @@ final class UnstableLog {
 
     /** Entries that were not returned yet. */
     List<Entry> nextEntries() {
-        int inProgress = (int) (offsetInProgress - offset);
-        return inProgress >= count
-                ? List.of()
-                : EntryList.of(array, start + inProgress, start + count);
+        return hasNextEntries() ? view(offsetInProgress, offset + count) : List.of();
+    }
+
+    private List<Entry> view(long lo, long hi) {
+        if (lastView(lo, hi) == null) {
+            view = EntryList.of(array, start + (int) (lo - offset), start + (int) (hi - offset));
+            viewIndex = lo;
+        }
+        return view;
+    }
+
+    /** The entries in {@code [lo, hi)}, stored or not, if they were the last ones asked for. */
+    @Nullable List<Entry> lastView(long lo, long hi) {
+        return lo == viewIndex && hi - lo == view.size() ? view : null;
     }
 
     boolean hasNextEntries() {
@@ -163,6 +178,7 @@ final class UnstableLog {
     private void moveTo(Entry[] other) {
         System.arraycopy(array, start, other, 0, count);
         array = other;
+        view = List.of();
         start = 0;
         storedBytes = 0;
     }
@@ -230,6 +246,6 @@ final class UnstableLog {
             throw log.fatal(
                     "unstable.slice[%d,%d) out of bound [%d,%d]", lo, hi, offset, offset + count);
         }
-        return EntryList.of(array, start + (int) (lo - offset), start + (int) (hi - offset));
+        return view(lo, hi);
     }
 }

@@ -12,6 +12,8 @@ import dev.plinth.raft.EntryType;
 import dev.plinth.raft.HardState;
 import dev.plinth.raft.MemoryStorage;
 import dev.plinth.raft.Message;
+import dev.plinth.raft.MessageType;
+import dev.plinth.raft.NodeOutput;
 import dev.plinth.raft.Peer;
 import dev.plinth.raft.RaftConfig;
 import dev.plinth.raft.RaftDecodeException;
@@ -23,6 +25,7 @@ import dev.plinth.raft.Role;
 import dev.plinth.raft.Snapshot;
 import dev.plinth.raft.SnapshotMetadata;
 import dev.plinth.raft.SnapshotStatus;
+import dev.plinth.raft.SoftState;
 import dev.plinth.raft.StorageException;
 import java.nio.ByteBuffer;
 import java.util.ArrayDeque;
@@ -70,6 +73,7 @@ final class SimMember {
     private ConfState conf = ConfState.EMPTY;
 
     // Work in progress, depending on the mode.
+    private @Nullable NodeOutput output;
     private @Nullable Ready working;
     private boolean leaderAtReady;
     private final Deque<Message> appendQueue = new ArrayDeque<>();
@@ -211,6 +215,7 @@ final class SimMember {
         if (founding && storage.lastIndex() == 0) {
             bootstrap();
         }
+        output = options.asyncStorageWrites() && options.seed() % 2 == 0 ? raw().output() : null;
         pump();
         later(1 + random.nextLong(tickMicros), this::tick);
     }
@@ -347,7 +352,7 @@ final class SimMember {
     /** Proposes data. If this returns true, the proposal may or may not be committed later. */
     boolean propose(byte[] data) {
         try {
-            raw().propose(data);
+            raw().propose(List.of(raw().proposal(data, 0, data.length, 0)));
             return true;
         } catch (RaftException e) {
             return false;
@@ -405,7 +410,7 @@ final class SimMember {
         observe();
         if (options.asyncStorageWrites()) {
             while (raw().hasReady()) {
-                handOut(raw().ready());
+                handOut(output == null ? raw().ready() : collect(output));
             }
             startAppending();
             startApplying();
@@ -445,6 +450,36 @@ final class SimMember {
         pump();
     }
 
+    /** Puts the pieces together, so that both forms of output get the same checks. */
+    private static Ready collect(NodeOutput pieces) {
+        SoftState soft = pieces.takeSoftState();
+        List<ReadState> reads = pieces.takeReadStates();
+        Message append = pieces.takeAppend();
+        HardState commit = pieces.takeCommit();
+        List<Entry> committed = pieces.takeCommitted();
+        List<Message> messages = new ArrayList<>();
+        pieces.takeMessages(messages);
+        if (append != null) {
+            messages.add(append);
+        }
+        if (commit != null) {
+            messages.add(
+                    Message.of(MessageType.STORAGE_APPEND)
+                            .to(RawNode.LOCAL_APPEND_THREAD)
+                            .hardState(commit)
+                            .build());
+        }
+        if (!committed.isEmpty()) {
+            messages.add(
+                    Message.of(MessageType.STORAGE_APPLY)
+                            .to(RawNode.LOCAL_APPLY_THREAD)
+                            .entries(committed)
+                            .build());
+        }
+        List<Entry> entries = append == null ? List.of() : append.entries();
+        return new Ready(soft, null, reads, entries, null, committed, messages, true);
+    }
+
     private void handOut(Ready ready) {
         take(ready);
         checkLeaderAppends(ready.entries());
@@ -478,7 +513,14 @@ final class SimMember {
             batch.add(m);
         }
         for (Message m : batch) {
-            m.responses().forEach(this::dispatch);
+            if (output == null) {
+                m.responses().forEach(this::dispatch);
+            } else {
+                List<Message> outgoing = new ArrayList<>();
+                output.stored(m, outgoing);
+                observe();
+                outgoing.forEach(this::dispatch);
+            }
         }
         serveReads();
         pump();
@@ -495,6 +537,9 @@ final class SimMember {
         applying = false;
         Message m = applyQueue.remove();
         m.entries().forEach(this::apply);
+        if (output != null) {
+            output.applied(m.entries());
+        }
         m.responses().forEach(this::route);
         serveReads();
         maybeSnapshot();

@@ -1,0 +1,175 @@
+package dev.plinth.raft;
+
+import java.util.List;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * The work of a node with {@link RaftConfig#asyncStorageWrites}, piece by piece instead of as a
+ * {@link Ready}. The rules are the same, but the node and its workers exchange no responses and
+ * share no lists of messages, so a small batch makes only a few objects.
+ *
+ * <p>While {@link RawNode#hasReady}, call all methods named {@code take...}, in their order here,
+ * and give the node no input in between. Only for the thread that owns the node. What is returned
+ * is immutable.
+ */
+public final class NodeOutput {
+    private final Raft raft;
+    private SoftState takenSoftState;
+    private HardState takenHardState;
+
+    NodeOutput(Raft raft, SoftState softState, HardState hardState) {
+        this.raft = raft;
+        this.takenSoftState = softState;
+        this.takenHardState = hardState;
+    }
+
+    boolean hasAny() {
+        return !raft.messages().isEmpty()
+                || hasAppend()
+                || raft.log.committed() != takenHardState.commit()
+                || raft.log.hasNextCommitted(false)
+                || hasNewSoftState()
+                || !raft.readStates().isEmpty();
+    }
+
+    private boolean hasNewSoftState() {
+        return raft.lead != takenSoftState.lead() || raft.role != takenSoftState.role();
+    }
+
+    private boolean hasAppend() {
+        return raft.log.unstable().hasNextEntries()
+                || !raft.messagesAfterAppend().isEmpty()
+                || raft.term != takenHardState.term()
+                || raft.vote != takenHardState.vote()
+                || raft.log.nextUnstableSnapshot() != null;
+    }
+
+    /** The role and the leader; null if they are unchanged. */
+    public @Nullable SoftState takeSoftState() {
+        if (!hasNewSoftState()) {
+            return null;
+        }
+        takenSoftState = raft.softState();
+        return takenSoftState;
+    }
+
+    /** The confirmed reads. */
+    public List<ReadState> takeReadStates() {
+        return take(raft.readStates());
+    }
+
+    private static <T> List<T> take(List<T> collected) {
+        List<T> taken =
+                switch (collected.size()) {
+                    case 0 -> List.of();
+                    case 1 -> List.of(collected.getFirst());
+                    default -> List.copyOf(collected);
+                };
+        collected.clear();
+        return taken;
+    }
+
+    /**
+     * A {@link MessageType#STORAGE_APPEND} for the worker that stores the log; null if there is
+     * none. It has the hard state even if that is unchanged. Do not deliver its responses, but call
+     * {@link #stored}.
+     */
+    public @Nullable Message takeAppend() {
+        if (!hasAppend()) {
+            return null;
+        }
+        UnstableLog unstable = raft.log.unstable();
+        takenHardState = raft.hardState();
+        Message.Builder append =
+                raft.compose(MessageType.STORAGE_APPEND)
+                        .to(RawNode.LOCAL_APPEND_THREAD)
+                        .from(raft.id)
+                        .hardState(takenHardState)
+                        .entries(unstable.nextEntries())
+                        .snapshot(raft.log.nextUnstableSnapshot())
+                        .responses(take(raft.messagesAfterAppend()));
+        if (unstable.hasEntries()) {
+            // Even a write without entries confirms the end of the log, because the node ignores
+            // the confirmations of earlier terms.
+            append.index(raft.log.lastIndex()).logTerm(raft.log.lastTerm());
+        }
+        unstable.acceptInProgress();
+        return append.buildAndClear();
+    }
+
+    /**
+     * The hard state, if nothing but its commit index is left to store; otherwise null. Store it
+     * after the earlier appends. It needs no sync, and the node needs no report.
+     */
+    public @Nullable HardState takeCommit() {
+        if (raft.log.committed() == takenHardState.commit() || hasAppend()) {
+            return null;
+        }
+        takenHardState = raft.hardState();
+        return takenHardState;
+    }
+
+    /** The entries to apply, which are stored here. Call {@link #applied} afterwards. */
+    public List<Entry> takeCommitted() {
+        List<Entry> entries = raft.log.nextCommitted(false);
+        if (!entries.isEmpty()) {
+            raft.log.acceptApplying(
+                    entries.getLast().index(), EntryList.encodedSize(entries), false);
+        }
+        return entries;
+    }
+
+    /** Adds the messages that may be sent to other members at once. */
+    public void takeMessages(List<Message> outgoing) {
+        List<Message> messages = raft.messages();
+        for (int i = 0; i < messages.size(); i++) {
+            outgoing.add(messages.get(i));
+        }
+        messages.clear();
+    }
+
+    /**
+     * Reports that an append is on stable storage, and visible in the node's {@link RaftStorage}.
+     * Report appends in their order.
+     *
+     * @param outgoing receives the messages to other members that have waited for it
+     */
+    public void stored(Message append, List<Message> outgoing) {
+        List<Message> responses = append.responses();
+        for (int i = 0; i < responses.size(); i++) {
+            Message response = responses.get(i);
+            if (response.to() != raft.id) {
+                outgoing.add(response);
+            } else if (raft.progressOf(raft.id) != null) {
+                stepOwn(response);
+            }
+        }
+        Snapshot snapshot = append.snapshot();
+        if (append.term() != raft.term) {
+            // A later write may be in progress that changes the end of the log again.
+            if (snapshot != null) {
+                raft.appliedSnapshot(snapshot);
+            }
+        } else if (append.index() != 0 || snapshot != null) {
+            if (raft.role == Role.LEADER && append.index() != 0) {
+                raft.leader().storedOwn(append.index());
+            }
+            raft.stored(append);
+            raft.advanceShortcuts();
+        }
+    }
+
+    private void stepOwn(Message vote) {
+        try {
+            raft.step(vote);
+        } catch (RaftException e) {
+            throw new AssertionError(e);
+        }
+    }
+
+    /** Reports that a result of {@link #takeCommitted} is applied. Report them in their order. */
+    public void applied(List<Entry> entries) {
+        raft.applied(entries);
+        raft.advanceShortcuts();
+    }
+}
