@@ -170,7 +170,7 @@ public final class Backend implements AutoCloseable {
      * @param index must be greater than the previous one
      */
     public void beginEntry(long index, long term) {
-        if (revisions.bufferedBytes() > BACKLOG_LIMIT * options.flushBytes()) {
+        if (isBacklogFull() && !applyLock.isHeldByCurrentThread()) {
             flush();
         }
         applyLock.lock();
@@ -191,6 +191,19 @@ public final class Backend implements AutoCloseable {
         inEntry = true;
         applyingIndex = index;
         applyingTerm = term;
+    }
+
+    private boolean isBacklogFull() {
+        return revisions.bufferedBytes() > BACKLOG_LIMIT * options.flushBytes();
+    }
+
+    /**
+     * Takes the apply lock for a few small entries, so that {@link #beginEntry} neither waits nor
+     * flushes. Returns false if it would have to. Otherwise, call {@link #endMaintenance} after
+     * them.
+     */
+    public boolean tryBeginEntries() {
+        return !isBacklogFull() && !applyLock.hasQueuedThreads() && applyLock.tryLock();
     }
 
     /** Ends the entry. The consistent index is now the entry's index, even if nothing changed. */

@@ -4,6 +4,7 @@ import dev.plinth.raft.Entry;
 import dev.plinth.raft.HardState;
 import dev.plinth.raft.SnapshotMetadata;
 import dev.plinth.server.boot.WholeMember.Loop;
+import dev.plinth.server.entry.SmallWrites;
 import dev.plinth.server.replication.consensus.EntryLog;
 import java.io.IOException;
 import java.util.List;
@@ -18,8 +19,9 @@ import org.jspecify.annotations.Nullable;
  * <ul>
  *   <li>Only the log writer uses the log, and only the apply loop applies entries. If the member is
  *       alone, the raft loop's own thread may do both.
- *   <li>Only sockets, log writer and apply loop run raft's turns as guests. Such a turn touches
- *       neither the log nor the store, because they may block.
+ *   <li>A socket's thread may apply small writes, but not within a turn of raft.
+ *   <li>Only sockets and the apply loop run raft's turns as guests. Such a turn touches neither the
+ *       log nor the store, because they may block.
  * </ul>
  */
 final class ThreadRules {
@@ -40,10 +42,25 @@ final class ThreadRules {
 
     int runAsGuest(IntSupplier raftTurn) {
         Role host = role.get();
-        if (host == null || !(isOn(Loop.SOCKET) || isOn(Loop.WAL) || isOn(Loop.APPLY))) {
+        if (host == null || !(isOn(Loop.SOCKET) || isOn(Loop.APPLY))) {
             throw new AssertionError(host + " must not run raft's turns");
         }
         return run(new Role(host.thread(), true), raftTurn);
+    }
+
+    int applyAsGuest(IntSupplier applyTurn) {
+        if (!new Role(Loop.SOCKET, false).equals(role.get())) {
+            throw new AssertionError(role.get() + " must not run the apply loop's turns");
+        }
+        return applyTurn.getAsInt();
+    }
+
+    /** Fails unless the current code may apply this entry. */
+    void requireApplier(byte[] data, int offset, int length) {
+        if (!new Role(Loop.SOCKET, false).equals(role.get())
+                || !new SmallWrites().isSmall(data, offset, length)) {
+            requireWorker(Loop.APPLY);
+        }
     }
 
     private int run(Role next, IntSupplier work) {

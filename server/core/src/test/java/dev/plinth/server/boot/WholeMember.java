@@ -169,6 +169,7 @@ public final class WholeMember {
 
     private final ThreadRules rules;
     private final SharedAgent raft;
+    private final SharedAgent apply;
     private final RunningParts parts;
     private final Engine engine;
     private final Consensus consensus;
@@ -195,9 +196,12 @@ public final class WholeMember {
                 new SharedAgent(
                         consensus.raftLoop(),
                         () -> rules.runAsGuest(consensus.raftLoop()::doWorkAsGuest),
-                        (name, cause) -> {
-                            throw new IllegalStateException(name + " failed on a guest", cause);
-                        });
+                        WholeMember::guestFailed);
+        this.apply =
+                new SharedAgent(
+                        consensus.applyLoop(),
+                        () -> rules.applyAsGuest(consensus.applyLoop()::doWorkAsGuest),
+                        WholeMember::guestFailed);
         this.parts = parts;
         this.engine = engine;
         this.consensus = consensus;
@@ -205,6 +209,14 @@ public final class WholeMember {
         this.leases = leases;
         this.cluster = cluster;
         agents.put(Loop.MAINTENANCE, timers);
+    }
+
+    /** The caller may have thrown this to end the member in the middle of a turn. */
+    private static void guestFailed(String name, Throwable cause) {
+        if (cause instanceof RuntimeException unchecked) {
+            throw unchecked;
+        }
+        throw new IllegalStateException(name + " failed on a guest", cause);
     }
 
     /** Parses the configuration from flags. */
@@ -334,7 +346,7 @@ public final class WholeMember {
         rules.aloneIf(() -> core.consensus().raftLoop().status().soleLeaderTerm() != 0);
         ApplyLoop.EntryApplier applier =
                 (data, offset, length, isNewer) -> {
-                    rules.requireWorker(Loop.APPLY);
+                    rules.requireApplier(data, offset, length);
                     core.applier().apply(data, offset, length, isNewer);
                 };
         core.consensus().applyWith(applier);
@@ -430,7 +442,7 @@ public final class WholeMember {
     private void addAgents(Loops.Agents loops) {
         agents.put(Loop.RAFT, raft);
         agents.put(Loop.WAL, loops.wal());
-        agents.put(Loop.APPLY, loops.apply());
+        agents.put(Loop.APPLY, apply);
         agents.put(Loop.COMMITTER, loops.committer());
         agents.put(Loop.COMPACTOR, loops.compactor());
         agents.put(Loop.WATCHES, loops.watches());
@@ -444,9 +456,10 @@ public final class WholeMember {
         SocketTasks socket = new SocketTasks(rules, () -> waker.accept(Loop.SOCKET));
         agents.put(Loop.SOCKET, socket);
         raft.wakeWith(wakeRaft);
+        apply.wakeWith(() -> waker.accept(Loop.APPLY));
         consensus.connect(
                 transport,
-                withBatchHook(new RaftTurns(raft, wakeRaft, List.of(socket))),
+                withBatchHook(new RaftTurns(raft, apply, wakeRaft, List.of(socket))),
                 () -> waker.accept(Loop.WAL),
                 () -> waker.accept(Loop.APPLY));
         consensus.begin();
@@ -474,7 +487,7 @@ public final class WholeMember {
         consensus.applyWith(wrapper.apply(Objects.requireNonNull(applier)));
     }
 
-    /** Sets what runs on the apply loop after each batch of a cluster, while it holds no lock. */
+    /** Sets what runs after each applied batch of a cluster, on its thread and without a lock. */
     public void afterEachBatch(Runnable action) {
         afterBatch = action;
     }
@@ -492,10 +505,18 @@ public final class WholeMember {
             }
 
             @Override
+            public void runWithPeers() {
+                turns.runWithPeers();
+            }
+
+            @Override
+            public boolean appliesSoon() {
+                return turns.appliesSoon();
+            }
+
+            @Override
             public void runNow() {
-                if (rules.isOn(Loop.APPLY)) {
-                    afterBatch.run();
-                }
+                afterBatch.run();
                 turns.runNow();
             }
         };

@@ -108,7 +108,11 @@ public final class Loops {
         agents.committer().onWork(committer::wake);
         engine.store().compactor().onWork(compactor::wake);
         engine.store().watchHub().onWork(watches::wake);
-        AgentThread apply = thread(agents.apply(), spins);
+        SharedAgent applier =
+                new SharedAgent(
+                        agents.apply(), agents.apply()::doWorkAsGuest, lifecycle::agentFailed);
+        AgentThread apply = thread(applier, spins);
+        applier.wakeWith(apply::wake);
         AgentThread wal = thread(agents.wal(), spins);
         SharedAgent shared =
                 new SharedAgent(
@@ -116,7 +120,11 @@ public final class Loops {
         AgentThread raft = thread(shared, spins);
         shared.wakeWith(raft::wake);
         consensus.connect(
-                transport, new RaftTurns(shared, raft::wake, sockets), wal::wake, apply::wake);
+                transport,
+                new RaftTurns(shared, applier, raft::wake, sockets),
+                wal::wake,
+                apply::wake);
+        parts.onClose("apply turns of other threads", applier::stop);
         // They stop in the reverse order: first raft, which gives work to the others.
         for (AgentThread loop : List.of(committer, compactor, watches, apply, wal)) {
             loop.start();

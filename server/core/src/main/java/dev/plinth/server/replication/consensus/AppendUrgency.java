@@ -1,6 +1,5 @@
 package dev.plinth.server.replication.consensus;
 
-import dev.plinth.raft.HardState;
 import dev.plinth.raft.Message;
 import dev.plinth.raft.MessageType;
 import java.util.List;
@@ -14,23 +13,26 @@ import java.util.List;
  * <p>Only the raft loop uses this.
  */
 final class AppendUrgency {
-    private HardState handedOver = HardState.EMPTY;
+    private long term;
+    private long vote;
+    private long commit;
 
     /** What the last response to the leader of this term has confirmed. */
     private long confirmedIndex;
 
     /** Whether the log writer must be woken for a message. Pass all messages, in their order. */
     boolean isUrgent(Message append) {
-        HardState state = append.hardState();
         boolean isUrgent =
-                state.isEmpty() || !append.entries().isEmpty() || append.snapshot() != null;
-        if (!state.isEmpty()) {
-            if (state.term() != handedOver.term() || state.vote() != handedOver.vote()) {
-                isUrgent = true;
-                confirmedIndex = 0;
-            }
-            handedOver = state;
+                append.commit() <= commit
+                        || !append.entries().isEmpty()
+                        || append.snapshot() != null;
+        if (append.term() != term || append.vote() != vote) {
+            isUrgent = true;
+            confirmedIndex = 0;
         }
+        term = append.term();
+        vote = append.vote();
+        commit = append.commit();
         List<Message> responses = append.responses();
         for (int i = 0; i < responses.size(); i++) {
             isUrgent |= hasNews(responses.get(i));
@@ -38,10 +40,14 @@ final class AppendUrgency {
         return isUrgent;
     }
 
+    /** Notes a commit index that the log writer got without a message. */
+    void committed(long index) {
+        commit = index;
+    }
+
     private boolean hasNews(Message response) {
         if (response.type() != MessageType.APP_RESP || response.reject()) {
-            // Raft adds this type while any entries are unstored. Their own message has it too.
-            return response.type() != MessageType.STORAGE_APPEND_RESP;
+            return true;
         }
         long before = confirmedIndex;
         confirmedIndex = response.index();

@@ -4,7 +4,6 @@ import dev.plinth.mvcc.backend.Backend;
 import dev.plinth.pagestore.error.DatabaseException;
 import dev.plinth.raft.ConfChange;
 import dev.plinth.raft.Entry;
-import dev.plinth.raft.Message;
 import dev.plinth.raft.RaftDecodeException;
 import dev.plinth.raft.Snapshot;
 import dev.plinth.server.shared.agent.Agent;
@@ -50,7 +49,7 @@ public final class ApplyLoop implements Agent {
 
         /**
          * This member's log durably holds that a removal is committed, so the removed member may
-         * stop. Called on the log writer.
+         * stop. Called on the raft loop.
          */
         void removalDurable();
 
@@ -59,6 +58,9 @@ public final class ApplyLoop implements Agent {
 
         /** The cluster was downgraded to an earlier version. */
         void versionLowered(ClusterView before, ClusterView after);
+
+        /** A guest has applied entries, which changed only keys. This must not block. */
+        void guestApplied(long appliedIndex);
 
         /** All entries of this turn were applied. */
         void batchApplied(long appliedIndex);
@@ -75,17 +77,21 @@ public final class ApplyLoop implements Agent {
         void apply(byte[] data, int offset, int length, boolean isNewer);
     }
 
-    private sealed interface Work {
-        record Entries(Message message) implements Work {}
-
-        record Install(Snapshot snapshot, Runnable done) implements Work {}
-    }
+    private record Install(Snapshot snapshot, Runnable done) {}
 
     private final SnapshotInstaller installer;
     private final Membership membership;
     private final AppliedIndex applied;
     private final Log log;
-    private final MpscQueue<Work> queue = new MpscQueue<>(QUEUE_MAX);
+    private final RaftInbox inbox;
+
+    /** Null if any entry may make a checkpoint due, which guests must not wait for. */
+    private final @Nullable GuestLimits guests;
+
+    /** An empty list stands for {@link #install}. The log writer hands over one at a time. */
+    private final MpscQueue<List<Entry>> queue = new MpscQueue<>(QUEUE_MAX);
+
+    private volatile @Nullable Install install;
     private final MemberChanges changes;
 
     /**
@@ -110,6 +116,7 @@ public final class ApplyLoop implements Agent {
     private final Baton baton = new Baton();
     private final BooleanSupplier hasWork = this::hasQueued;
     private final IntSupplier turn = this::applyQueued;
+    private final IntSupplier guestTurn = this::applySmall;
     private ClusterView lastView;
     private volatile long appliedTerm;
     private volatile boolean isStalled;
@@ -119,10 +126,14 @@ public final class ApplyLoop implements Agent {
             Backend backend,
             Membership membership,
             AppliedIndex applied,
+            RaftInbox inbox,
+            @Nullable GuestLimits guests,
             MemberChanges changes,
             SnapshotInstaller installer,
             Log log) {
         this.backend = backend;
+        this.inbox = inbox;
+        this.guests = guests;
         this.changes = changes;
         this.installer = installer;
         this.membership = membership;
@@ -156,24 +167,18 @@ public final class ApplyLoop implements Agent {
         events = newEvents;
     }
 
-    /**
-     * Hands over an apply message from the raft loop. The raft loop must then wake or drive this
-     * loop.
-     */
-    void apply(Message message) {
-        enqueue(new Work.Entries(message));
+    /** Hands over committed entries. The raft loop must then wake or drive this loop. */
+    void apply(List<Entry> entries) {
+        if (!queue.offer(entries)) {
+            throw new IllegalStateException("the apply loop's queue is full: " + queue.size());
+        }
     }
 
     /** Replaces the state with a leader's snapshot, after all work that was handed over earlier. */
     void install(Snapshot snapshot, Runnable done) {
-        enqueue(new Work.Install(snapshot, done));
+        install = new Install(snapshot, done);
+        apply(List.of());
         waker.run();
-    }
-
-    private void enqueue(Work work) {
-        if (!queue.offer(work)) {
-            throw new IllegalStateException("the apply loop's queue is full: " + queue.size());
-        }
     }
 
     void wake() {
@@ -261,28 +266,46 @@ public final class ApplyLoop implements Agent {
         return baton.turn(hasWork, turn, waker);
     }
 
+    /** A turn on a socket's thread. It wakes the loop's own thread for what it leaves. */
+    public int doWorkAsGuest() {
+        return baton.turn(hasWork, guestTurn, waker);
+    }
+
+    private int applySmall() {
+        int done = 0;
+        for (List<Entry> next = queue.peek(); next != null && !isStalled; next = queue.peek()) {
+            if (guests == null
+                    || done + next.size() > GuestLimits.ENTRIES_MAX
+                    || !guests.admits(next)
+                    || !backend.tryBeginEntries()) {
+                break;
+            }
+            var _ = queue.poll();
+            done += applyAll(next, /* isGuest= */ true);
+            events().guestApplied(applied.get());
+            guests.applied();
+        }
+        return done;
+    }
+
     private int applyQueued() {
         int done = 0;
         // Work that arrives in the meantime is for the next turn. Otherwise a busy loop would never
         // get to the end of this one, where the log in memory is trimmed.
         for (int left = queue.size(); left > 0; left--) {
-            Work work = queue.poll();
-            if (work == null) {
+            List<Entry> entries = queue.poll();
+            if (entries == null) {
                 break;
             }
             if (isStalled) {
-                if (work instanceof Work.Install) {
-                    isSnapshotWaiting = true;
-                }
-                continue;
-            }
-            switch (work) {
-                case Work.Entries(Message message) -> done += applyAll(message);
-                case Work.Install(Snapshot snapshot, Runnable installed) -> {
-                    restore(snapshot);
-                    installed.run();
-                    done++;
-                }
+                isSnapshotWaiting = isSnapshotWaiting || entries.isEmpty();
+            } else if (entries.isEmpty()) {
+                Install waiting = connected(install);
+                restore(waiting.snapshot());
+                waiting.done().run();
+                done++;
+            } else {
+                done += applyAll(entries, /* isGuest= */ false);
             }
         }
         if (done > 0 && !isStalled) {
@@ -295,11 +318,16 @@ public final class ApplyLoop implements Agent {
         return done;
     }
 
-    private int applyAll(Message message) {
-        List<Entry> entries = message.entries();
+    private int applyAll(List<Entry> entries, boolean isGuest) {
         try {
-            for (int i = 0; i < entries.size(); i++) {
-                applyEntry(entries.get(i));
+            try {
+                for (int i = 0; i < entries.size(); i++) {
+                    applyEntry(entries.get(i));
+                }
+            } finally {
+                if (isGuest) {
+                    backend.endMaintenance();
+                }
             }
         } catch (DatabaseException.Corrupted e) {
             stall(e);
@@ -307,7 +335,7 @@ public final class ApplyLoop implements Agent {
         }
         release.run();
         advance(entries.getLast().index());
-        raft().step(message.responses());
+        inbox.applied(entries);
         changes.batchApplied();
         return entries.size();
     }

@@ -153,6 +153,7 @@ public final class Consensus implements AutoCloseable {
     private final MemberChanges changes;
     private final ProposalQueue proposals;
     private final ForwardedProposals forwarded;
+    private final RaftInbox inbox;
     private final PeerInput peers;
     private final RaftLoop raft;
     private final SnapshotKeeper snapshots;
@@ -212,7 +213,6 @@ public final class Consensus implements AutoCloseable {
                 new WalWriter(
                         parts.log(),
                         storage,
-                        localId,
                         recovered.state(),
                         clock,
                         hooks::synced,
@@ -224,15 +224,23 @@ public final class Consensus implements AutoCloseable {
                         (index, deadlineNanos, barrier) ->
                                 applied.await(index, deadlineNanos, EtcdError.TIMEOUT, barrier),
                         settings.isOneRoundTrip());
-        RaftInbox inbox = new RaftInbox(node, raftLog);
+        inbox = new RaftInbox(node, raftLog);
         StatusPublisher publisher = new StatusPublisher(node, localId, confState, clock, raftLog);
         if (settings.drivesWorkers()) {
             publisher.addListener(inbox::follow);
         }
         changes = new MemberChanges(inbox, publisher, wal);
+        GuestLimits guests = settings.snapshots().isExact() ? null : new GuestLimits(clock);
         apply =
                 new ApplyLoop(
-                        parts.backend(), membership, applied, changes, parts.installer(), log);
+                        parts.backend(),
+                        membership,
+                        applied,
+                        inbox,
+                        guests,
+                        changes,
+                        parts.installer(),
+                        log);
         departure = new Departure(inbox, hooks::removedFromCluster);
         Backlog backlog = new Backlog(node, recovered.entries(), settings.backlogBytesMax());
         forwarded =
@@ -264,7 +272,15 @@ public final class Consensus implements AutoCloseable {
                         storage.hardState().commit(),
                         new RaftLoop.Timing(clock, settings.tickNanos(), settings.electionTicks()),
                         new RaftLoop.Input(inbox, peers, proposals, backlog, changes, reads),
-                        new RaftOutput(wal, backlog, apply, publisher, heartbeats, clock),
+                        new RaftOutput(
+                                node.output(),
+                                inbox,
+                                wal,
+                                backlog,
+                                apply,
+                                publisher,
+                                heartbeats,
+                                clock),
                         publisher,
                         wal,
                         applied,
@@ -390,8 +406,13 @@ public final class Consensus implements AutoCloseable {
                     }
 
                     @Override
-                    public void batchApplied(long appliedIndex) {
+                    public void guestApplied(long appliedIndex) {
                         snapshots.trim(appliedIndex, raft.confirmedIndex());
+                    }
+
+                    @Override
+                    public void batchApplied(long appliedIndex) {
+                        guestApplied(appliedIndex);
                         hooks.batchApplied();
                         snapshots.saveIfUrgent(appliedIndex);
                     }
@@ -474,7 +495,7 @@ public final class Consensus implements AutoCloseable {
             PeerTransport sender, RaftWaker wakeRaft, Runnable wakeWal, Runnable wakeApply) {
         transport = sender;
         raft.connect(transport, wakeRaft, this::expire);
-        wal.connect(raft::step, transport::send, apply::install, wakeWal);
+        wal.connect(inbox::stored, inbox::storedBatch, apply::install, wakeWal);
         apply.connect(raft, wakeApply);
     }
 

@@ -83,7 +83,7 @@ public final class MemberChanges {
      * Otherwise, with two members, a power loss could leave the remaining member in need of the
      * removed one's vote.
      *
-     * @param removalDurable runs then, on the log writer
+     * @param removalDurable runs then, on the raft loop
      */
     void applied(long index, ConfChange change, ClusterView view, Runnable removalDurable) {
         tellRaft(
@@ -107,7 +107,9 @@ public final class MemberChanges {
 
     private void tellRaft(long index, ConfChange change, Runnable done) {
         inbox.add(node -> publisher.membersChanged(node.applyConfChange(index, change)));
-        completions.add(change.type() == ConfChangeType.REMOVE_NODE ? () -> wal.sync(done) : done);
+        // Through the inbox, so that the responses to earlier appends leave before a disconnection.
+        Runnable afterSync = () -> wal.sync(() -> inbox.add(_ -> done.run()));
+        completions.add(change.type() == ConfChangeType.REMOVE_NODE ? afterSync : done);
     }
 
     /**
@@ -115,8 +117,10 @@ public final class MemberChanges {
      * then, raft ignores further changes. Only for the apply loop.
      */
     void batchApplied() {
-        completions.forEach(completion -> inbox.add(_ -> completion.run()));
-        completions.clear();
+        while (!completions.isEmpty()) {
+            Runnable completion = completions.removeFirst();
+            inbox.add(_ -> completion.run());
+        }
     }
 
     /** Takes over the members from a leader's snapshot. Only for the apply loop. */

@@ -9,6 +9,8 @@ import dev.plinth.server.replication.proposals.ForwardedProposals;
 import dev.plinth.server.replication.proposals.ProposalPacer;
 import dev.plinth.walio.io.Clock;
 import java.util.List;
+import java.util.concurrent.atomic.AtomicReference;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Passes the other members' messages, and the transport's reports about them, to raft. On a leader,
@@ -25,6 +27,7 @@ final class PeerInput implements MessageReceiver {
     private final Clock clock;
     private final SnapshotDeliveries deliveries = new SnapshotDeliveries();
     private final ForwardedProposals forwarded;
+    private final AtomicReference<@Nullable Arrival> spare = new AtomicReference<>();
 
     PeerInput(
             RaftInbox inbox,
@@ -47,8 +50,22 @@ final class PeerInput implements MessageReceiver {
 
     @Override
     public boolean receive(List<Message> messages, Runnable taken) {
-        long receivedNanos = clock.monotonicNanos();
-        return inbox.offerFromPeer(_ -> {
+        Arrival unused = spare.getAndSet(null);
+        Arrival arrival = unused == null ? new Arrival() : unused;
+        arrival.messages = messages;
+        arrival.taken = taken;
+        arrival.receivedNanos = clock.monotonicNanos();
+        return inbox.offerFromPeer(arrival);
+    }
+
+    /** The messages of one read from a socket. */
+    private final class Arrival implements RaftInbox.Command {
+        List<Message> messages = List.of();
+        Runnable taken = () -> {};
+        long receivedNanos;
+
+        @Override
+        public void run(RawNode node) {
             for (int i = 0; i < messages.size(); i++) {
                 Message message = messages.get(i);
                 endedLeader.heard(message);
@@ -59,7 +76,9 @@ final class PeerInput implements MessageReceiver {
                 }
             }
             taken.run();
-        });
+            messages = List.of();
+            spare.set(this);
+        }
     }
 
     /**

@@ -18,7 +18,10 @@ public interface PeerTransport {
      */
     long IN_FLIGHT_BYTES_MAX = 4L << 20;
 
-    /** Sends each message to the member that it is addressed to. Never blocks. */
+    /**
+     * Sends each message to the member that it is addressed to. Never blocks, and does not keep the
+     * list.
+     */
     void send(List<Message> messages);
 
     /**

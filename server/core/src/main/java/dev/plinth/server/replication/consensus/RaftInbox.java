@@ -1,11 +1,13 @@
 package dev.plinth.server.replication.consensus;
 
+import dev.plinth.raft.Entry;
 import dev.plinth.raft.Message;
 import dev.plinth.raft.RaftException;
 import dev.plinth.raft.RawNode;
 import dev.plinth.server.shared.agent.MpscQueue;
 import dev.plinth.server.shared.agent.RaftWaker;
 import dev.plinth.server.shared.observe.Log;
+import java.util.List;
 
 /**
  * Brings work from any thread to the raft node, and arranges a turn of the {@link RaftLoop} for it.
@@ -24,7 +26,10 @@ final class RaftInbox {
 
     private final RawNode node;
     private final Log log;
-    private final MpscQueue<Command> commands = new MpscQueue<>(COMMANDS_MAX);
+
+    /** Commands, stored appends and lists of applied entries. */
+    private final MpscQueue<Object> commands = new MpscQueue<>(COMMANDS_MAX);
+
     private volatile RaftWaker waker = () -> {};
     private volatile TurnPolicy policy = TurnPolicy.CLUSTER;
 
@@ -61,10 +66,28 @@ final class RaftInbox {
         wake();
     }
 
-    /** Adds a worker's responses, and may run the turn within this call. Hold no lock. */
-    void addFromWorker(Command command) {
-        put(command);
+    /** Reports an append that is durable. Call {@link #storedBatch} after the last one. */
+    void stored(Message append) {
+        put(append);
+    }
+
+    void storedBatch() {
+        if (policy == TurnPolicy.ALONE) {
+            wake();
+        } else {
+            waker.runWithPeers();
+        }
+    }
+
+    /** Reports applied entries, and may run the turn within this call. Hold no lock. */
+    void applied(List<Entry> entries) {
+        put(entries);
         policy.workerResponded(waker);
+    }
+
+    /** Returns whether this thread will try a turn of the apply loop. */
+    boolean appliesSoon() {
+        return waker.appliesSoon();
     }
 
     /** Adds a peer's messages. Returns false if too much is waiting. */
@@ -83,18 +106,25 @@ final class RaftInbox {
         }
     }
 
-    private void put(Command command) {
+    private void put(Object command) {
         if (!commands.offer(command)) {
             throw new IllegalStateException("the raft loop's inbox is full: " + commands.size());
         }
     }
 
     /** Runs the waiting commands and returns their number. Only for the raft loop. */
-    int runAll() {
+    @SuppressWarnings("unchecked")
+    int runAll(RaftOutput output) {
         int done = 0;
-        for (Command command = commands.poll(); command != null; command = commands.poll()) {
+        for (Object next = commands.poll(); next != null; next = commands.poll()) {
             try {
-                command.run(node);
+                if (next instanceof Message append) {
+                    output.stored(append);
+                } else if (next instanceof Command command) {
+                    command.run(node);
+                } else {
+                    node.output().applied((List<Entry>) next);
+                }
             } catch (RaftException e) {
                 log.debug("command refused", "error", e.getMessage());
             }

@@ -1,11 +1,11 @@
 package dev.plinth.server.replication.consensus;
 
-import dev.plinth.raft.HardState;
 import dev.plinth.raft.Message;
+import dev.plinth.raft.NodeOutput;
 import dev.plinth.raft.ProgressStatus;
 import dev.plinth.raft.RaftException;
 import dev.plinth.raft.RawNode;
-import dev.plinth.raft.Ready;
+import dev.plinth.raft.ReadState;
 import dev.plinth.raft.Role;
 import dev.plinth.raft.ShortcutStatus;
 import dev.plinth.raft.SoftState;
@@ -35,7 +35,7 @@ import java.util.function.LongConsumer;
  *
  * <p>Each turn runs what is in the {@link RaftInbox} and proposes everything that is waiting, as a
  * single append. Then {@link RaftOutput} distributes raft's messages. The workers' results return
- * through {@link #step}.
+ * through the inbox.
  *
  * <p>Threads that bring work may run a turn themselves ({@link TurnPolicy}). "The loop's thread" is
  * the one that runs the current turn.
@@ -234,16 +234,6 @@ public final class RaftLoop implements Agent {
                 && target.basicStatus().softState().role() == Role.FOLLOWER;
     }
 
-    /** Handles messages from the workers, possibly within this call. Hold no lock. */
-    void step(List<Message> messages) {
-        inbox.addFromWorker(target -> {
-            for (int i = 0; i < messages.size(); i++) {
-                inbox.step(messages.get(i));
-            }
-            confirmedIndex = target.appliedIndex();
-        });
-    }
-
     /**
      * The members' progress as of the last tick; empty if this member was not the leader. Any
      * thread.
@@ -302,7 +292,7 @@ public final class RaftLoop implements Agent {
     }
 
     private int turn(boolean isGuest) {
-        int done = inbox.runAll() + campaignIfWanted();
+        int done = runInbox() + campaignIfWanted();
         long now = clock.monotonicNanos();
         if (now - nextTickNanos >= 0) {
             tick(now);
@@ -312,17 +302,23 @@ public final class RaftLoop implements Agent {
         done += appendProposals(now);
         done += askForReads(now);
         while (node.hasReady()) {
-            work(node.ready());
+            work(node.output());
             if (!node.hasReady()) {
                 output.startWorkers(isGuest ? TurnPolicy.CLUSTER : inbox.policy());
             }
-            done += 1 + inbox.runAll();
+            done += 1 + runInbox();
         }
         backlog.turnEnded();
         planReads(now);
         if (commitTimes.endsAt(committedIndex)) {
             commitTimes.committed(clock.monotonicNanos());
         }
+        return done;
+    }
+
+    private int runInbox() {
+        int done = inbox.runAll(output);
+        confirmedIndex = node.appliedIndex();
         return done;
     }
 
@@ -413,28 +409,25 @@ public final class RaftLoop implements Agent {
         return 1;
     }
 
-    private void work(Ready ready) {
-        HardState state = ready.hardState();
-        if (state != null) {
-            requireOrder("the commit index", committedIndex, state.commit());
-            committedIndex = state.commit();
-        }
-        SoftState soft = ready.softState();
+    private void work(NodeOutput work) {
+        requireOrder("the commit index", committedIndex, node.committedIndex());
+        committedIndex = node.committedIndex();
+        SoftState soft = work.takeSoftState();
         if (soft != null) {
             leaderMayHaveChanged(soft);
         }
-        if (state != null) {
-            publisher.termIs(state.term());
-        }
-        if (!ready.readStates().isEmpty()) {
-            reads.confirmed(ready.readStates(), status().term(), clock.monotonicNanos());
+        publisher.termIs(node.term());
+        List<ReadState> confirmed = work.takeReadStates();
+        if (!confirmed.isEmpty()) {
+            reads.confirmed(confirmed, status().term(), clock.monotonicNanos());
         }
         // Do this before the messages leave, because followers act on them.
         visibleIndex = node.visibleIndex();
-        if (status().isLeader()) {
-            revocations.appended(ready.entries());
+        Message append = work.takeAppend();
+        if (append != null && status().isLeader()) {
+            revocations.appended(append.entries());
         }
-        output.distribute(ready.messages(), inbox.policy());
+        output.distribute(append);
     }
 
     /**

@@ -1,12 +1,16 @@
 package dev.plinth.server.replication.consensus;
 
+import dev.plinth.raft.Entry;
+import dev.plinth.raft.HardState;
 import dev.plinth.raft.Message;
+import dev.plinth.raft.NodeOutput;
 import dev.plinth.server.replication.leadership.EndedLeader;
 import dev.plinth.server.replication.leadership.LateHeartbeats;
 import dev.plinth.server.replication.proposals.Backlog;
 import dev.plinth.walio.io.Clock;
 import java.util.ArrayList;
 import java.util.List;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Distributes raft's messages. The {@link WalWriter} gets what must be stored, and the {@link
@@ -17,6 +21,8 @@ final class RaftOutput {
     /** More entries than this are applied faster by the apply loop's thread, beside the log. */
     private static final int APPLY_HERE_MAX = 64;
 
+    private final NodeOutput node;
+    private final RaftInbox inbox;
     private final WalWriter wal;
     private final Backlog backlog;
     private final ApplyLoop apply;
@@ -37,12 +43,16 @@ final class RaftOutput {
     private int applying;
 
     RaftOutput(
+            NodeOutput node,
+            RaftInbox inbox,
             WalWriter wal,
             Backlog backlog,
             ApplyLoop apply,
             StatusPublisher publisher,
             LateHeartbeats heartbeats,
             Clock clock) {
+        this.node = node;
+        this.inbox = inbox;
         this.wal = wal;
         this.backlog = backlog;
         this.apply = apply;
@@ -55,34 +65,52 @@ final class RaftOutput {
         transport = peers;
     }
 
-    void distribute(List<Message> messages, TurnPolicy policy) {
-        for (Message message : messages) {
+    /** Passes on the append that was just taken from raft, and everything that follows it. */
+    void distribute(@Nullable Message append) {
+        if (append != null) {
+            wal.append(append);
+            backlog.appended(append);
+            handedToLog(urgency.isUrgent(append));
+        }
+        HardState commit = node.takeCommit();
+        if (commit != null) {
+            wal.commit(commit);
+            urgency.committed(commit.commit());
+            handedToLog(false);
+        }
+        List<Entry> committed = node.takeCommitted();
+        if (!committed.isEmpty()) {
+            apply.apply(committed);
+            applying += committed.size();
+        }
+        node.takeMessages(outgoing);
+        send();
+    }
+
+    private void handedToLog(boolean isUrgent) {
+        hasAppended |= isUrgent || !inbox.policy().collectsWork;
+        hasDeferred = !hasAppended;
+    }
+
+    /** Tells raft that an append is durable, and sends the responses that have waited for it. */
+    void stored(Message append) {
+        node.stored(append, outgoing);
+        send();
+    }
+
+    private void send() {
+        for (int i = 0; i < outgoing.size(); i++) {
+            Message message = outgoing.get(i);
             switch (message.type()) {
-                case STORAGE_APPEND -> {
-                    wal.append(message);
-                    backlog.appended(message);
-                    hasAppended |= urgency.isUrgent(message) || !policy.collectsWork;
-                    hasDeferred = !hasAppended;
-                }
-                case STORAGE_APPLY -> {
-                    apply.apply(message);
-                    applying += message.entries().size();
-                }
-                case HEARTBEAT -> {
-                    heartbeats.sent(message.to(), clock.monotonicNanos());
-                    outgoing.add(message);
-                }
-                case SNAP -> {
-                    // Do this now, so that the log keeps the entries that follow the snapshot.
-                    publisher.publishProgress();
-                    outgoing.add(message);
-                }
-                case PRE_VOTE, VOTE -> outgoing.add(EndedLeader.marked(message));
-                default -> outgoing.add(message);
+                case HEARTBEAT -> heartbeats.sent(message.to(), clock.monotonicNanos());
+                // Do this now, so that the log keeps the entries that follow the snapshot.
+                case SNAP -> publisher.publishProgress();
+                case PRE_VOTE, VOTE -> outgoing.set(i, EndedLeader.marked(message));
+                default -> {}
             }
         }
         if (!outgoing.isEmpty()) {
-            transport.send(List.copyOf(outgoing));
+            transport.send(outgoing);
             outgoing.clear();
         }
     }
@@ -96,7 +124,10 @@ final class RaftOutput {
             }
         }
         if (applying > 0) {
-            if (applying > APPLY_HERE_MAX || !policy.runs(apply)) {
+            boolean isTaken =
+                    (applying <= GuestLimits.ENTRIES_MAX && inbox.appliesSoon())
+                            || (applying <= APPLY_HERE_MAX && policy.runs(apply));
+            if (!isTaken) {
                 apply.wake();
             }
             applying = 0;

@@ -56,7 +56,7 @@ enum TurnPolicy {
     /** Arranges a turn for a proposal, a read, or messages from a peer. */
     abstract void requestArrived(RaftWaker raft);
 
-    /** Arranges a turn for the responses of the log writer or the apply loop. */
+    /** Arranges a turn for the report of the apply loop. */
     abstract void workerResponded(RaftWaker raft);
 
     /** May run the worker's turn. If this returns false, its own thread must be woken. */

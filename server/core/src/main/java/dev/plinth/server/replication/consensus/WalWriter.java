@@ -7,6 +7,7 @@ import dev.plinth.raft.Message;
 import dev.plinth.raft.Snapshot;
 import dev.plinth.raft.SnapshotMetadata;
 import dev.plinth.raft.StorageException;
+import dev.plinth.server.replication.proposals.Backlog;
 import dev.plinth.server.shared.agent.Agent;
 import dev.plinth.server.shared.agent.Baton;
 import dev.plinth.server.shared.agent.MpscQueue;
@@ -23,14 +24,14 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * Makes the log durable. In each turn, it takes everything that the raft loop has handed over,
- * writes it as one batch with one sync, and then delivers the responses. So nothing is
+ * writes it as one batch with one sync, and then reports it to the raft loop. So nothing is
  * acknowledged, to a peer or to this member itself, before it is on stable storage.
  *
  * <p>This follows raft's rules for asynchronous storage writes, because the queue is first-in,
  * first-out and has a single consumer. Appends reach the log in the order in which they were made,
- * and responses are delivered in the same order. If a write fails, this throws and the member
- * stops. A snapshot from the leader ends its batch, and the writer pauses until the apply loop has
- * installed it.
+ * and are reported in the same order. If a write fails, this throws and the member stops. A
+ * snapshot from the leader ends its batch, and the writer pauses until the apply loop has installed
+ * it.
  *
  * <p>Only the writer adds snapshot marks and releases log files. A restart begins at the newest
  * mark. So marks never go back and are never above the log's commit index, and files are only
@@ -56,37 +57,37 @@ public final class WalWriter implements Agent {
         void install(Snapshot snapshot, Runnable done);
     }
 
-    private sealed interface Work {
-        record Append(Message message) implements Work {}
+    private record Mark(SnapshotMetadata snapshot, Runnable done) {}
 
-        record Mark(SnapshotMetadata snapshot, Runnable done) implements Work {}
-
-        record Sync(Runnable done) implements Work {}
-    }
+    private record Sync(Runnable done) {}
 
     private final EntryLog log;
     private final MemoryStorage storage;
-    private final long localId;
     private final Clock clock;
     private final SyncObserver observer;
     private final SnapshotKeeper.SnapshotFiles snapshotFiles;
-    private final MpscQueue<Work> queue = new MpscQueue<>(QUEUE_MAX);
-    private final List<Work> batch = new ArrayList<>();
-    private final List<Message> forSelf = new ArrayList<>();
-    private final List<Message> forPeers = new ArrayList<>();
-    private Consumer<List<Message>> toSelf = _ -> {};
-    private Consumer<List<Message>> toPeers = _ -> {};
+
+    /** raft's appends and hard states, marks and syncs. */
+    private final MpscQueue<Object> queue = new MpscQueue<>(QUEUE_MAX);
+
+    private final List<Object> batch = new ArrayList<>();
+    private Consumer<Message> report = _ -> {};
+    private Runnable wakeRaft = () -> {};
+    private boolean hasReported;
     private Installer installer = (_, _) -> {};
     private Runnable waker = () -> {};
 
     /** The append whose snapshot is being installed. Everything after it has to wait. */
-    private Work.@Nullable Append installing;
+    private @Nullable Message installing;
 
     private volatile boolean isInstalled;
     private final Baton baton = new Baton();
     private final BooleanSupplier hasWork = this::hasQueued;
     private final IntSupplier turn = this::writeQueued;
     private HardState written;
+
+    /** raft's last hard state. Its appends repeat it. */
+    private HardState received;
 
     /** Index of the last entry in the log, whether it is synced or not. */
     private long lastIndex;
@@ -110,15 +111,14 @@ public final class WalWriter implements Agent {
     public WalWriter(
             EntryLog log,
             MemoryStorage storage,
-            long localId,
             HardState written,
             Clock clock,
             SyncObserver observer,
             SnapshotKeeper.SnapshotFiles snapshotFiles) {
         this.log = log;
         this.storage = storage;
-        this.localId = localId;
         this.written = written;
+        this.received = storage.hardState();
         this.clock = clock;
         this.observer = observer;
         this.snapshotFiles = snapshotFiles;
@@ -129,12 +129,12 @@ public final class WalWriter implements Agent {
 
     /** Connects the writer. Call this before handing over any work. */
     void connect(
-            Consumer<List<Message>> self,
-            Consumer<List<Message>> peers,
+            Consumer<Message> onStored,
+            Runnable afterReports,
             Installer snapshotInstaller,
             Runnable newWaker) {
-        toSelf = self;
-        toPeers = peers;
+        report = onStored;
+        wakeRaft = afterReports;
         installer = snapshotInstaller;
         waker = newWaker;
     }
@@ -144,7 +144,12 @@ public final class WalWriter implements Agent {
      * writer.
      */
     void append(Message message) {
-        enqueue(new Work.Append(message));
+        enqueue(message);
+    }
+
+    /** The same for a new commit index. */
+    void commit(HardState state) {
+        enqueue(state);
     }
 
     void wake() {
@@ -159,7 +164,7 @@ public final class WalWriter implements Agent {
      * @param done runs on the writer's thread when the mark is durable
      */
     void markSnapshot(SnapshotMetadata snapshot, Runnable done) {
-        enqueue(new Work.Mark(snapshot, done));
+        enqueue(new Mark(snapshot, done));
         waker.run();
     }
 
@@ -170,11 +175,11 @@ public final class WalWriter implements Agent {
      * @param done runs on the writer's thread afterwards
      */
     void sync(Runnable done) {
-        enqueue(new Work.Sync(done));
+        enqueue(new Sync(done));
         waker.run();
     }
 
-    private void enqueue(Work work) {
+    private void enqueue(Object work) {
         if (!queue.offer(work)) {
             throw new IllegalStateException("the log writer's queue is full: " + queue.size());
         }
@@ -229,25 +234,25 @@ public final class WalWriter implements Agent {
     }
 
     private int writeBatch() throws IOException {
-        Work.Append waiting = installing;
+        Message waiting = installing;
         if (waiting != null) {
             if (!isInstalled) {
                 return 0;
             }
             installing = null;
             isInstalled = false;
-            stored(waiting.message());
+            stored(waiting);
             deliver();
         }
         boolean mustSync = false;
         boolean hasSnapshot = false;
         long bytes = 0;
         while (bytes < BATCH_BYTES_MAX && !hasSnapshot) {
-            Work work = queue.poll();
+            Object work = queue.poll();
             if (work == null) {
                 break;
             }
-            if (work instanceof Work.Mark mark && mark.snapshot().index() <= markedIndex) {
+            if (work instanceof Mark mark && mark.snapshot().index() <= markedIndex) {
                 // There is a newer mark now, from a leader's snapshot or from another checkpoint.
                 continue;
             }
@@ -256,14 +261,13 @@ public final class WalWriter implements Agent {
             }
             batch.add(work);
             switch (work) {
-                case Work.Append(Message message) -> {
+                case Message message -> {
                     mustSync |= write(message);
                     hasSnapshot = message.snapshot() != null;
-                    for (Entry entry : message.entries()) {
-                        bytes += entry.dataLength();
-                    }
+                    bytes += Backlog.bytesOf(message.entries());
                 }
-                case Work.Mark(SnapshotMetadata snapshot, Runnable _) -> {
+                case HardState state -> mustSync |= write(state);
+                case Mark(SnapshotMetadata snapshot, Runnable _) -> {
                     mark(snapshot);
                     if (written.commit() < snapshot.index()) {
                         // After a restart, the database can be ahead of the logged commit index. A
@@ -273,7 +277,7 @@ public final class WalWriter implements Agent {
                     }
                     mustSync = true;
                 }
-                case Work.Sync _ -> mustSync = true;
+                default -> mustSync = true;
             }
         }
         if (mustSync) {
@@ -284,8 +288,8 @@ public final class WalWriter implements Agent {
         }
         writingSinceNanos = NOT_WRITING;
         int done = batch.size() + (waiting == null ? 0 : 1);
-        for (Work work : batch) {
-            finish(work);
+        for (int i = 0; i < batch.size(); i++) {
+            finish(batch.get(i));
         }
         batch.clear();
         deliver();
@@ -310,13 +314,22 @@ public final class WalWriter implements Agent {
             log.append(message.entries());
             mustSync = true;
         }
-        HardState state = message.hardState();
-        if (!state.isEmpty() && !state.equals(written)) {
-            checkOrder(state);
-            log.saveState(state);
-            mustSync |= state.term() != written.term() || state.vote() != written.vote();
-            written = state;
+        boolean isRepeated =
+                message.commit() == received.commit()
+                        && message.term() == received.term()
+                        && message.vote() == received.vote();
+        return (!isRepeated && write(message.hardState())) || mustSync;
+    }
+
+    private boolean write(HardState state) throws IOException {
+        received = state;
+        if (state.isEmpty() || state.equals(written)) {
+            return false;
         }
+        checkOrder(state);
+        log.saveState(state);
+        boolean mustSync = state.term() != written.term() || state.vote() != written.vote();
+        written = state;
         return mustSync;
     }
 
@@ -366,33 +379,28 @@ public final class WalWriter implements Agent {
         markedIndex = snapshot.index();
     }
 
-    private void finish(Work work) throws IOException {
-        if (!(work instanceof Work.Append plain) || plain.message().snapshot() != null) {
-            // The responses so far must not wait for this work, or be overtaken by it.
+    private void finish(Object work) throws IOException {
+        if (work instanceof Message append) {
+            Snapshot snapshot = append.snapshot();
+            if (snapshot == null) {
+                stored(append);
+                return;
+            }
+            // Nothing from this append may be acknowledged before the snapshot is installed.
+            installing = append;
+            installer.install(
+                    snapshot,
+                    () -> {
+                        isInstalled = true;
+                        waker.run();
+                    });
+        } else if (work instanceof Mark(SnapshotMetadata snapshot, Runnable done)) {
+            // The responses so far must not wait for the disk.
             deliver();
-        }
-        switch (work) {
-            case Work.Append append -> {
-                Snapshot snapshot = append.message().snapshot();
-                if (snapshot == null) {
-                    stored(append.message());
-                } else {
-                    // Nothing from this append may be acknowledged before the snapshot is
-                    // installed.
-                    installing = append;
-                    installer.install(
-                            snapshot,
-                            () -> {
-                                isInstalled = true;
-                                waker.run();
-                            });
-                }
-            }
-            case Work.Mark(SnapshotMetadata snapshot, Runnable done) -> {
-                log.releaseTo(snapshot.index());
-                done.run();
-            }
-            case Work.Sync(Runnable done) -> done.run();
+            log.releaseTo(snapshot.index());
+            done.run();
+        } else if (work instanceof Sync(Runnable done)) {
+            done.run();
         }
     }
 
@@ -402,9 +410,8 @@ public final class WalWriter implements Agent {
             takeOver(snapshot);
         }
         storage.append(message.entries());
-        for (Message response : message.responses()) {
-            (response.to() == localId ? forSelf : forPeers).add(response);
-        }
+        report.accept(message);
+        hasReported = true;
     }
 
     private void takeOver(Snapshot snapshot) throws IOException {
@@ -416,15 +423,10 @@ public final class WalWriter implements Agent {
         log.releaseTo(snapshot.index());
     }
 
-    /** Peers come first, because the raft loop may run its turn on this thread. */
     private void deliver() {
-        if (!forPeers.isEmpty()) {
-            toPeers.accept(List.copyOf(forPeers));
-            forPeers.clear();
-        }
-        if (!forSelf.isEmpty()) {
-            toSelf.accept(List.copyOf(forSelf));
-            forSelf.clear();
+        if (hasReported) {
+            hasReported = false;
+            wakeRaft.run();
         }
     }
 }

@@ -19,11 +19,16 @@ import java.util.List;
  */
 public final class Backlog {
     /** Counts until its last entry is applied. */
-    private record Batch(long lastIndex, long bytes, long ownBytes) {}
+    private static final class Batch {
+        long lastIndex;
+        long bytes;
+        long ownBytes;
+    }
 
     private final RawNode node;
     private final long bytesMax;
     private final Deque<Batch> batches = new ArrayDeque<>();
+    private final Deque<Batch> unused = new ArrayDeque<>();
     private long bytes;
     private long ownBytes;
 
@@ -39,7 +44,7 @@ public final class Backlog {
         List<Entry> unapplied =
                 found.stream().filter(entry -> entry.index() > node.appliedIndex()).toList();
         if (!unapplied.isEmpty()) {
-            add(new Batch(unapplied.getLast().index(), bytesOf(unapplied), 0));
+            add(unapplied.getLast().index(), bytesOf(unapplied), 0);
         }
     }
 
@@ -71,7 +76,7 @@ public final class Backlog {
 
     /** If not, only further appends can commit the backlog or replace it. */
     private boolean canApply() {
-        return node.appliedIndex() < node.basicStatus().hardState().commit();
+        return node.appliedIndex() < node.committedIndex();
     }
 
     /** Records raft's message to the log writer. */
@@ -83,7 +88,7 @@ public final class Backlog {
         if (!entries.isEmpty()) {
             forgetFrom(entries.getFirst().index());
             long added = bytesOf(entries);
-            add(new Batch(entries.getLast().index(), added, Math.max(0, added - arrivingBytes)));
+            add(entries.getLast().index(), added, Math.max(0, added - arrivingBytes));
             arrivingBytes = 0;
         }
     }
@@ -94,19 +99,24 @@ public final class Backlog {
         forgetApplied();
     }
 
-    private void add(Batch batch) {
+    private void add(long lastIndex, long batchBytes, long ownBatchBytes) {
+        Batch batch = unused.isEmpty() ? new Batch() : unused.pop();
+        batch.lastIndex = lastIndex;
+        batch.bytes = batchBytes;
+        batch.ownBytes = ownBatchBytes;
         batches.addLast(batch);
-        bytes += batch.bytes();
-        ownBytes += batch.ownBytes();
+        bytes += batchBytes;
+        ownBytes += ownBatchBytes;
     }
 
     private void subtract(Batch batch) {
-        bytes -= batch.bytes();
-        ownBytes -= batch.ownBytes();
+        bytes -= batch.bytes;
+        ownBytes -= batch.ownBytes;
+        unused.push(batch);
     }
 
     private void forgetApplied() {
-        while (!batches.isEmpty() && batches.getFirst().lastIndex() <= node.appliedIndex()) {
+        while (!batches.isEmpty() && batches.getFirst().lastIndex <= node.appliedIndex()) {
             subtract(batches.removeFirst());
         }
     }
@@ -114,12 +124,12 @@ public final class Backlog {
     /** Forgets overwritten entries. The batch in which they begin keeps its size. */
     private void forgetFrom(long index) {
         Batch cut = null;
-        while (!batches.isEmpty() && batches.getLast().lastIndex() >= index) {
+        while (!batches.isEmpty() && batches.getLast().lastIndex >= index) {
             cut = batches.removeLast();
             subtract(cut);
         }
         if (cut != null) {
-            add(new Batch(index - 1, cut.bytes(), cut.ownBytes()));
+            add(index - 1, cut.bytes, cut.ownBytes);
         }
     }
 

@@ -4,7 +4,6 @@ import dev.plinth.raft.Entry;
 import dev.plinth.raft.Message;
 import dev.plinth.raft.MessageType;
 import dev.plinth.raft.RawNode;
-import dev.plinth.raft.Role;
 import dev.plinth.server.shared.observe.Log;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
@@ -110,7 +109,7 @@ public final class ForwardedProposals {
         if (queue.isEmpty()) {
             return 0;
         }
-        boolean isLeader = node.basicStatus().softState().role() == Role.LEADER;
+        boolean isLeader = node.isLeader();
         int before = queue.size();
         dropLate(nowNanos, isLeader);
         if (node.takesProposals() && isLeader) {

@@ -1,7 +1,6 @@
 package dev.plinth.server.replication.proposals;
 
-import dev.plinth.raft.BasicStatus;
-import dev.plinth.raft.Role;
+import dev.plinth.raft.RawNode;
 import java.util.ArrayDeque;
 import java.util.Deque;
 import java.util.function.LongPredicate;
@@ -36,11 +35,11 @@ public final class ForwardingWindow {
     }
 
     /** How many bytes this member may propose now; not positive if its proposals must wait. */
-    public long room(BasicStatus status, long nowNanos) {
-        isFollower = status.softState().role() != Role.LEADER;
+    public long room(RawNode node, long nowNanos) {
+        isFollower = !node.isLeader();
         // A new leader has none of what the old one got.
-        boolean isNewTerm = term != status.hardState().term();
-        term = status.hardState().term();
+        boolean isNewTerm = term != node.term();
+        term = node.term();
         while (!batches.isEmpty() && (isNewTerm || isOver(batches.element(), nowNanos))) {
             bytes -= batches.remove().bytes();
         }

@@ -1,10 +1,8 @@
 package dev.plinth.server.replication.proposals;
 
-import dev.plinth.raft.BasicStatus;
 import dev.plinth.raft.Entry;
 import dev.plinth.raft.RaftException;
 import dev.plinth.raft.RawNode;
-import dev.plinth.raft.Role;
 import dev.plinth.server.error.EtcdError;
 import dev.plinth.server.replication.member.Proposal;
 import dev.plinth.server.shared.agent.MpscQueue;
@@ -110,9 +108,7 @@ public final class ProposalQueue {
         }
         long nowNanos = clock.monotonicNanos();
         long bytesMax =
-                Math.min(
-                        Math.min(roomBytes, APPEND_BYTES_MAX),
-                        window.room(node.basicStatus(), nowNanos));
+                Math.min(Math.min(roomBytes, APPEND_BYTES_MAX), window.room(node, nowNanos));
         long bytes = 0;
         long takenBytes = 0;
         int taken = 0;
@@ -124,7 +120,8 @@ public final class ProposalQueue {
             taken++;
             takenBytes += proposal.entryLength();
             if (mayEnter(proposal, node, nowNanos)) {
-                entries.add(Entry.proposal(proposal.entry(), 0, proposal.entryLength()));
+                entries.add(
+                        node.proposal(proposal.entry(), 0, proposal.entryLength(), entries.size()));
                 appending.add(proposal);
                 bytes += proposal.entryLength();
             }
@@ -139,7 +136,7 @@ public final class ProposalQueue {
 
     private void propose(RawNode node) {
         try {
-            node.propose(List.copyOf(entries));
+            node.propose(entries);
         } catch (RaftException e) {
             RefusedException reason =
                     isRemoved.getAsBoolean()
@@ -164,19 +161,11 @@ public final class ProposalQueue {
             return false;
         }
         long term = proposal.leadersTerm();
-        if (term != 0 && !isLeaderOf(term, node)) {
+        // Ask raft itself, because the published status lags behind the end of a leadership.
+        if (term != 0 && !(node.isLeader() && node.term() == term)) {
             waiters.fail(id, RefusedException.of(EtcdError.NOT_LEADER));
             return false;
         }
         return true;
-    }
-
-    /**
-     * Asks raft directly, because the published status is updated slightly after a message has
-     * ended the leadership.
-     */
-    private static boolean isLeaderOf(long term, RawNode node) {
-        BasicStatus now = node.basicStatus();
-        return now.softState().role() == Role.LEADER && now.hardState().term() == term;
     }
 }

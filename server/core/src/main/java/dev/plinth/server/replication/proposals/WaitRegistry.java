@@ -31,7 +31,7 @@ public final class WaitRegistry implements Waiters {
     public void register(Proposal proposal, long startNanos, long deadlineNanos) {
         Stripe stripe = stripe(proposal.requestId());
         synchronized (stripe) {
-            stripe.add(new Waiting(proposal, startNanos, deadlineNanos));
+            stripe.add(proposal, startNanos, deadlineNanos);
         }
     }
 
@@ -48,24 +48,23 @@ public final class WaitRegistry implements Waiters {
         Stripe stripe = stripe(requestId);
         synchronized (stripe) {
             int at = stripe.find(requestId);
-            Waiting waiting = at < 0 ? null : stripe.table[at];
-            return waiting != null && waiting.deadlineNanos() - nowNanos > 0;
+            return at >= 0 && stripe.deadlines[at] - nowNanos > 0;
         }
     }
 
     @Override
     public void complete(long requestId, ApplyResult result) {
-        Waiting waiting = take(requestId);
+        Proposal waiting = take(requestId);
         if (waiting != null) {
-            waiting.proposal().applied(result);
+            waiting.applied(result);
         }
     }
 
     /** Fails a proposal, if it is still waiting. */
     public void fail(long requestId, RefusedException reason) {
-        Waiting waiting = take(requestId);
+        Proposal waiting = take(requestId);
         if (waiting != null) {
-            waiting.proposal().failed(reason);
+            waiting.failed(reason);
         }
     }
 
@@ -74,26 +73,26 @@ public final class WaitRegistry implements Waiters {
      * receives the start time of each.
      */
     public int expire(long nowNanos, LongFunction<RefusedException> reason) {
-        List<Waiting> late = new ArrayList<>();
+        List<Late> late = new ArrayList<>();
         for (Stripe stripe : stripes) {
             synchronized (stripe) {
                 stripe.takeLate(nowNanos, late);
             }
         }
-        for (Waiting waiting : late) {
+        for (Late waiting : late) {
             waiting.proposal().failed(reason.apply(waiting.startNanos()));
         }
         return late.size();
     }
 
     public void failAll(RefusedException reason) {
-        List<Waiting> all = new ArrayList<>();
+        List<Proposal> all = new ArrayList<>();
         for (Stripe stripe : stripes) {
             synchronized (stripe) {
                 stripe.takeAll(all);
             }
         }
-        all.forEach(waiting -> waiting.proposal().failed(reason));
+        all.forEach(waiting -> waiting.failed(reason));
     }
 
     public int size() {
@@ -106,7 +105,7 @@ public final class WaitRegistry implements Waiters {
         return size;
     }
 
-    private @Nullable Waiting take(long requestId) {
+    private @Nullable Proposal take(long requestId) {
         Stripe stripe = stripe(requestId);
         synchronized (stripe) {
             return stripe.remove(requestId);
@@ -117,55 +116,61 @@ public final class WaitRegistry implements Waiters {
         return stripes[(int) requestId & (STRIPES - 1)];
     }
 
-    private record Waiting(Proposal proposal, long startNanos, long deadlineNanos) {}
+    private record Late(Proposal proposal, long startNanos) {}
 
     /** A hash table with linear probing and backward-shift deletion, at most half full. */
     private static final class Stripe {
-        private @Nullable Waiting[] table = new Waiting[64];
+        private @Nullable Proposal[] table = new Proposal[64];
+        private long[] starts = new long[table.length];
+        private long[] deadlines = new long[table.length];
         private int count;
 
         int find(long id) {
             int at = home(id);
             while (true) {
-                Waiting there = table[at];
+                Proposal there = table[at];
                 if (there == null) {
                     return -1;
                 }
-                if (there.proposal().requestId() == id) {
+                if (there.requestId() == id) {
                     return at;
                 }
                 at = (at + 1) & (table.length - 1);
             }
         }
 
-        void add(Waiting waiting) {
+        void add(Proposal proposal, long startNanos, long deadlineNanos) {
             if (2 * (count + 1) > table.length) {
                 grow();
             }
-            int at = home(waiting.proposal().requestId());
+            int at = home(proposal.requestId());
             while (table[at] != null) {
                 at = (at + 1) & (table.length - 1);
             }
-            table[at] = waiting;
+            table[at] = proposal;
+            starts[at] = startNanos;
+            deadlines[at] = deadlineNanos;
             count++;
         }
 
-        @Nullable Waiting remove(long id) {
+        @Nullable Proposal remove(long id) {
             int at = find(id);
             if (at < 0) {
                 return null;
             }
-            Waiting removed = table[at];
+            Proposal removed = table[at];
             count--;
             int mask = table.length - 1;
             int hole = at;
             int next = (hole + 1) & mask;
-            for (Waiting moved = table[next]; moved != null; moved = table[next]) {
-                int wanted = home(moved.proposal().requestId());
+            for (Proposal moved = table[next]; moved != null; moved = table[next]) {
+                int wanted = home(moved.requestId());
                 // A search for this entry begins at its home, so it may only move to a hole behind
                 // that.
                 if (((next - wanted) & mask) >= ((next - hole) & mask)) {
                     table[hole] = moved;
+                    starts[hole] = starts[next];
+                    deadlines[hole] = deadlines[next];
                     hole = next;
                 }
                 next = (next + 1) & mask;
@@ -174,21 +179,22 @@ public final class WaitRegistry implements Waiters {
             return removed;
         }
 
-        void takeLate(long nowNanos, List<Waiting> late) {
+        void takeLate(long nowNanos, List<Late> late) {
             int before = late.size();
-            for (Waiting waiting : table) {
-                if (waiting != null && waiting.deadlineNanos() - nowNanos <= 0) {
-                    late.add(waiting);
+            for (int i = 0; count > 0 && i < table.length; i++) {
+                Proposal waiting = table[i];
+                if (waiting != null && deadlines[i] - nowNanos <= 0) {
+                    late.add(new Late(waiting, starts[i]));
                 }
             }
-            for (Waiting waiting : late.subList(before, late.size())) {
-                remove(waiting.proposal().requestId());
+            for (int i = before; i < late.size(); i++) {
+                remove(late.get(i).proposal().requestId());
             }
         }
 
-        void takeAll(List<Waiting> all) {
+        void takeAll(List<Proposal> all) {
             for (int i = 0; i < table.length; i++) {
-                Waiting waiting = table[i];
+                Proposal waiting = table[i];
                 if (waiting != null) {
                     all.add(waiting);
                     table[i] = null;
@@ -198,12 +204,17 @@ public final class WaitRegistry implements Waiters {
         }
 
         private void grow() {
-            @Nullable Waiting[] old = table;
-            table = new Waiting[old.length * 2];
+            @Nullable Proposal[] old = table;
+            long[] oldStarts = starts;
+            long[] oldDeadlines = deadlines;
+            table = new Proposal[old.length * 2];
+            starts = new long[table.length];
+            deadlines = new long[table.length];
             count = 0;
-            for (Waiting waiting : old) {
+            for (int i = 0; i < old.length; i++) {
+                Proposal waiting = old[i];
                 if (waiting != null) {
-                    add(waiting);
+                    add(waiting, oldStarts[i], oldDeadlines[i]);
                 }
             }
         }

@@ -18,4 +18,14 @@ public interface RaftWaker {
     default void runNow() {
         wake();
     }
+
+    /** May run the turn on the thread that writes to the peers, which saves it a second wake-up. */
+    default void runWithPeers() {
+        wake();
+    }
+
+    /** Returns whether this thread will try a turn of the apply loop, after its queued tasks. */
+    default boolean appliesSoon() {
+        return false;
+    }
 }

@@ -55,7 +55,8 @@ final class AppendUrgencyTest {
 
     @Test
     void leaderThatAsksAgainIsAnsweredAtOnce() {
-        assertThat(isUrgent(append(HardState.EMPTY, answer(10)))).isTrue();
+        urgency.committed(10);
+        assertThat(isUrgent(append(NEW_COMMIT, answer(10)))).isTrue();
     }
 
     @Test

@@ -34,7 +34,6 @@ class WalWriterTest {
             new WalWriter(
                     log,
                     new MemoryStorage(),
-                    SELF,
                     HardState.EMPTY,
                     new OneMember.ManualClock(),
                     (_, _) -> {},
@@ -42,7 +41,7 @@ class WalWriterTest {
 
     @BeforeEach
     void connect() {
-        writer.connect(_ -> {}, _ -> {}, (_, done) -> installations.add(done), () -> {});
+        writer.connect(_ -> {}, () -> {}, (_, done) -> installations.add(done), () -> {});
     }
 
     private static Message.Builder append() {
@@ -82,25 +81,19 @@ class WalWriterTest {
     }
 
     @Test
-    void responsesOfABatchAreDeliveredTogetherAndBeforeLaterWork() {
+    void appendsOfABatchAreReportedInOrderAndWakeRaftOnce() {
         List<String> events = new ArrayList<>();
         writer.connect(
-                own -> events.add(own.size() + " to itself"),
-                others -> events.add(others.size() + " to peers"),
+                stored -> events.add("stored " + stored.index()),
+                () -> events.add("wake"),
                 (_, _) -> {},
                 () -> {});
-        List<Message> responses =
-                List.of(
-                        Message.of(MessageType.APP_RESP).to(SELF + 1).build(),
-                        Message.of(MessageType.STORAGE_APPEND_RESP).to(SELF).build());
-        writer.append(append().responses(responses).build());
-        writer.append(append().responses(responses).build());
+        writer.append(append().index(1).build());
+        writer.append(append().index(2).build());
         writer.sync(() -> events.add("synced"));
-        writer.append(append().responses(responses).build());
+        writer.append(append().index(3).build());
         writer.doWork();
-        assertThat(events)
-                .containsExactly(
-                        "2 to peers", "2 to itself", "synced", "1 to peers", "1 to itself");
+        assertThat(events).containsExactly("stored 1", "stored 2", "synced", "stored 3", "wake");
     }
 
     private static Entry entry(long index) {
@@ -141,7 +134,6 @@ class WalWriterTest {
                 new WalWriter(
                         log,
                         storage,
-                        SELF,
                         new HardState(2, 0, 7),
                         new OneMember.ManualClock(),
                         (_, _) -> {},
@@ -178,7 +170,7 @@ class WalWriterTest {
     void commitIndexIsWrittenWithTheNextEntryOrOnRequest() {
         appendEntries(10, 0);
         writer.doWork();
-        writer.append(append().hardState(new HardState(1, 2, 10)).build());
+        writer.commit(new HardState(1, 2, 10));
         writer.doWork();
         assertThat(log.durableState().commit()).isZero();
         List<Long> durableWhenDone = new ArrayList<>();

@@ -2,7 +2,6 @@ package dev.plinth.server.replication.proposals;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import dev.plinth.raft.BasicStatus;
 import dev.plinth.raft.MemoryStorage;
 import dev.plinth.raft.RaftConfig;
 import dev.plinth.raft.RaftException;
@@ -15,12 +14,10 @@ import org.junit.jupiter.api.Test;
 final class ForwardingWindowTest {
     private final Set<Long> waiting = new HashSet<>(Set.of(1L, 2L));
     private final ForwardingWindow window = new ForwardingWindow(waiting::contains, 100);
-    private final BasicStatus follower;
+    private final RawNode follower;
 
     ForwardingWindowTest() throws RaftException {
-        follower =
-                new RawNode(RaftConfig.of(1, new MemoryStorage(), new Random(1)).build())
-                        .basicStatus();
+        follower = new RawNode(RaftConfig.of(1, new MemoryStorage(), new Random(1)).build());
         var _ = window.room(follower, 0);
         window.proposed(1, 60, 0);
         window.proposed(2, 40, 1);
@@ -40,7 +37,6 @@ final class ForwardingWindowTest {
 
     @Test
     void leaderHasNoWindow() throws RaftException {
-        assertThat(window.room(ProposalQueueTest.leader().basicStatus(), 1))
-                .isEqualTo(Long.MAX_VALUE);
+        assertThat(window.room(ProposalQueueTest.leader(), 1)).isEqualTo(Long.MAX_VALUE);
     }
 }

@@ -15,17 +15,16 @@ final class RaftTurnsTest {
     private final EventExecutor loop = new DefaultEventExecutor();
     private final List<String> events = new CopyOnWriteArrayList<>();
     private final RaftTurns turns =
-            new RaftTurns(
-                    new SharedAgent(
-                            new TurnAgent("raft", _ -> 0, TestClock.STOPPED, () -> 1),
-                            this::guestTurn,
-                            (_, cause) -> events.add(cause.toString())),
-                    () -> events.add("wake"),
-                    List.of(loop));
+            new RaftTurns(agent("turn"), agent("apply"), () -> events.add("wake"), List.of(loop));
 
-    private int guestTurn() {
-        events.add(loop.inEventLoop() ? "turn on the event loop" : "turn here");
-        return 0;
+    private SharedAgent agent(String name) {
+        return new SharedAgent(
+                new TurnAgent(name, _ -> 0, TestClock.STOPPED, () -> 1),
+                () -> {
+                    events.add(name + (loop.inEventLoop() ? " on the event loop" : " here"));
+                    return 0;
+                },
+                (_, cause) -> events.add(cause.toString()));
     }
 
     @AfterEach
@@ -47,6 +46,26 @@ final class RaftTurnsTest {
             loop.submit(() -> {}).sync();
             assertThat(events).containsExactly("task ends", "turn on the event loop");
         }
+    }
+
+    @Test
+    void logWriterLeavesItsTurnToThePeersLoop() throws InterruptedException {
+        turns.runWithPeers();
+        loop.submit(() -> {}).sync();
+        assertThat(events).containsExactly("turn on the event loop");
+    }
+
+    @Test
+    void onlyAnEventLoopAppliesAndOnlyAfterItHasSent() throws InterruptedException {
+        assertThat(turns.appliesSoon()).isFalse();
+        loop.submit(
+                        () -> {
+                            loop.execute(() -> events.add("sent"));
+                            assertThat(turns.appliesSoon()).isTrue();
+                        })
+                .sync();
+        loop.submit(() -> {}).sync();
+        assertThat(events).containsExactly("sent", "apply on the event loop");
     }
 
     @Test
