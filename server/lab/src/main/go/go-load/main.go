@@ -1,7 +1,8 @@
 // go-load calls a cluster with etcd's Go client, the way a Kubernetes API server does. "plinth bench go-client" runs it.
 //
-// It prints "started" when its connections are open. At the end it prints one more line: the number of calls, the
-// seconds that they took, and their p50 and p99 in milliseconds. The first failed call ends it with exit code 1.
+// It prints "started" when its connections are open. At the end it prints a line with the number of calls, the
+// seconds that they took, and their p50 and p99 in milliseconds, and a line with their p99.9. The first failed call ends
+// it with exit code 1.
 package main
 
 import (
@@ -204,6 +205,6 @@ func main() {
 
 	all := slices.Concat(times...)
 	slices.Sort(all)
-	millisAt := func(percent int) float64 { return all[len(all)*percent/100].Seconds() * 1000 }
-	fmt.Printf("%d %.6f %.4f %.4f\n", len(all), elapsed.Seconds(), millisAt(50), millisAt(99))
+	millisAt := func(permille int) float64 { return all[len(all)*permille/1000].Seconds() * 1000 }
+	fmt.Printf("%d %.6f %.4f %.4f\n%.4f\n", len(all), elapsed.Seconds(), millisAt(500), millisAt(990), millisAt(999))
 }

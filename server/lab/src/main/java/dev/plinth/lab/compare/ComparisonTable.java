@@ -1,9 +1,10 @@
 package dev.plinth.lab.compare;
 
 import java.util.ArrayList;
+import java.util.Collection;
 import java.util.List;
-import java.util.Locale;
 import java.util.Map;
+import java.util.function.Function;
 import java.util.function.ToDoubleFunction;
 
 /**
@@ -38,16 +39,30 @@ record ComparisonTable<T>(String title, List<Figure<T>> figures, Map<String, Lis
     record Cell(String median, String ratio) {}
 
     String text() {
+        return text(
+                title,
+                rounds.keySet(),
+                figures,
+                figure ->
+                        cells(figure).stream()
+                                .map(cell -> (cell.median() + " " + cell.ratio()).stripTrailing())
+                                .toList());
+    }
+
+    /** Lays out a table with a line for each figure. */
+    static <T> String text(
+            String title,
+            Collection<String> columns,
+            List<Figure<T>> figures,
+            Function<Figure<T>, List<String>> cells) {
         StringBuilder text = new StringBuilder(title).append('\n');
         text.append(" ".repeat(NAME_WIDTH + 2));
-        rounds.keySet().forEach(name -> text.append(right(name)));
+        columns.forEach(name -> text.append(right(name)));
         text.append('\n');
         for (Figure<T> figure : figures) {
             text.append("  ").append(figure.name());
             text.append(" ".repeat(Math.max(1, NAME_WIDTH - figure.name().length())));
-            for (Cell cell : cells(figure)) {
-                text.append(right((cell.median() + " " + cell.ratio()).stripTrailing()));
-            }
+            cells.apply(figure).forEach(cell -> text.append(right(cell)));
             text.append('\n');
         }
         return text.toString();
@@ -58,61 +73,34 @@ record ComparisonTable<T>(String title, List<Figure<T>> figures, Map<String, Lis
     }
 
     List<Cell> cells(Figure<T> figure) {
-        List<List<T>> peers = List.copyOf(rounds.values());
-        double reference = median(figure, peers.getFirst());
         List<Cell> cells = new ArrayList<>();
-        for (int i = 0; i < peers.size(); i++) {
-            double[] values = sorted(figure, peers.get(i));
-            if (values.length == 0) {
-                cells.add(new Cell("-", ""));
-                continue;
-            }
-            double median = median(figure, peers.get(i));
-            String spread =
-                    values.length == 1
-                            ? ""
-                            : " (%s-%s)"
-                                    .formatted(
-                                            number(values[0]), number(values[values.length - 1]));
-            String ratio =
-                    i == 0 || reference == 0
-                            ? ""
-                            : String.format(Locale.ROOT, "x%.2f", median / reference);
-            cells.add(new Cell(number(median) + spread, ratio));
+        for (String peer : rounds.keySet()) {
+            double ratio = cells.isEmpty() ? Double.NaN : ratio(figure, peer);
+            cells.add(
+                    new Cell(
+                            spread(figure, peer).text(),
+                            Double.isNaN(ratio) ? "" : "x" + Spread.ratio(ratio)));
         }
         return cells;
     }
 
+    /** A figure in all rounds of a peer. */
+    Spread spread(Figure<T> figure, String peer) {
+        return Spread.of(rounds.getOrDefault(peer, List.of()), figure.of());
+    }
+
+    /** The ratio of a peer's median to that of the first peer; NaN if there is none. */
+    double ratio(Figure<T> figure, String peer) {
+        double reference = spread(figure, peers().getFirst()).median();
+        return reference == 0 ? Double.NaN : spread(figure, peer).median() / reference;
+    }
+
     /** The ratio of the last peer to the first one; NaN if there is none. */
     double ratio(Figure<T> figure) {
-        List<List<T>> peers = List.copyOf(rounds.values());
-        double reference = median(figure, peers.getFirst());
-        return peers.size() < 2 || reference == 0
-                ? Double.NaN
-                : median(figure, peers.getLast()) / reference;
+        return rounds.size() < 2 ? Double.NaN : ratio(figure, peers().getLast());
     }
 
-    /** Returns 0 if no round has the figure. */
-    private static <T> double median(Figure<T> figure, List<T> rounds) {
-        double[] values = sorted(figure, rounds);
-        if (values.length == 0) {
-            return 0;
-        }
-        int middle = values.length / 2;
-        return values.length % 2 == 1 ? values[middle] : (values[middle - 1] + values[middle]) / 2;
-    }
-
-    private static <T> double[] sorted(Figure<T> figure, List<T> rounds) {
-        return rounds.stream()
-                .mapToDouble(figure.of())
-                .filter(value -> !Double.isNaN(value))
-                .sorted()
-                .toArray();
-    }
-
-    private static String number(double value) {
-        return value >= 1000
-                ? String.format(Locale.ROOT, "%,.0f", value)
-                : String.format(Locale.ROOT, value >= 10 ? "%.1f" : "%.3f", value);
+    List<String> peers() {
+        return List.copyOf(rounds.keySet());
     }
 }

@@ -26,7 +26,7 @@ final class Contest {
                     "",
                     "Folder for the data, on the disk to measure; default is a new one in the current folder");
 
-    private final Map<String, String> peers = new LinkedHashMap<>();
+    private final Map<String, String> peers;
     private final @Nullable Path folder;
     private final Conditions conditions;
 
@@ -36,14 +36,22 @@ final class Contest {
 
     Contest(ParsedFlags flags, Conditions conditions) throws CommandFailure {
         this.conditions = conditions;
-        for (String peer : flags.uses(PEER.name())) {
-            int equals = peer.indexOf('=');
-            if (equals <= 0) {
-                throw new CommandFailure("--peer takes NAME=COMMAND, not \"" + peer + "\"");
-            }
-            peers.put(peer.substring(0, equals), peer.substring(equals + 1));
-        }
+        peers = commands(flags, PEER);
         folder = flags.path(DIR.name());
+    }
+
+    /** The values of a repeated flag that takes NAME=COMMAND, by name and in their order. */
+    static Map<String, String> commands(ParsedFlags flags, Flag flag) throws CommandFailure {
+        Map<String, String> commands = new LinkedHashMap<>();
+        for (String use : flags.uses(flag.name())) {
+            int equals = use.indexOf('=');
+            if (equals <= 0) {
+                throw new CommandFailure(
+                        "--" + flag.name() + " takes NAME=COMMAND, not \"" + use + "\"");
+            }
+            commands.put(use.substring(0, equals), use.substring(equals + 1));
+        }
+        return commands;
     }
 
     /** The running servers. Closing stops them and deletes their data. */

@@ -13,10 +13,14 @@ import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
+import java.util.ArrayList;
 import java.util.Arrays;
+import java.util.HashMap;
+import java.util.LinkedHashMap;
 import java.util.List;
-import java.util.Locale;
+import java.util.Map;
 import java.util.stream.Collectors;
+import org.jspecify.annotations.Nullable;
 
 /** Compares servers as users run them: a cluster with TLS, called by etcd's Go client. */
 final class GoClientCommand extends PeerMeasurement {
@@ -32,9 +36,11 @@ final class GoClientCommand extends PeerMeasurement {
     private final List<Case> cases;
     private final int members;
     private final int rounds;
+    private final int runs;
     private final int seconds;
     private final int warmUpSeconds;
     private final boolean isRestarted;
+    private final boolean isAfterRestart;
     private final RatioFiles ratioFiles;
     private final Ratios ratios = new Ratios();
 
@@ -75,7 +81,12 @@ final class GoClientCommand extends PeerMeasurement {
         rounds = flags.count("rounds", 1);
         seconds = flags.count("seconds", 1);
         warmUpSeconds = flags.count("warm-up-seconds", 0);
+        runs = flags.count("runs", 0);
         isRestarted = flags.isOn("restarted");
+        isAfterRestart = flags.isOn("after-restart");
+        if (isRestarted && isAfterRestart) {
+            throw new CommandFailure("--restarted and --after-restart exclude each other");
+        }
         ratioFiles = new RatioFiles(flags);
     }
 
@@ -93,6 +104,9 @@ final class GoClientCommand extends PeerMeasurement {
                                 and etcd's Go client, which spreads its calls over all members. Updates are transactions
                                 with a guard, and watchers ask for previous values, as in Kubernetes. Measures the servers in
                                 interleaved rounds, and prints medians, (lowest-highest), and ratios to the first peer.
+
+                                With --runs, each run starts new processes with new data, for one server at a time and in
+                                alternating order. The last tables have the median and range of the runs and of their ratios.
                                 """)
                         .flags(Conditions.flags(true))
                         .flags(
@@ -107,47 +121,144 @@ final class GoClientCommand extends PeerMeasurement {
                                 Flag.count("members", 3, "Members of each server's cluster"),
                                 Flag.count("val-size", 4096, "Bytes of a value"),
                                 Flag.count("rounds", 5, "Measured rounds"),
+                                Flag.count(
+                                        "runs",
+                                        0,
+                                        "Separate runs, each with all rounds; 0 for one in which all servers run at once"),
                                 Flag.count("seconds", 2, "Length of a round"),
                                 Flag.count("warm-up-seconds", 15, "Updates before the first round"),
                                 Flag.bool(
                                         "restarted",
                                         "Instead of --case, restart the cluster for each round and measure its"
                                                 + " start, its first pages, a few updates, and then its idle time"),
+                                Flag.bool(
+                                        "after-restart",
+                                        "Restart the cluster before each round of --case, and do not warm it up"),
                                 RatioFiles.RECORD,
                                 RatioFiles.AGAINST);
         return runs(command, console, GoClientCommand::new);
     }
 
+    /** A load, and its results in all runs. */
+    private final class Measurement<T> {
+        private final String what;
+        private final List<Figure<T>> figures;
+        private final @Nullable Case warmUp;
+        private final PeerAction<T> round;
+        private final Map<String, List<T>> current = new HashMap<>();
+        private final List<ComparisonTable<T>> finished = new ArrayList<>();
+
+        Measurement(
+                String what, List<Figure<T>> figures, @Nullable Case warmUp, PeerAction<T> round) {
+            this.what = what;
+            this.figures = figures;
+            this.warmUp = warmUp;
+            this.round = round;
+        }
+
+        void measure(List<PeerCluster> peers) throws IOException, InterruptedException {
+            if (warmUp != null) {
+                warmUp(peers, warmUp, Math.min(warmUpSeconds, seconds));
+            }
+            current.putAll(inRounds(what, rounds, peers, round));
+        }
+
+        /** Prints the run in which all peers have just been measured. */
+        ComparisonTable<T> finishRun(String titleEnd) {
+            Map<String, List<T>> inOrder = new LinkedHashMap<>();
+            contest.names().forEach(name -> inOrder.put(name, current.remove(name)));
+            finished.add(print(title(rounds + " rounds" + titleEnd), figures, inOrder));
+            return finished.getLast();
+        }
+
+        RunsTable<T> allRuns() {
+            return new RunsTable<>(title(runs + " runs"), finished);
+        }
+
+        private String title(String end) {
+            String size = members == 1 ? "1 member" : members + " members";
+            return "Go client, %s, %s%s, %s".formatted(what, size, conditions.title(), end);
+        }
+    }
+
     @Override
     void run() throws IOException, InterruptedException, ToolFailure {
-        try (Contest.Running running = contest.start(members)) {
-            for (PeerCluster peer : running.peers()) {
-                progress(peer.name() + " gets its keys");
-                load.fill(peer);
-            }
-            if (isRestarted) {
-                running.peers().forEach(PeerCluster::stop);
-                measure(
-                        withSize("just restarted"),
-                        Restart.FIGURES,
-                        running.peers(),
-                        this::restart);
-            } else {
-                measureWarm(running.peers());
-            }
+        List<Measurement<?>> measurements = measurements();
+        if (runs == 0) {
+            measureTogether(measurements);
+        } else {
+            measureSeparately(measurements);
         }
         ratioFiles.process(ratios, this::print);
     }
 
-    private void measureWarm(List<PeerCluster> peers) throws IOException, InterruptedException {
-        warmUp(peers, Case.UPDATES, warmUpSeconds);
-        for (Case each : cases) {
-            warmUp(peers, each, Math.min(warmUpSeconds, seconds));
-            measure(
-                    each == Case.LARGE ? each.title : withSize(each.title),
-                    GoLoad.Round.FIGURES,
-                    peers,
-                    peer -> load.measure(peer, each, seconds));
+    private List<Measurement<?>> measurements() {
+        if (isRestarted) {
+            return List.of(
+                    new Measurement<>(
+                            withSize("just restarted"), Restart.FIGURES, null, this::restart));
+        }
+        return cases.stream().<Measurement<?>>map(this::measurement).toList();
+    }
+
+    private Measurement<GoLoad.Round> measurement(Case each) {
+        String what = each == Case.LARGE ? each.title : withSize(each.title);
+        return isAfterRestart
+                ? new Measurement<>(
+                        what + ", after a restart",
+                        GoLoad.Round.FIGURES,
+                        null,
+                        peer -> afterRestart(peer, each))
+                : new Measurement<>(
+                        what,
+                        GoLoad.Round.FIGURES,
+                        each,
+                        peer -> load.measure(peer, each, seconds));
+    }
+
+    private void measureTogether(List<Measurement<?>> measurements)
+            throws IOException, InterruptedException {
+        try (Contest.Running running = contest.start(members)) {
+            prepare(running.peers());
+            for (Measurement<?> each : measurements) {
+                each.measure(running.peers());
+                ratios.add(each.finishRun(""));
+            }
+        }
+    }
+
+    private void measureSeparately(List<Measurement<?>> measurements)
+            throws IOException, InterruptedException {
+        for (int run = 1; run <= runs; run++) {
+            String which = "run " + run + " of " + runs;
+            // No server always comes first, or always finds what another left to the disk.
+            for (String name : run % 2 == 1 ? contest.names() : contest.names().reversed()) {
+                progress(which + ": " + name + " starts");
+                try (Contest.Running running = contest.start(List.of(name), members)) {
+                    prepare(running.peers());
+                    for (Measurement<?> each : measurements) {
+                        each.measure(running.peers());
+                    }
+                }
+            }
+            measurements.forEach(each -> each.finishRun(", " + which));
+        }
+        for (Measurement<?> each : measurements) {
+            print(each.allRuns().text());
+            ratios.add(each.allRuns());
+        }
+    }
+
+    /** Fills the clusters, and leaves them warm, or stopped if each round starts them. */
+    private void prepare(List<PeerCluster> peers) throws IOException, InterruptedException {
+        for (PeerCluster peer : peers) {
+            progress(peer.name() + " gets its keys");
+            load.fill(peer);
+        }
+        if (isRestarted || isAfterRestart) {
+            peers.forEach(PeerCluster::stop);
+        } else {
+            warmUp(peers, Case.UPDATES, warmUpSeconds);
         }
     }
 
@@ -165,18 +276,12 @@ final class GoClientCommand extends PeerMeasurement {
         }
     }
 
-    private <T> void measure(
-            String what, List<Figure<T>> figures, List<PeerCluster> peers, PeerAction<T> round)
+    private GoLoad.Round afterRestart(PeerCluster peer, Case with)
             throws IOException, InterruptedException {
-        String title =
-                String.format(
-                        Locale.ROOT,
-                        "Go client, %s, %s%s, %d rounds",
-                        what,
-                        members == 1 ? "1 member" : members + " members",
-                        conditions.title(),
-                        rounds);
-        ratios.add(print(title, figures, inRounds(what, rounds, peers, round)));
+        peer.startAgain();
+        GoLoad.Round round = load.measure(peer, with, seconds);
+        peer.stop();
+        return round;
     }
 
     private Restart restart(PeerCluster peer) throws IOException, InterruptedException {

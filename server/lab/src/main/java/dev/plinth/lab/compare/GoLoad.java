@@ -2,6 +2,7 @@ package dev.plinth.lab.compare;
 
 import dev.plinth.lab.compare.ComparisonTable.Figure;
 import dev.plinth.lab.conditions.LoopbackCertificate;
+import dev.plinth.lab.counts.ContextSwitches;
 import java.io.BufferedReader;
 import java.io.IOException;
 import java.lang.ProcessBuilder.Redirect;
@@ -9,6 +10,7 @@ import java.nio.charset.StandardCharsets;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Objects;
 
 /**
  * Runs go-load (src/main/go), which calls a cluster with etcd's Go client.
@@ -37,19 +39,26 @@ record GoLoad(Path program, int valueBytes) {
         }
     }
 
-    /** The figures of one server in one round. CPU time and memory are those of all members. */
+    /**
+     * The figures of one server in one round. CPU time, switches and memory are those of all
+     * members.
+     */
     record Round(
             double perSecond,
             double p50Millis,
             double p99Millis,
+            double p999Millis,
             double cpuMicros,
+            double switches,
             double anonymousMegabytes) {
         static final List<Figure<Round>> FIGURES =
                 List.of(
                         new Figure<>("calls per second", Round::perSecond, true),
                         new Figure<>("latency p50, ms", Round::p50Millis),
                         new Figure<>("latency p99, ms", Round::p99Millis),
+                        new Figure<>("latency p99.9, ms", Round::p999Millis),
                         new Figure<>("CPU per call, microseconds", Round::cpuMicros),
+                        new Figure<>("context switches per call", Round::switches),
                         new Figure<>("anonymous, MB", Round::anonymousMegabytes));
     }
 
@@ -70,8 +79,15 @@ record GoLoad(Path program, int valueBytes) {
             // The handshakes come before the first line, so their CPU time does not count.
             boolean isStarted = STARTED.equals(output.readLine());
             double cpuBefore = peer.cpuSeconds();
-            String result = output.readLine();
-            double cpuSeconds = peer.cpuSeconds() - cpuBefore;
+            ContextSwitches switches = new ContextSwitches(peer.pids());
+            String result;
+            double cpuSeconds;
+            try (switches) {
+                result = output.readLine();
+                cpuSeconds = peer.cpuSeconds() - cpuBefore;
+            }
+            // A go-load that was built for an earlier release does not print this line.
+            String p999 = Objects.requireNonNullElse(output.readLine(), "");
             if (process.waitFor() != 0) {
                 throw new IOException(
                         "%s %s failed against %s".formatted(program, flags, peer.name()));
@@ -85,7 +101,9 @@ record GoLoad(Path program, int valueBytes) {
                     calls / Double.parseDouble(numbers[1]),
                     Double.parseDouble(numbers[2]),
                     Double.parseDouble(numbers[3]),
+                    p999.matches("\\d+\\.\\d+") ? Double.parseDouble(p999) : Double.NaN,
                     cpuSeconds * 1e6 / calls,
+                    switches.all().total() / calls,
                     peer.anonymousBytes() / 1e6);
         } finally {
             process.destroyForcibly();

@@ -14,6 +14,7 @@ public final class PeerCommands {
                         CompareCommand.command(console),
                         GoClientCommand.command(console),
                         CountsCommand.command(console),
+                        CtlCommand.command(console),
                         RoundTripsCommand.command(console),
                         ReplicaCommand.command(console),
                         FootprintCommand.command(console),

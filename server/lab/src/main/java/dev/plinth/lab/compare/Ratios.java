@@ -31,6 +31,10 @@ final class Ratios {
     private final Map<Key, Ratio> all = new LinkedHashMap<>();
 
     <T> void add(ComparisonTable<T> table) {
+        add(new RunsTable<>(table.title(), List.of(table)));
+    }
+
+    <T> void add(RunsTable<T> table) {
         for (Figure<T> figure : table.figures()) {
             double ratio = table.ratio(figure);
             if (!Double.isNaN(ratio)) {
@@ -42,7 +46,7 @@ final class Ratios {
     }
 
     private static String withoutRounds(String title) {
-        return title.replaceFirst(", \\d+ rounds$", "");
+        return title.replaceFirst(", \\d+ (rounds|runs)$", "");
     }
 
     void write(Path file) throws IOException {

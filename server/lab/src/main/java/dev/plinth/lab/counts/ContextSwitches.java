@@ -16,10 +16,11 @@ import java.util.function.ToLongFunction;
  * Counts the context switches of processes, from its creation until it is closed.
  *
  * <p>Linux shows them only per thread, and only while the thread lives. So a thread of this class
- * reads them once a second, and a thread that ends loses at most its last second. Thread-safe.
+ * also reads them in between, and a thread that ends keeps its last reading. Thread-safe.
  */
 public final class ContextSwitches implements AutoCloseable {
-    private static final Duration PERIOD = Duration.ofSeconds(1);
+    /** Pools keep idle threads for longer. More frequent readings would show in latencies. */
+    private static final Duration PERIOD = Duration.ofSeconds(5);
 
     private record Reading(String thread, long voluntary, long forced) {}
 

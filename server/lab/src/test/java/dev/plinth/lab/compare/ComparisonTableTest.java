@@ -45,6 +45,23 @@ class ComparisonTableTest {
     }
 
     @Test
+    void separateRunsGiveTheMedianOfTheirRatiosAndNotTheRatioOfMedians() {
+        RunsTable<Double> runs =
+                new RunsTable<>(
+                        "title",
+                        List.of(
+                                table(List.of(1.0), List.of(4.0)),
+                                table(List.of(2.0), List.of(1.0, 9.0, 1.0)),
+                                table(List.of(8.0), List.of(6.0))));
+        assertThat(runs.ratio(runs.figures().getFirst())).isEqualTo(0.75);
+        assertThat(runs.text().replaceAll(" +", " ").lines())
+                .containsExactly(
+                        "title",
+                        " first second second / first",
+                        " figure 2.000 (1.000-8.000) 4.000 (1.000-6.000) x0.75 (0.50-4.00)");
+    }
+
+    @Test
     void alignsColumnsWithTheirNames() {
         List<String> lines = table(List.of(1.0), List.of(2.0)).text().lines().toList();
         assertThat(lines).hasSize(3);

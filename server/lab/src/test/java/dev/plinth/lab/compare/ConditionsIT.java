@@ -94,6 +94,47 @@ class ConditionsIT {
     }
 
     @Test
+    void separateRunsAlternateAndCanMeasureAfterARestart() {
+        Path program = Peers.etcd().resolveSibling("go-load");
+        assumeTrue(Files.exists(program), "needs .ci/get-peers.sh --go-client");
+        String flags =
+                "go-client --runs=2 --rounds=1 --seconds=1 --val-size=64 --members=1 --case=quiet"
+                        + " --after-restart --go-load=%s --peer=a=%s --peer=b=%2$s --dir=%s";
+        PeerCommandRun run =
+                PeerCommandRun.of(List.of(flags.formatted(program, Peers.etcd(), dir).split(" ")));
+        assertThat(run.exitCode()).as(run.err()).isZero();
+        assertThat(run.err())
+                .containsSubsequence("1 of 2: a", "1 of 2: b", "2 of 2: b", "2 of 2: a")
+                .doesNotContain("warms up");
+        assertThat(run.out())
+                .containsSubsequence(
+                        "after a restart", "run 1 of 2", "run 2 of 2", "2 runs", "b / a")
+                .doesNotContainPattern("(?m)^ +b +a$");
+        assertThat(figure(run.out(), "latency p99.9, ms"))
+                .isGreaterThanOrEqualTo(figure(run.out(), "latency p99, ms"));
+        assertThat(figure(run.out(), "context switches per call")).isGreaterThan(1);
+        assertThat(dir).as("the data is deleted").isEmptyDirectory();
+    }
+
+    @Test
+    void ctlTimesClientsThatGetTheValueAndNoOthers() {
+        String etcdctl = "--client=etcdctl=" + Peers.etcd().resolveSibling("etcdctl");
+        String report = measure("ctl --rounds=2 --tls " + etcdctl);
+        assertThat(report).startsWith("ctl get from etcd, TLS, 2 rounds");
+        assertThat(figure(report, "wall time, ms")).isPositive();
+
+        PeerCommandRun run =
+                PeerCommandRun.of(
+                        List.of(
+                                "ctl",
+                                "--client=a=true",
+                                "--peer=b=" + Peers.etcd(),
+                                "--dir=" + dir));
+        assertThat(run.exitCode()).isOne();
+        assertThat(run.err()).contains("did not print \"OK\"");
+    }
+
+    @Test
     void roundTripsAreNoFewerThanEtcdsProtocolNeeds() {
         String report = measure("round-trips --calls=3 --round-trip=20ms");
         assertThat(report).startsWith("round trips, 3 members, 20 ms apart");

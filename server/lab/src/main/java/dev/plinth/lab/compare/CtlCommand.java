@@ -1,0 +1,122 @@
+package dev.plinth.lab.compare;
+
+import dev.plinth.lab.compare.ComparisonTable.Figure;
+import dev.plinth.lab.conditions.Conditions;
+import dev.plinth.lab.conditions.LoopbackCertificate;
+import dev.plinth.tools.cli.Command;
+import dev.plinth.tools.cli.CommandFailure;
+import dev.plinth.tools.cli.Flag;
+import dev.plinth.tools.cli.ParsedFlags;
+import dev.plinth.tools.text.Console;
+import java.io.File;
+import java.io.IOException;
+import java.nio.charset.StandardCharsets;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+
+/** Measures how long command line clients take for a get, from their start to their exit. */
+final class CtlCommand extends PeerMeasurement {
+    private static final Flag CLIENT =
+            Flag.repeated(
+                    "client",
+                    "A client that takes etcdctl's commands, as NAME=COMMAND. Repeatable; ratios refer to the first");
+    private static final List<Figure<Double>> FIGURES =
+            List.of(new Figure<>("wall time, ms", Double::doubleValue));
+    private static final String KEY = "greeting";
+    private static final String VALUE = "hello";
+
+    private final Conditions conditions;
+    private final Contest contest;
+    private final Map<String, String> clients;
+    private final int rounds;
+
+    private CtlCommand(Console console, ParsedFlags flags) throws CommandFailure {
+        super(console);
+        conditions = new Conditions(flags.isOn("tls"), 0, 0, Duration.ZERO);
+        contest = new Contest(flags, conditions);
+        clients = Contest.commands(flags, CLIENT);
+        rounds = flags.count("rounds", 1);
+    }
+
+    static Command command(Console console) {
+        Command command =
+                new Command("ctl", "Compares how long command line clients take for a get")
+                        .describe(
+                                """
+                                Starts one member of each server, and lets the clients get a key from it in turn. Prints the
+                                median time from a client's start to its exit, (lowest-highest), and ratios to the first client.
+
+                                Example:
+                                  plinth bench ctl --peer etcd=/usr/bin/etcd --client etcdctl=/usr/bin/etcdctl --client 'plinth=./plinth ctl'\
+                                """)
+                        .flags(
+                                Contest.PEER.required(),
+                                CLIENT.required(),
+                                Contest.DIR,
+                                Flag.bool("tls", "Use mutual TLS"),
+                                Flag.count("rounds", 21, "Measured gets of each client"));
+        return runs(command, console, CtlCommand::new);
+    }
+
+    @Override
+    void run() throws IOException, InterruptedException {
+        for (String name : contest.names()) {
+            progress(name + " starts");
+            try (Contest.Running running = contest.start(List.of(name), 1)) {
+                String title = "ctl get from " + name + conditions.title();
+                print(title + ", " + rounds + " rounds", FIGURES, measure(running.peer(name)));
+            }
+        }
+    }
+
+    private Map<String, List<Double>> measure(PeerCluster peer)
+            throws IOException, InterruptedException {
+        for (String client : clients.values()) {
+            // This also brings the client's files into the page cache.
+            var _ = time(client, peer, "OK", "put", KEY, VALUE);
+        }
+        Map<String, List<Double>> times = new LinkedHashMap<>();
+        for (int round = 0; round < rounds; round++) {
+            for (Map.Entry<String, String> client : clients.entrySet()) {
+                times.computeIfAbsent(client.getKey(), _ -> new ArrayList<>())
+                        .add(time(client.getValue(), peer, VALUE, "get", KEY));
+            }
+        }
+        return times;
+    }
+
+    /** Runs a client, which must print {@code expected}, and returns its milliseconds. */
+    private static double time(String client, PeerCluster peer, String expected, String... request)
+            throws IOException, InterruptedException {
+        List<String> words = new ArrayList<>(List.of(client.strip().split("\\s+")));
+        words.add("--endpoints=" + peer.clientUrls().getFirst());
+        LoopbackCertificate tls = peer.certificate();
+        if (tls != null) {
+            words.add("--cacert=" + tls.certificate());
+            words.add("--cert=" + tls.certificate());
+            words.add("--key=" + tls.key());
+        }
+        words.addAll(List.of(request));
+        ProcessBuilder builder =
+                new ProcessBuilder(words)
+                        .redirectInput(new File("/dev/null"))
+                        .redirectErrorStream(true);
+        // They are meant for the user's own cluster.
+        builder.environment().keySet().removeIf(name -> name.startsWith("ETCDCTL_"));
+        long start = System.nanoTime();
+        Process process = builder.start();
+        String output = new String(process.getInputStream().readAllBytes(), StandardCharsets.UTF_8);
+        int exitCode = process.waitFor();
+        double millis = (System.nanoTime() - start) / 1e6;
+        if (exitCode != 0 || !output.contains(expected)) {
+            throw new IOException(
+                    "\"%s\" did not print \"%s\"; its exit code is %s, and its output: %s"
+                            .formatted(
+                                    String.join(" ", words), expected, exitCode, output.strip()));
+        }
+        return millis;
+    }
+}

@@ -1,0 +1,63 @@
+package dev.plinth.lab.compare;
+
+import java.util.List;
+import java.util.Locale;
+import java.util.function.DoubleFunction;
+import java.util.function.ToDoubleFunction;
+
+/**
+ * The median and the range of some results.
+ *
+ * @param sorted the results that are not NaN
+ */
+record Spread(double[] sorted) {
+    static <T> Spread of(List<T> results, ToDoubleFunction<T> figure) {
+        return new Spread(
+                results.stream()
+                        .mapToDouble(figure)
+                        .filter(value -> !Double.isNaN(value))
+                        .sorted()
+                        .toArray());
+    }
+
+    /** Returns NaN if there are no results. */
+    double median() {
+        if (sorted.length == 0) {
+            return Double.NaN;
+        }
+        int middle = sorted.length / 2;
+        return sorted.length % 2 == 1 ? sorted[middle] : (sorted[middle - 1] + sorted[middle]) / 2;
+    }
+
+    String text() {
+        return text("", Spread::number);
+    }
+
+    String textOfRatios() {
+        return text("x", Spread::ratio);
+    }
+
+    private String text(String prefix, DoubleFunction<String> format) {
+        if (sorted.length == 0) {
+            return "-";
+        }
+        String median = prefix + format.apply(median());
+        return sorted.length == 1
+                ? median
+                : "%s (%s-%s)"
+                        .formatted(
+                                median,
+                                format.apply(sorted[0]),
+                                format.apply(sorted[sorted.length - 1]));
+    }
+
+    static String ratio(double value) {
+        return String.format(Locale.ROOT, "%.2f", value);
+    }
+
+    private static String number(double value) {
+        return value >= 1000
+                ? String.format(Locale.ROOT, "%,.0f", value)
+                : String.format(Locale.ROOT, value >= 10 ? "%.1f" : "%.3f", value);
+    }
+}
