@@ -70,7 +70,7 @@ final class Contest {
     }
 
     /** Adds a flag to the commands that do not have it. */
-    void addUnlessGiven(String flag, long value) {
+    void addUnlessGiven(String flag, Object value) {
         peers.replaceAll((_, command) ->
                 command.contains(flag) ? command : command + " " + flag + "=" + value);
     }

@@ -39,6 +39,8 @@ final class CountsCommand extends PeerMeasurement {
         conditions = new Conditions(flags.isOn("tls"), 0, 0, Duration.ZERO);
         contest = new Contest(flags, conditions);
         contest.addUnlessGiven("--election-timeout", ELECTION_MILLIS);
+        contest.addUnlessGiven("--backend-batch-limit", PutCounts.PUTS_PER_FLUSH);
+        contest.addUnlessGiven("--backend-batch-interval", "1h");
         puts = flags.count("puts", 1);
         printsSites = flags.isOn("sites");
         addLimit(flags, "max-copies", PutCounts.COPIES);
@@ -64,7 +66,8 @@ final class CountsCommand extends PeerMeasurement {
                         .describe(
                                 """
                                 Starts three members of Plinth with a Java agent, and makes puts of 4 KiB at the leader, one at
-                                a time and at most 300 per second. What idle members do in the same time is subtracted.
+                                a time and at most 300 per second. Members flush every 30 puts, as they do at that rate. What
+                                idle members do in the same time is subtracted.
 
                                 Copies are the bytes of a value that Java code copies in bulk, also in libraries, until the value
                                 is in a page. Those of the kernel and of TLS's native code do not count. Objects are all that the

@@ -8,12 +8,14 @@ import dev.plinth.lab.conditions.LoopbackCertificate;
 import dev.plinth.lab.counts.ContextSwitches;
 import dev.plinth.lab.counts.CopyCounter;
 import dev.plinth.lab.counts.Counters;
+import dev.plinth.lab.counts.Span;
 import dev.plinth.lab.counts.Tally;
 import java.io.IOException;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.Arrays;
 import java.util.List;
+import java.util.Map;
 import java.util.concurrent.TimeUnit;
 
 /** What one put costs a cluster. */
@@ -41,22 +43,19 @@ record PutCounts(
                     VOLUNTARY_SWITCHES);
 
     private static final int VALUE_BYTES = 4096;
+
+    /** A flush every 100 ms would make each put of a slow machine pay for more flushes. */
+    static final int PUTS_PER_FLUSH = 30;
+
     private static final int KEYS = 100;
     private static final int PUTS_PER_SECOND = 300;
     private static final byte UNMARKED = 'v';
 
-    /** Members pack, flush and drop values some entries or some time after a put. */
-    private static final int SETTLING_PUTS = 300;
+    /** Members pack and flush a value many entries after its put. */
+    private static final int SETTLING_PUTS = 150;
 
-    /** After the last put, members are not idle until they have flushed it. */
-    private static final Duration AFTERMATH = Duration.ofMillis(300);
-
-    /** The time in which something was counted. */
-    private record Span(Instant from, Instant to) {
-        Duration length() {
-            return Duration.between(from, to);
-        }
-    }
+    /** After the last put, members are not idle until all have applied it. */
+    private static final Duration AFTERMATH = Duration.ofMillis(100);
 
     /**
      * Counts one thing after the other, so that no counter sees the work of another. Copies come
@@ -153,10 +152,11 @@ record PutCounts(
 
     private static Tally objects(Counters counters, long pid, Span busy, Span idle, int puts)
             throws IOException {
+        Map<Span, Tally> objects = counters.objects(pid, busy, idle);
         return perPut(
-                counters.objects(pid, busy.from, busy.to),
+                objects.getOrDefault(busy, Tally.NONE),
                 busy,
-                counters.objects(pid, idle.from, idle.to),
+                objects.getOrDefault(idle, Tally.NONE),
                 idle,
                 puts);
     }

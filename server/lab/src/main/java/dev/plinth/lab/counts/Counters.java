@@ -10,7 +10,6 @@ import java.nio.channels.SocketChannel;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.time.Instant;
 import java.util.HashMap;
 import java.util.IdentityHashMap;
 import java.util.List;
@@ -102,9 +101,12 @@ public final class Counters implements AutoCloseable {
         var _ = request(pid, CountingAgent.END_RECORDING);
     }
 
-    /** The recorded objects of a time span, except for those of the counting itself. */
-    public Tally objects(long pid, Instant from, Instant to) throws IOException {
-        Map<String, Double> objects = new HashMap<>();
+    /** The recorded objects of each time span, except for those of the counting itself. */
+    public Map<Span, Tally> objects(long pid, Span... spans) throws IOException {
+        Map<Span, Tally> objects = new HashMap<>();
+        for (Span span : spans) {
+            objects.put(span, new Tally(new HashMap<>()));
+        }
         IdentityHashMap<RecordedStackTrace, String> sites = new IdentityHashMap<>();
         try (RecordingFile file = new RecordingFile(CountingAgent.recordingFile(folder, pid))) {
             while (file.hasMoreEvents()) {
@@ -113,17 +115,18 @@ public final class Counters implements AutoCloseable {
                 if (kind.equals(CountingAgent.LOSS_EVENT)) {
                     throw new IOException("the flight recorder of process " + pid + " lost events");
                 }
-                if (kind.equals(CountingAgent.OBJECT_EVENT)
-                        && !event.getStartTime().isBefore(from)
-                        && event.getStartTime().isBefore(to)
-                        && !isCounting(event.getThread())) {
+                if (kind.equals(CountingAgent.OBJECT_EVENT) && !isCounting(event.getThread())) {
                     String site = sites.computeIfAbsent(event.getStackTrace(), Counters::site);
-                    objects.merge(
-                            site + ": " + name(event.getClass("objectClass")), 1.0, Double::sum);
+                    String line = site + ": " + name(event.getClass("objectClass"));
+                    objects.forEach((span, tally) -> {
+                        if (span.contains(event.getStartTime())) {
+                            tally.bySite().merge(line, 1.0, Double::sum);
+                        }
+                    });
                 }
             }
         }
-        return new Tally(objects);
+        return objects;
     }
 
     private static boolean isCounting(@Nullable RecordedThread thread) {

@@ -46,7 +46,10 @@ class CountersIT {
                 work.getOutputStream().flush();
                 assertThat(work.getInputStream().read()).isEqualTo('.');
                 counters.endRecording(work.pid());
-                Tally objects = counters.objects(work.pid(), Instant.MIN, Instant.MAX);
+                Span always = new Span(Instant.MIN, Instant.MAX);
+                Span before = new Span(Instant.MIN, Instant.EPOCH);
+                Map<Span, Tally> spans = counters.objects(work.pid(), always, before);
+                Tally objects = spans.getOrDefault(always, Tally.NONE);
                 double each = KnownWork.ROUNDS;
                 assertThat(objects.bySite())
                         .containsEntry("KnownWork.allocate: Object", each)
@@ -54,8 +57,7 @@ class CountersIT {
                         .containsEntry("KnownWork.allocate: Object[]", each)
                         .containsEntry("KnownWork.allocate: lambda", each);
                 assertThat(objects.total()).isBetween(4 * each, 4.02 * each);
-                assertThat(counters.objects(work.pid(), Instant.MIN, Instant.EPOCH).total())
-                        .isZero();
+                assertThat(spans).containsEntry(before, Tally.NONE);
             } finally {
                 work.destroyForcibly().waitFor();
             }
