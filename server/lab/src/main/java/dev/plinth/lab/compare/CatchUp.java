@@ -2,7 +2,7 @@ package dev.plinth.lab.compare;
 
 import static java.lang.Double.NaN;
 
-import dev.plinth.lab.compare.ComparisonTable.Figure;
+import dev.plinth.lab.tables.ComparisonTable.Figure;
 import dev.plinth.tools.load.Latencies;
 import java.util.List;
 

@@ -2,6 +2,9 @@ package dev.plinth.lab.compare;
 
 import dev.plinth.lab.conditions.Conditions;
 import dev.plinth.lab.load.Workload;
+import dev.plinth.lab.tables.ComparisonTable;
+import dev.plinth.lab.tables.RatioFiles;
+import dev.plinth.lab.tables.Ratios;
 import dev.plinth.tools.cli.Command;
 import dev.plinth.tools.cli.CommandFailure;
 import dev.plinth.tools.cli.Flag;

@@ -1,5 +1,6 @@
 package dev.plinth.lab.compare;
 
+import dev.plinth.lab.tables.ComparisonTable;
 import dev.plinth.report.HtmlPage;
 import dev.plinth.report.LineChart;
 import dev.plinth.report.Point;

@@ -1,9 +1,9 @@
 package dev.plinth.lab.compare;
 
 import dev.plinth.client.EtcdException;
-import dev.plinth.lab.compare.ComparisonTable.Figure;
 import dev.plinth.lab.conditions.Conditions;
 import dev.plinth.lab.counts.Counters;
+import dev.plinth.lab.tables.ComparisonTable.Figure;
 import dev.plinth.tools.cli.Command;
 import dev.plinth.tools.cli.CommandFailure;
 import dev.plinth.tools.cli.Flag;

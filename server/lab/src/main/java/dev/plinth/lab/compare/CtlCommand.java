@@ -1,8 +1,8 @@
 package dev.plinth.lab.compare;
 
-import dev.plinth.lab.compare.ComparisonTable.Figure;
 import dev.plinth.lab.conditions.Conditions;
 import dev.plinth.lab.conditions.LoopbackCertificate;
+import dev.plinth.lab.tables.ComparisonTable.Figure;
 import dev.plinth.tools.cli.Command;
 import dev.plinth.tools.cli.CommandFailure;
 import dev.plinth.tools.cli.Flag;

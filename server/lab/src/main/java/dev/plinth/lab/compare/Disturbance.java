@@ -1,7 +1,7 @@
 package dev.plinth.lab.compare;
 
-import dev.plinth.lab.compare.ComparisonTable.Figure;
 import dev.plinth.lab.load.PacedPuts;
+import dev.plinth.lab.tables.ComparisonTable.Figure;
 import dev.plinth.tools.load.Latencies;
 import java.io.IOException;
 import java.util.List;

@@ -2,7 +2,7 @@ package dev.plinth.lab.compare;
 
 import static java.lang.Double.NaN;
 
-import dev.plinth.lab.compare.ComparisonTable.Figure;
+import dev.plinth.lab.tables.ComparisonTable.Figure;
 import java.io.IOException;
 import java.util.List;
 

@@ -1,8 +1,12 @@
 package dev.plinth.lab.compare;
 
-import dev.plinth.lab.compare.ComparisonTable.Figure;
 import dev.plinth.lab.compare.GoLoad.Case;
 import dev.plinth.lab.conditions.Conditions;
+import dev.plinth.lab.tables.ComparisonTable;
+import dev.plinth.lab.tables.ComparisonTable.Figure;
+import dev.plinth.lab.tables.RatioFiles;
+import dev.plinth.lab.tables.Ratios;
+import dev.plinth.lab.tables.RunsTable;
 import dev.plinth.tools.cli.Command;
 import dev.plinth.tools.cli.CommandFailure;
 import dev.plinth.tools.cli.Flag;

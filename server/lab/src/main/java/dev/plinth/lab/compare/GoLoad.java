@@ -1,8 +1,8 @@
 package dev.plinth.lab.compare;
 
-import dev.plinth.lab.compare.ComparisonTable.Figure;
 import dev.plinth.lab.conditions.LoopbackCertificate;
 import dev.plinth.lab.counts.ContextSwitches;
+import dev.plinth.lab.tables.ComparisonTable.Figure;
 import java.io.BufferedReader;
 import java.io.IOException;
 import java.lang.ProcessBuilder.Redirect;

@@ -1,7 +1,7 @@
 package dev.plinth.lab.compare;
 
-import dev.plinth.lab.compare.ComparisonTable.Figure;
 import dev.plinth.lab.compare.Footprint.Resident;
+import dev.plinth.lab.tables.ComparisonTable.Figure;
 import dev.plinth.tools.cli.Command;
 import dev.plinth.tools.cli.CommandFailure;
 import dev.plinth.tools.cli.Flag;

@@ -1,8 +1,8 @@
 package dev.plinth.lab.compare;
 
-import dev.plinth.lab.compare.ComparisonTable.Figure;
 import dev.plinth.lab.kubernetes.RequestTimes;
 import dev.plinth.lab.kubernetes.RequestTimes.Kind;
+import dev.plinth.lab.tables.ComparisonTable.Figure;
 import java.util.ArrayList;
 import java.util.List;
 

@@ -1,6 +1,7 @@
 package dev.plinth.lab.compare;
 
-import dev.plinth.lab.compare.ComparisonTable.Figure;
+import dev.plinth.lab.tables.ComparisonTable;
+import dev.plinth.lab.tables.ComparisonTable.Figure;
 import dev.plinth.tools.cli.ArgumentCount;
 import dev.plinth.tools.cli.Command;
 import dev.plinth.tools.cli.CommandFailure;

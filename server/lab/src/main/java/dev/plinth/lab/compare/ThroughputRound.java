@@ -1,6 +1,6 @@
 package dev.plinth.lab.compare;
 
-import dev.plinth.lab.compare.ComparisonTable.Figure;
+import dev.plinth.lab.tables.ComparisonTable.Figure;
 import java.util.List;
 
 /** The figures of one of the compared servers in one round. */

@@ -1,10 +1,10 @@
 package dev.plinth.lab.compare;
 
 import dev.plinth.api.etcdserverpb.WatchCreateRequest;
-import dev.plinth.lab.compare.ComparisonTable.Figure;
 import dev.plinth.lab.load.ClosedLoop;
 import dev.plinth.lab.load.WatchFanOut;
 import dev.plinth.lab.load.Workload;
+import dev.plinth.lab.tables.ComparisonTable.Figure;
 import dev.plinth.tools.cli.Command;
 import dev.plinth.tools.cli.CommandFailure;
 import dev.plinth.tools.cli.Flag;

@@ -98,10 +98,11 @@ class ConditionsIT {
         Path program = Peers.etcd().resolveSibling("go-load");
         assumeTrue(Files.exists(program), "needs .ci/get-peers.sh --go-client");
         String flags =
-                "go-client --runs=2 --rounds=1 --seconds=1 --val-size=64 --members=1 --case=quiet"
-                        + " --after-restart --go-load=%s --peer=a=%s --peer=b=%2$s --dir=%s";
-        PeerCommandRun run =
-                PeerCommandRun.of(List.of(flags.formatted(program, Peers.etcd(), dir).split(" ")));
+                "go-client --runs=2 --rounds=1 --seconds=1 --val-size=64 --members=1 --case=quiet";
+        List<String> words = new ArrayList<>(List.of(flags.split(" ")));
+        words.addAll(List.of("--after-restart", "--go-load=" + program, "--dir=" + dir));
+        words.addAll(List.of("--peer=a=" + Peers.etcd(), "--peer=b=" + Peers.etcd()));
+        PeerCommandRun run = PeerCommandRun.of(words);
         assertThat(run.exitCode()).as(run.err()).isZero();
         assertThat(run.err())
                 .containsSubsequence("1 of 2: a", "1 of 2: b", "2 of 2: b", "2 of 2: a")

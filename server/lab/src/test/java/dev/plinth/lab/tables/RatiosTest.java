@@ -1,9 +1,9 @@
-package dev.plinth.lab.compare;
+package dev.plinth.lab.tables;
 
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import dev.plinth.lab.compare.ComparisonTable.Figure;
+import dev.plinth.lab.tables.ComparisonTable.Figure;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;

@@ -1,4 +1,4 @@
-package dev.plinth.lab.compare;
+package dev.plinth.lab.tables;
 
 import dev.plinth.tools.cli.CommandFailure;
 import dev.plinth.tools.cli.Flag;
@@ -12,13 +12,13 @@ import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
 /** The flags that record the {@link Ratios} of a comparison, or check them against earlier ones. */
-final class RatioFiles {
-    static final Flag RECORD =
+public final class RatioFiles {
+    public static final Flag RECORD =
             Flag.text(
                     "record",
                     "",
                     "Also write the ratio of the last peer to the first one to this file");
-    static final Flag AGAINST =
+    public static final Flag AGAINST =
             Flag.text(
                     "against",
                     "",
@@ -28,7 +28,7 @@ final class RatioFiles {
     private final @Nullable Path record;
     private final @Nullable Path against;
 
-    RatioFiles(ParsedFlags flags) throws CommandFailure {
+    public RatioFiles(ParsedFlags flags) throws CommandFailure {
         record = flags.path(RECORD.name());
         against = flags.path(AGAINST.name());
         if (against != null && !Files.isReadable(against)) {
@@ -41,7 +41,7 @@ final class RatioFiles {
      *
      * @throws ToolFailure if a ratio has become worse
      */
-    void process(Ratios ratios, Consumer<String> output) throws IOException, ToolFailure {
+    public void process(Ratios ratios, Consumer<String> output) throws IOException, ToolFailure {
         if (record != null) {
             ratios.write(record);
         }

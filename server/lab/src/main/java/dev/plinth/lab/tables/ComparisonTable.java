@@ -1,4 +1,4 @@
-package dev.plinth.lab.compare;
+package dev.plinth.lab.tables;
 
 import java.util.ArrayList;
 import java.util.Collection;
@@ -14,7 +14,8 @@ import java.util.function.ToDoubleFunction;
  * @param figures the lines
  * @param rounds of each peer; ratios refer to the first peer
  */
-record ComparisonTable<T>(String title, List<Figure<T>> figures, Map<String, List<T>> rounds) {
+public record ComparisonTable<T>(
+        String title, List<Figure<T>> figures, Map<String, List<T>> rounds) {
     private static final int NAME_WIDTH = 38;
     private static final int CELL_WIDTH = 34;
 
@@ -24,8 +25,8 @@ record ComparisonTable<T>(String title, List<Figure<T>> figures, Map<String, Lis
      * @param <T> what was measured; NaN values are left out
      * @param isRate true if higher values are better
      */
-    record Figure<T>(String name, ToDoubleFunction<T> of, boolean isRate) {
-        Figure(String name, ToDoubleFunction<T> of) {
+    public record Figure<T>(String name, ToDoubleFunction<T> of, boolean isRate) {
+        public Figure(String name, ToDoubleFunction<T> of) {
             this(name, of, false);
         }
     }
@@ -36,9 +37,9 @@ record ComparisonTable<T>(String title, List<Figure<T>> figures, Map<String, Lis
      * @param median with the spread, formatted
      * @param ratio to the first peer; empty for the first peer, and if there is none
      */
-    record Cell(String median, String ratio) {}
+    public record Cell(String median, String ratio) {}
 
-    String text() {
+    public String text() {
         return text(
                 title,
                 rounds.keySet(),
@@ -72,7 +73,7 @@ record ComparisonTable<T>(String title, List<Figure<T>> figures, Map<String, Lis
         return " ".repeat(Math.max(1, CELL_WIDTH - text.length())) + text;
     }
 
-    List<Cell> cells(Figure<T> figure) {
+    public List<Cell> cells(Figure<T> figure) {
         List<Cell> cells = new ArrayList<>();
         for (String peer : rounds.keySet()) {
             double ratio = cells.isEmpty() ? Double.NaN : ratio(figure, peer);
@@ -96,7 +97,7 @@ record ComparisonTable<T>(String title, List<Figure<T>> figures, Map<String, Lis
     }
 
     /** The ratio of the last peer to the first one; NaN if there is none. */
-    double ratio(Figure<T> figure) {
+    public double ratio(Figure<T> figure) {
         return rounds.size() < 2 ? Double.NaN : ratio(figure, peers().getLast());
     }
 

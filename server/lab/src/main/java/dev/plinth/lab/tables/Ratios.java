@@ -1,6 +1,6 @@
-package dev.plinth.lab.compare;
+package dev.plinth.lab.tables;
 
-import dev.plinth.lab.compare.ComparisonTable.Figure;
+import dev.plinth.lab.tables.ComparisonTable.Figure;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
@@ -18,7 +18,7 @@ import java.util.Map;
  * <p>Each line of the file contains the load, the figure and the ratio, separated by tabs. Empty
  * lines and lines that start with {@code #} are ignored.
  */
-final class Ratios {
+public final class Ratios {
     /** Ratios that are worse by this factor are reported. Medians of five rounds vary by 20 %. */
     private static final double TOLERANCE = 1.25;
 
@@ -30,11 +30,11 @@ final class Ratios {
 
     private final Map<Key, Ratio> all = new LinkedHashMap<>();
 
-    <T> void add(ComparisonTable<T> table) {
+    public <T> void add(ComparisonTable<T> table) {
         add(new RunsTable<>(table.title(), List.of(table)));
     }
 
-    <T> void add(RunsTable<T> table) {
+    public <T> void add(RunsTable<T> table) {
         for (Figure<T> figure : table.figures()) {
             double ratio = table.ratio(figure);
             if (!Double.isNaN(ratio)) {

@@ -1,9 +1,9 @@
-package dev.plinth.lab.compare;
+package dev.plinth.lab.tables;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import dev.plinth.lab.compare.ComparisonTable.Cell;
-import dev.plinth.lab.compare.ComparisonTable.Figure;
+import dev.plinth.lab.tables.ComparisonTable.Cell;
+import dev.plinth.lab.tables.ComparisonTable.Figure;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;

@@ -1,6 +1,6 @@
-package dev.plinth.lab.compare;
+package dev.plinth.lab.tables;
 
-import dev.plinth.lab.compare.ComparisonTable.Figure;
+import dev.plinth.lab.tables.ComparisonTable.Figure;
 import java.util.ArrayList;
 import java.util.List;
 
@@ -10,12 +10,12 @@ import java.util.List;
  *
  * @param runs at least one; all have the same figures and peers
  */
-record RunsTable<T>(String title, List<ComparisonTable<T>> runs) {
+public record RunsTable<T>(String title, List<ComparisonTable<T>> runs) {
     List<Figure<T>> figures() {
         return runs.getFirst().figures();
     }
 
-    String text() {
+    public String text() {
         List<String> peers = runs.getFirst().peers();
         List<String> columns = new ArrayList<>(peers);
         peers.stream().skip(1).forEach(peer -> columns.add(peer + " / " + peers.getFirst()));

@@ -1,4 +1,4 @@
-package dev.plinth.lab.compare;
+package dev.plinth.lab.tables;
 
 import java.util.List;
 import java.util.Locale;

@@ -1,0 +1,4 @@
+@NullMarked
+package dev.plinth.lab.tables;
+
+import org.jspecify.annotations.NullMarked;
