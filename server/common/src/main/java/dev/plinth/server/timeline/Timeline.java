@@ -6,6 +6,7 @@ package dev.plinth.server.timeline;
  * @param appended when it appended entries as the leader, with the last index
  * @param received when it got entries from a leader, with the last index
  * @param written its writes to the log with their syncs, with the last index
+ * @param stored when raft learned of such a write, with the last index
  * @param committed when it learned of a commit index
  * @param applying when it began to apply a batch, with the first index
  * @param rounds the rounds that have confirmed reads, from request to response
@@ -19,6 +20,7 @@ public record Timeline(
         Track appended,
         Track received,
         Track written,
+        Track stored,
         Track committed,
         Track applying,
         Track rounds,
@@ -33,9 +35,10 @@ public record Timeline(
     private static final int BATCH_BITS = 10;
     private static final int BACKGROUND_BITS = 8;
 
-    /** An empty one, of 180 KB. */
+    /** An empty one, of 200 KB. */
     public Timeline() {
         this(
+                new Track(BATCH_BITS),
                 new Track(BATCH_BITS),
                 new Track(BATCH_BITS),
                 new Track(BATCH_BITS),

@@ -70,8 +70,9 @@ public final class Loops {
                     consensus.raftLoop(),
                     consensus.walWriter(),
                     consensus.applyLoop(),
-                    new CommitTurn(engine.backend(), clock, metrics),
-                    new CompactionTimer(engine.store(), clock, metrics),
+                    new CommitTurn(engine.backend(), clock, consensus.timeline(), metrics),
+                    new CompactionTimer(
+                            engine.store(), clock, consensus.timeline().compaction(), metrics),
                     new TurnAgent(
                             "watch-syncer",
                             hub::doWork,

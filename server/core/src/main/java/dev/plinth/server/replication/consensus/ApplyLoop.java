@@ -23,6 +23,7 @@ import java.util.OptionalLong;
 import java.util.concurrent.ConcurrentSkipListMap;
 import java.util.function.BooleanSupplier;
 import java.util.function.IntSupplier;
+import java.util.function.LongConsumer;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -85,6 +86,9 @@ public final class ApplyLoop implements Agent {
     private final Log log;
     private final RaftInbox inbox;
 
+    /** Gets the first index of each batch, before it is applied. */
+    private final LongConsumer onBatch;
+
     /** Null if any entry may make a checkpoint due, which guests must not wait for. */
     private final @Nullable GuestLimits guests;
 
@@ -130,6 +134,7 @@ public final class ApplyLoop implements Agent {
             @Nullable GuestLimits guests,
             MemberChanges changes,
             SnapshotInstaller installer,
+            LongConsumer onBatch,
             Log log) {
         this.backend = backend;
         this.inbox = inbox;
@@ -138,6 +143,7 @@ public final class ApplyLoop implements Agent {
         this.installer = installer;
         this.membership = membership;
         this.applied = applied;
+        this.onBatch = onBatch;
         this.log = log;
         this.lastView = membership.view();
         views.put(applied.get(), lastView);
@@ -319,6 +325,7 @@ public final class ApplyLoop implements Agent {
     }
 
     private int applyAll(List<Entry> entries, boolean isGuest) {
+        onBatch.accept(entries.getFirst().index());
         try {
             try {
                 for (int i = 0; i < entries.size(); i++) {

@@ -34,6 +34,7 @@ import dev.plinth.server.state.cluster.ClusterView;
 import dev.plinth.server.state.cluster.MemberVersion;
 import dev.plinth.server.state.cluster.Membership;
 import dev.plinth.server.state.snapshot.SnapshotInstaller;
+import dev.plinth.server.timeline.Timeline;
 import dev.plinth.walio.io.Clock;
 import java.util.List;
 import java.util.function.Supplier;
@@ -145,6 +146,7 @@ public final class Consensus implements AutoCloseable {
     private final Settings settings;
     private final Parts parts;
     private final AppliedIndex applied = new AppliedIndex();
+    private final Timeline timeline = new Timeline();
     private final WaitRegistry waiters = new WaitRegistry();
     private final HeldResponses responses = new HeldResponses(waiters);
     private final ReadIndexer reads;
@@ -215,6 +217,7 @@ public final class Consensus implements AutoCloseable {
                         storage,
                         recovered.state(),
                         clock,
+                        timeline.written(),
                         hooks::synced,
                         snapshotOrder);
         reads =
@@ -223,6 +226,7 @@ public final class Consensus implements AutoCloseable {
                         ids,
                         (index, deadlineNanos, barrier) ->
                                 applied.await(index, deadlineNanos, EtcdError.TIMEOUT, barrier),
+                        timeline.rounds(),
                         settings.isOneRoundTrip());
         inbox = new RaftInbox(node, raftLog);
         StatusPublisher publisher = new StatusPublisher(node, localId, confState, clock, raftLog);
@@ -240,6 +244,7 @@ public final class Consensus implements AutoCloseable {
                         guests,
                         changes,
                         parts.installer(),
+                        index -> timeline.applying().mark(index, clock.monotonicNanos()),
                         log);
         departure = new Departure(inbox, hooks::removedFromCluster);
         Backlog backlog = new Backlog(node, recovered.entries(), settings.backlogBytesMax());
@@ -270,7 +275,8 @@ public final class Consensus implements AutoCloseable {
                 new RaftLoop(
                         node,
                         storage.hardState().commit(),
-                        new RaftLoop.Timing(clock, settings.tickNanos(), settings.electionTicks()),
+                        new RaftLoop.Timing(
+                                clock, settings.tickNanos(), settings.electionTicks(), timeline),
                         new RaftLoop.Input(inbox, peers, proposals, backlog, changes, reads),
                         new RaftOutput(
                                 node.output(),
@@ -280,6 +286,7 @@ public final class Consensus implements AutoCloseable {
                                 apply,
                                 publisher,
                                 heartbeats,
+                                timeline.stored(),
                                 clock),
                         publisher,
                         wal,
@@ -540,6 +547,10 @@ public final class Consensus implements AutoCloseable {
 
     MemberChanges memberChanges() {
         return changes;
+    }
+
+    public Timeline timeline() {
+        return timeline;
     }
 
     public RaftLoop raftLoop() {

@@ -22,6 +22,7 @@ import dev.plinth.server.replication.reads.ReadIndexer;
 import dev.plinth.server.shared.agent.Agent;
 import dev.plinth.server.shared.agent.RaftWaker;
 import dev.plinth.server.shared.observe.Log;
+import dev.plinth.server.timeline.Timeline;
 import dev.plinth.walio.io.Clock;
 import java.util.List;
 import java.util.Locale;
@@ -48,7 +49,7 @@ public final class RaftLoop implements Agent {
      *
      * @param electionTicks how many ticks to wait for a leader before starting an election
      */
-    record Timing(Clock clock, long tickNanos, int electionTicks) {}
+    record Timing(Clock clock, long tickNanos, int electionTicks, Timeline timeline) {}
 
     /** Where the loop finds its work. */
     record Input(
@@ -61,6 +62,7 @@ public final class RaftLoop implements Agent {
 
     private final RawNode node;
     private final Clock clock;
+    private final Timeline timeline;
     private final long tickNanos;
     private final long electionNanos;
     private final RaftInbox inbox;
@@ -109,6 +111,7 @@ public final class RaftLoop implements Agent {
         this.confirmedIndex = node.appliedIndex();
         this.shortcuts = node.shortcutStatus();
         this.clock = timing.clock();
+        this.timeline = timing.timeline();
         this.tickNanos = timing.tickNanos();
         this.electionNanos = timing.electionTicks() * tickNanos;
         this.inbox = input.inbox();
@@ -323,6 +326,9 @@ public final class RaftLoop implements Agent {
     }
 
     private void tick(long now) {
+        if (inbox.policy() == TurnPolicy.CLUSTER) {
+            timeline.ticked(nextTickNanos, now, tickNanos);
+        }
         if (!isStoringVote()) {
             node.tick();
         }
@@ -411,6 +417,7 @@ public final class RaftLoop implements Agent {
 
     private void work(NodeOutput work) {
         requireOrder("the commit index", committedIndex, node.committedIndex());
+        boolean hasCommitted = node.committedIndex() > committedIndex;
         committedIndex = node.committedIndex();
         SoftState soft = work.takeSoftState();
         if (soft != null) {
@@ -426,6 +433,13 @@ public final class RaftLoop implements Agent {
         Message append = work.takeAppend();
         if (append != null && status().isLeader()) {
             revocations.appended(append.entries());
+        }
+        if (append != null && !append.entries().isEmpty()) {
+            (status().isLeader() ? timeline.appended() : timeline.received())
+                    .mark(node.lastIndex(), clock.monotonicNanos());
+        }
+        if (hasCommitted) {
+            timeline.committed().mark(committedIndex, clock.monotonicNanos());
         }
         output.distribute(append);
     }

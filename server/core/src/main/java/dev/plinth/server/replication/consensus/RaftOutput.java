@@ -7,6 +7,7 @@ import dev.plinth.raft.NodeOutput;
 import dev.plinth.server.replication.leadership.EndedLeader;
 import dev.plinth.server.replication.leadership.LateHeartbeats;
 import dev.plinth.server.replication.proposals.Backlog;
+import dev.plinth.server.timeline.Track;
 import dev.plinth.walio.io.Clock;
 import java.util.ArrayList;
 import java.util.List;
@@ -28,6 +29,7 @@ final class RaftOutput {
     private final ApplyLoop apply;
     private final StatusPublisher publisher;
     private final LateHeartbeats heartbeats;
+    private final Track stored;
     private final Clock clock;
     private final AppendUrgency urgency = new AppendUrgency();
     private final List<Message> outgoing = new ArrayList<>();
@@ -50,6 +52,7 @@ final class RaftOutput {
             ApplyLoop apply,
             StatusPublisher publisher,
             LateHeartbeats heartbeats,
+            Track stored,
             Clock clock) {
         this.node = node;
         this.inbox = inbox;
@@ -58,6 +61,7 @@ final class RaftOutput {
         this.apply = apply;
         this.publisher = publisher;
         this.heartbeats = heartbeats;
+        this.stored = stored;
         this.clock = clock;
     }
 
@@ -94,6 +98,9 @@ final class RaftOutput {
 
     /** Tells raft that an append is durable, and sends the responses that have waited for it. */
     void stored(Message append) {
+        if (!append.entries().isEmpty()) {
+            stored.mark(append.entries().getLast().index(), clock.monotonicNanos());
+        }
         node.stored(append, outgoing);
         send();
     }

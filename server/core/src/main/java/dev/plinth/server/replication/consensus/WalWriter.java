@@ -11,6 +11,7 @@ import dev.plinth.server.replication.proposals.Backlog;
 import dev.plinth.server.shared.agent.Agent;
 import dev.plinth.server.shared.agent.Baton;
 import dev.plinth.server.shared.agent.MpscQueue;
+import dev.plinth.server.timeline.Track;
 import dev.plinth.walio.io.Check;
 import dev.plinth.walio.io.Clock;
 import java.io.IOException;
@@ -64,6 +65,7 @@ public final class WalWriter implements Agent {
     private final EntryLog log;
     private final MemoryStorage storage;
     private final Clock clock;
+    private final Track writes;
     private final SyncObserver observer;
     private final SnapshotKeeper.SnapshotFiles snapshotFiles;
 
@@ -113,6 +115,7 @@ public final class WalWriter implements Agent {
             MemoryStorage storage,
             HardState written,
             Clock clock,
+            Track writes,
             SyncObserver observer,
             SnapshotKeeper.SnapshotFiles snapshotFiles) {
         this.log = log;
@@ -120,6 +123,7 @@ public final class WalWriter implements Agent {
         this.written = written;
         this.received = storage.hardState();
         this.clock = clock;
+        this.writes = writes;
         this.observer = observer;
         this.snapshotFiles = snapshotFiles;
         this.markedIndex = storage.firstIndex() - 1;
@@ -258,6 +262,7 @@ public final class WalWriter implements Agent {
             }
             if (batch.isEmpty()) {
                 writingSinceNanos = clock.monotonicNanos();
+                writes.begin(writingSinceNanos);
             }
             batch.add(work);
             switch (work) {
@@ -284,8 +289,10 @@ public final class WalWriter implements Agent {
             long start = clock.monotonicNanos();
             log.sync();
             long took = clock.monotonicNanos() - start;
+            writes.end(lastIndex, start + took);
             observer.synced(took, took > SLOW_NANOS);
         }
+        writes.cancel();
         writingSinceNanos = NOT_WRITING;
         int done = batch.size() + (waiting == null ? 0 : 1);
         for (int i = 0; i < batch.size(); i++) {

@@ -4,6 +4,7 @@ import dev.plinth.raft.RawNode;
 import dev.plinth.raft.ReadState;
 import dev.plinth.server.replication.member.Barrier;
 import dev.plinth.server.replication.member.RequestIds;
+import dev.plinth.server.timeline.Track;
 import java.util.List;
 
 /**
@@ -23,15 +24,18 @@ public final class ReadIndexer {
     private final Rounds leadership;
 
     /**
+     * @param rounds gets the rounds of reads
      * @param overlaps whether a round may begin before the previous one has ended
      */
-    public ReadIndexer(RawNode node, RequestIds ids, Applied applied, boolean overlaps) {
-        reads = new Rounds(node::readIndex, ids, applied, overlaps);
+    public ReadIndexer(
+            RawNode node, RequestIds ids, Applied applied, Track rounds, boolean overlaps) {
+        reads = new Rounds(node::readIndex, ids, applied, rounds, overlaps);
         leadership =
                 new Rounds(
                         node::confirmLeadership,
                         ids,
                         (_, _, barrier) -> barrier.passed(),
+                        new Track(0),
                         /* overlaps= */ false);
     }
 

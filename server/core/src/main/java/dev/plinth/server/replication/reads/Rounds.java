@@ -7,6 +7,7 @@ import dev.plinth.server.replication.member.Barrier;
 import dev.plinth.server.replication.member.RequestIds;
 import dev.plinth.server.shared.agent.MpscQueue;
 import dev.plinth.server.state.result.RefusedException;
+import dev.plinth.server.timeline.Track;
 import java.nio.ByteBuffer;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
@@ -64,6 +65,7 @@ final class Rounds {
     private final Consumer<Bytes> raft;
     private final RequestIds ids;
     private final ReadIndexer.Applied applied;
+    private final Track track;
     private final int inFlightMax;
     private final MpscQueue<Reader> arriving = new MpscQueue<>(WAITING_MAX);
     private final LongAdder slowRounds = new LongAdder();
@@ -78,10 +80,16 @@ final class Rounds {
     /**
      * @param raft sends a request with this context
      */
-    Rounds(Consumer<Bytes> raft, RequestIds ids, ReadIndexer.Applied applied, boolean overlaps) {
+    Rounds(
+            Consumer<Bytes> raft,
+            RequestIds ids,
+            ReadIndexer.Applied applied,
+            Track track,
+            boolean overlaps) {
         this.raft = raft;
         this.ids = ids;
         this.applied = applied;
+        this.track = track;
         this.inFlightMax = overlaps ? IN_FLIGHT_MAX : 1;
     }
 
@@ -179,6 +187,7 @@ final class Rounds {
             return;
         }
         confirmation = new Confirmation(term, last.begunNanos);
+        track.add(state.index(), last.begunNanos, nowNanos);
         shortest.add(nowNanos - last.begunNanos);
         Round round;
         do {

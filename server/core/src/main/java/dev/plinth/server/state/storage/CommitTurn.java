@@ -7,6 +7,7 @@ import dev.plinth.server.shared.agent.Agent;
 import dev.plinth.server.shared.observe.Buckets;
 import dev.plinth.server.shared.observe.Histogram;
 import dev.plinth.server.shared.observe.Metrics;
+import dev.plinth.server.timeline.Timeline;
 import dev.plinth.walio.io.Clock;
 import org.jspecify.annotations.Nullable;
 
@@ -17,6 +18,7 @@ import org.jspecify.annotations.Nullable;
 public final class CommitTurn implements Agent {
     private final BackendSlot slot;
     private final Clock clock;
+    private final Timeline timeline;
     private final Histogram seconds;
     private final Histogram rebalanceSeconds;
     private final Histogram spillSeconds;
@@ -30,9 +32,10 @@ public final class CommitTurn implements Agent {
     private long rebalancedNanos;
     private Runnable wakeUp = () -> {};
 
-    public CommitTurn(BackendSlot slot, Clock clock, Metrics metrics) {
+    public CommitTurn(BackendSlot slot, Clock clock, Timeline timeline, Metrics metrics) {
         this.slot = slot;
         this.clock = clock;
+        this.timeline = timeline;
         seconds =
                 metrics.histogram(
                         "etcd_disk_backend_commit_duration_seconds",
@@ -77,13 +80,16 @@ public final class CommitTurn implements Agent {
         Committer committer = backend.committer();
         // Each time, because a leader's snapshot may have replaced the backend.
         committer.onWork(wakeUp);
+        timeline.flushes().begin(now);
         int flushed = flush(committer, now);
         long flushedNanos = clock.monotonicNanos();
+        timeline.flushes().endIf(flushed > 0, flushedNanos);
         if (flushed > 0) {
             long rebalancing = rebalancing(backend);
             rebalanceSeconds.observeNanos(rebalancing);
             spillSeconds.observeNanos(Math.max(0, flushedNanos - now - rebalancing));
         }
+        timeline.checkpoints().begin(flushedNanos);
         int checkpoints = committer.doCheckpoints(now);
         if (checkpoints > 0) {
             // A checkpoint only writes and syncs, so both metrics get the same time.
@@ -91,7 +97,9 @@ public final class CommitTurn implements Agent {
             seconds.observeNanos(tookNanos);
             writeSeconds.observeNanos(tookNanos);
         }
-        return flushed + checkpoints + committer.doWriteBehind();
+        int writes = checkpoints + committer.doWriteBehind();
+        timeline.checkpoints().endIf(writes > 0, clock.monotonicNanos());
+        return flushed + writes;
     }
 
     private static int flush(Committer committer, long now) {

@@ -6,6 +6,7 @@ import dev.plinth.server.shared.observe.Buckets;
 import dev.plinth.server.shared.observe.Gauge;
 import dev.plinth.server.shared.observe.Histogram;
 import dev.plinth.server.shared.observe.Metrics;
+import dev.plinth.server.timeline.Track;
 import dev.plinth.walio.io.Clock;
 
 /**
@@ -24,15 +25,17 @@ public final class CompactionTimer implements Agent {
 
     private final KeyValueStore store;
     private final Clock clock;
+    private final Track steps;
     private final Histogram pauseMillis;
     private final Histogram indexPauseMillis;
     private final Histogram totalMillis;
     private final Gauge lastSeconds;
     private long startNanos = IDLE;
 
-    public CompactionTimer(KeyValueStore store, Clock clock, Metrics metrics) {
+    public CompactionTimer(KeyValueStore store, Clock clock, Track steps, Metrics metrics) {
         this.store = store;
         this.clock = clock;
+        this.steps = steps;
         pauseMillis =
                 metrics.histogram(
                         "etcd_debugging_mvcc_db_compaction_pause_duration_milliseconds",
@@ -80,6 +83,13 @@ public final class CompactionTimer implements Agent {
     /** Runs a step if one is due. */
     @Override
     public int doWork() {
+        steps.begin(clock.monotonicNanos());
+        int done = step();
+        steps.endIf(done > 0, clock.monotonicNanos());
+        return done;
+    }
+
+    private int step() {
         if (store.compactor().saveIndexStep()) {
             return 1;
         }

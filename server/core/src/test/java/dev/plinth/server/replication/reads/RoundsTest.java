@@ -7,6 +7,7 @@ import dev.plinth.raft.ReadState;
 import dev.plinth.server.replication.member.Barrier;
 import dev.plinth.server.replication.member.RequestIds;
 import dev.plinth.server.state.result.RefusedException;
+import dev.plinth.server.timeline.Track;
 import java.util.ArrayList;
 import java.util.List;
 import org.junit.jupiter.api.Test;
@@ -24,7 +25,11 @@ final class RoundsTest {
 
     private Rounds rounds(boolean overlaps) {
         return new Rounds(
-                requests::add, new RequestIds(1, 1), (_, _, barrier) -> barrier.passed(), overlaps);
+                requests::add,
+                new RequestIds(1, 1),
+                (_, _, barrier) -> barrier.passed(),
+                new Track(0),
+                overlaps);
     }
 
     private void read(String name) {

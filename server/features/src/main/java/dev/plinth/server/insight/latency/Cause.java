@@ -13,6 +13,7 @@ public enum Cause {
     LOG_SYNC(
             "writing and syncing the log",
             "Measure the disk with plinth disk bench, and give the log its own (--wal-dir)."),
+    RAFT_QUEUE("passing the sync on to raft", Remedies.PROCESSORS),
     MEMBERS("waiting for other members", Remedies.OTHERS),
     APPLY_QUEUE("waiting for apply", Remedies.LOAD),
     APPLY(

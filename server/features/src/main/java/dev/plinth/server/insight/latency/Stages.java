@@ -77,7 +77,12 @@ final class Stages {
     private void write(Timeline line, long proposed, boolean isOk) {
         until(proposed, Cause.ADMISSION);
         for (Track track :
-                List.of(line.appended(), line.received(), line.written(), line.committed())) {
+                List.of(
+                        line.appended(),
+                        line.received(),
+                        line.written(),
+                        line.stored(),
+                        line.committed())) {
             if (!track.reaches(proposed)) {
                 return;
             }
@@ -114,6 +119,8 @@ final class Stages {
             until(write.beginNanos(), Cause.LOG_WRITER);
             until(write.endNanos(), Cause.LOG_SYNC);
             if (write.value() >= append.value()) {
+                Span stored = first(line.stored(), append.endNanos(), append.value());
+                until(stored == null ? endNanos : stored.endNanos(), Cause.RAFT_QUEUE);
                 Span commit =
                         first(
                                 line.committed(),

@@ -53,6 +53,7 @@ class SlowCallRecordTest {
         long start = after(0.01);
         line.appended().mark(++index, now);
         line.written().add(index, now, after(syncMillis));
+        line.stored().mark(index, now);
         line.committed().mark(index, after(membersMillis));
         line.applying().mark(index, now);
         return start;
@@ -78,14 +79,15 @@ class SlowCallRecordTest {
         line.applying().mark(7, now);
         line.received().mark(8, after(38));
         line.written().add(8, after(5), after(20));
-        line.committed().mark(8, after(10));
+        line.stored().mark(8, after(2));
+        line.committed().mark(8, after(8));
         line.applying().mark(8, after(7));
         assertThat(record.explain(start, proposed, 0, after(15), true))
                 .isEqualTo(
                         "waiting for the leader 40.0ms, writing and syncing the log 20.0ms, applying"
-                                + " and responding 15.0ms, waiting for other members 10.0ms, waiting"
+                                + " and responding 15.0ms, waiting for other members 8.0ms, waiting"
                                 + " for apply 7.0ms, waking the log writer 5.0ms, receiving and"
-                                + " checking the request 3.0ms");
+                                + " checking the request 3.0ms, passing the sync on to raft 2.0ms");
     }
 
     @Test
@@ -110,6 +112,7 @@ class SlowCallRecordTest {
         assertThat(record.explain(start, start, 0, now, false))
                 .isEqualTo("writing and syncing the log 100.0ms");
         line.written().end(1, start);
+        line.stored().mark(1, start);
         assertThat(record.explain(start, start, 0, now, false))
                 .isEqualTo("waiting for other members 100.0ms");
         line.committed().mark(1, start);
