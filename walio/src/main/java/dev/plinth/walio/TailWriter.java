@@ -79,6 +79,11 @@ final class TailWriter {
         recordsInBatch++;
     }
 
+    void put(int type, byte[] head, int headLength, byte[] rest, int offset, int length) {
+        buffer.put(type, head, headLength, rest, offset, length);
+        recordsInBatch++;
+    }
+
     void put(int type, MemorySegment data, long offset, int length) {
         buffer.put(type, data, offset, length);
         recordsInBatch++;

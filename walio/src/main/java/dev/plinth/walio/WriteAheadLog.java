@@ -315,6 +315,18 @@ public final class WriteAheadLog implements AutoCloseable {
         lastSavedIndex = index;
     }
 
+    /**
+     * Like {@link #appendEntry(long, byte[], int, int)}, for an entry in two pieces: the start of
+     * {@code head}, followed by a part of {@code rest}.
+     */
+    public void appendEntry(
+            long index, byte[] head, int headLength, byte[] rest, int offset, int length)
+            throws IOException {
+        makeRoom(Math.addExact(headLength, length));
+        tail.put(Frame.TYPE_ENTRY, head, headLength, rest, offset, length);
+        lastSavedIndex = index;
+    }
+
     /** Like {@link #appendEntry(long, byte[], int, int)}, but from native memory. */
     public void appendEntry(long index, MemorySegment entry, long offset, int length)
             throws IOException {

@@ -7,6 +7,8 @@ import java.lang.foreign.Arena;
 import java.lang.foreign.MemorySegment;
 import java.lang.foreign.ValueLayout;
 import java.nio.ByteBuffer;
+import java.util.Arrays;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Frames waiting to be written, in block-aligned native memory that mirrors the end of a segment.
@@ -28,6 +30,14 @@ public final class FrameBuffer {
     /** A buffer that grew for a large record keeps at most this size. */
     private static final int RETAINED_MAX = 16 << 20;
 
+    /**
+     * How far byte 0 advances before the last block is moved back to the start of the memory.
+     * Moving it after each commit would copy half of a typical record once more.
+     */
+    private static final int SLIDE_BYTES = 128 << 10;
+
+    private static final byte[] ZEROS = new byte[BLOCK];
+
     private static final int CRC_VARINT_MAX = 5;
 
     /** Tags of walpb.Record: field number and wire type. */
@@ -48,6 +58,12 @@ public final class FrameBuffer {
     private ByteBuffer view;
     private int tail;
 
+    /** Where byte 0 is in the memory; a block boundary. */
+    private int first;
+
+    /** The memory from each possible {@link #first} on, once it was needed. */
+    private final @Nullable MemorySegment[] windows = new MemorySegment[SLIDE_BYTES / BLOCK];
+
     /**
      * Creates a buffer for records of any size.
      *
@@ -65,12 +81,17 @@ public final class FrameBuffer {
 
     /** The buffer's memory; valid until the next record is added. */
     public MemorySegment memory() {
-        return memory;
+        MemorySegment window = windows[first / BLOCK];
+        if (window == null) {
+            window = memory.asSlice(first);
+            windows[first / BLOCK] = window;
+        }
+        return window;
     }
 
     /** Number of bytes in use, including the durable part of the first block. */
     public int tail() {
-        return tail;
+        return tail - first;
     }
 
     /**
@@ -78,12 +99,13 @@ public final class FrameBuffer {
      * free as a margin.
      */
     public boolean hasRoomFor(long dataBytes) {
-        return tail + dataBytes + OVERHEAD_MAX <= normalCapacity - BLOCK;
+        return tail() + dataBytes + OVERHEAD_MAX <= normalCapacity - BLOCK;
     }
 
     /** Empties the buffer; the next frame starts at byte 0. */
     public void clear() {
         restoreCapacity(0);
+        first = 0;
         tail = 0;
     }
 
@@ -112,6 +134,17 @@ public final class FrameBuffer {
         int dataAt = beforeData(length);
         MemorySegment.copy(data, offset, memory, ValueLayout.JAVA_BYTE, dataAt, length);
         afterData(type, dataAt, length);
+    }
+
+    /**
+     * Adds a record whose data consists of the start of {@code head} and a part of {@code rest}.
+     */
+    public void put(int type, byte[] head, int headLength, byte[] rest, int offset, int length) {
+        int dataAt = beforeData(headLength + length);
+        MemorySegment.copy(head, 0, memory, ValueLayout.JAVA_BYTE, dataAt, headLength);
+        MemorySegment.copy(
+                rest, offset, memory, ValueLayout.JAVA_BYTE, (long) dataAt + headLength, length);
+        afterData(type, dataAt, headLength + length);
     }
 
     public void put(int type, MemorySegment data, long offset, int length) {
@@ -160,6 +193,9 @@ public final class FrameBuffer {
     }
 
     private void ensureRoom(int dataBytes) {
+        if ((long) tail + dataBytes + OVERHEAD_MAX > memory.byteSize() - BLOCK) {
+            moveToStart();
+        }
         long needed = (long) tail + dataBytes + OVERHEAD_MAX;
         if (needed > memory.byteSize() - BLOCK) {
             long capacity = (needed + 2L * BLOCK - 1) / BLOCK * BLOCK;
@@ -174,8 +210,8 @@ public final class FrameBuffer {
     /** Writes zeros from the last frame to the next block boundary. Returns that boundary. */
     public int padToBlock() {
         int border = (tail + BLOCK - 1) / BLOCK * BLOCK;
-        memory.asSlice(tail, border - tail).fill((byte) 0);
-        return border;
+        MemorySegment.copy(ZEROS, 0, memory, ValueLayout.JAVA_BYTE, tail, border - tail);
+        return border - first;
     }
 
     /**
@@ -183,14 +219,21 @@ public final class FrameBuffer {
      * how many bytes it dropped before it.
      */
     public int keepTailBlock() {
-        int dropped = tail / BLOCK * BLOCK;
-        if (dropped > 0) {
-            int kept = tail - dropped;
-            MemorySegment.copy(memory, dropped, memory, 0, kept);
-            tail = kept;
-            restoreCapacity(kept);
+        int dropped = tail() / BLOCK * BLOCK;
+        first += dropped;
+        if (first >= SLIDE_BYTES) {
+            moveToStart();
+            restoreCapacity(tail);
         }
         return dropped;
+    }
+
+    private void moveToStart() {
+        if (first > 0) {
+            tail -= first;
+            MemorySegment.copy(memory, first, memory, 0, tail);
+            first = 0;
+        }
     }
 
     private void restoreCapacity(int kept) {
@@ -204,5 +247,6 @@ public final class FrameBuffer {
         MemorySegment.copy(memory, 0, replacement, 0, kept);
         memory = replacement;
         view = replacement.asByteBuffer();
+        Arrays.fill(windows, null);
     }
 }

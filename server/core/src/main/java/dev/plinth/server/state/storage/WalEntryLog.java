@@ -1,5 +1,6 @@
 package dev.plinth.server.state.storage;
 
+import dev.plinth.raft.Bytes;
 import dev.plinth.raft.Entry;
 import dev.plinth.raft.HardState;
 import dev.plinth.raft.SnapshotMetadata;
@@ -13,16 +14,11 @@ import java.util.List;
 /**
  * Writes raft's entries to the write-ahead log, which only handles bytes. Only for the log writer's
  * thread, except for {@link #releaseTo} and {@link #wal}.
- *
- * <p>An entry is encoded to a reusable array and then copied to the log's buffer. The array grows
- * for a larger entry. If it then exceeds 4 MiB, a small one replaces it after the call.
  */
 public final class WalEntryLog implements EntryLog {
-    private static final int SCRATCH_BYTES_KEPT_MAX = 4 << 20;
-
     private final WriteAheadLog wal;
     private final WireForm form;
-    private byte[] scratch = new byte[16 << 10];
+    private final byte[] header = new byte[Entry.HEADER_SIZE_MAX];
 
     /**
      * @param form which release's encoding to use for snapshot records
@@ -40,15 +36,18 @@ public final class WalEntryLog implements EntryLog {
     public void append(List<Entry> entries) throws IOException {
         for (int i = 0; i < entries.size(); i++) {
             Entry entry = entries.get(i);
-            int size = entry.encodedSize();
-            if (size > scratch.length) {
-                scratch = new byte[Math.max(size, 2 * scratch.length)];
+            if (entry.isContiguous()) {
+                Bytes whole = entry.encoded();
+                wal.appendEntry(entry.index(), whole.array(), whole.offset(), whole.length());
+            } else {
+                wal.appendEntry(
+                        entry.index(),
+                        header,
+                        entry.writeHeader(header, 0),
+                        entry.dataArray(),
+                        entry.dataOffset(),
+                        entry.dataLength());
             }
-            entry.writeTo(scratch, 0);
-            wal.appendEntry(entry.index(), scratch, 0, size);
-        }
-        if (scratch.length > SCRATCH_BYTES_KEPT_MAX) {
-            scratch = new byte[16 << 10];
         }
     }
 
