@@ -29,6 +29,12 @@ public final class MemoryStorage implements RaftStorage {
 
     private EntryChunks recent = new EntryChunks();
 
+    /** Lets one thread at a time pack. Taken before this object's monitor. */
+    private final Object packing = new Object();
+
+    /** How often entries were dropped or replaced. */
+    private long removals;
+
     /** Creates an empty log whose first index is 1. */
     public MemoryStorage() {}
 
@@ -139,6 +145,7 @@ public final class MemoryStorage implements RaftStorage {
         if (snapshot.index() != 0 && U64.ge(snapshot.index(), newer.index())) {
             throw new StorageException(StorageException.Reason.SNAPSHOT_OUT_OF_DATE);
         }
+        removals++;
         snapshot = newer;
         compactedIndex = newer.index();
         compactedTerm = newer.term();
@@ -176,6 +183,15 @@ public final class MemoryStorage implements RaftStorage {
         return packed.bytes() + recent.bytes();
     }
 
+    /** Encoded size of the available entries up to an index. */
+    public synchronized long bytesUpTo(long index) {
+        long sum = 0;
+        for (long at = Math.min(index, last()); at > compactedIndex; at--) {
+            sum += sizeAt(position(at));
+        }
+        return sum;
+    }
+
     /**
      * The lowest index up to which entries must be dropped so that the rest takes at most {@code
      * bytesMax} bytes. If nothing needs to be dropped, this is less than the first index.
@@ -189,17 +205,47 @@ public final class MemoryStorage implements RaftStorage {
     }
 
     /**
+     * The index before the newest entries that together take at most {@code bytesMax} bytes and are
+     * not {@linkplain #pack packed}.
+     */
+    public synchronized long beforeNewest(long bytesMax) {
+        int older = 0;
+        for (long left = recent.bytes(); left > bytesMax; older++) {
+            left -= recent.get(older).encodedSize();
+        }
+        return compactedIndex + packed.count() + older;
+    }
+
+    /**
      * Stores the entries up to an index in a form that costs the garbage collector nothing, but is
      * slower to read. Meant for applied entries, which only a slow follower asks for. No method
-     * returns anything different afterwards.
+     * returns anything different afterwards, and none waits while this copies.
      */
-    public synchronized void pack(long index) {
-        long wanted = Math.min(index, last()) - compactedIndex - packed.count();
-        if (wanted > 0) {
-            for (int i = 0; i < wanted; i++) {
-                packed.add(recent.get(i));
+    public void pack(long index) {
+        synchronized (packing) {
+            PackedEntries.Room room;
+            int wanted;
+            long removalsBefore;
+            synchronized (this) {
+                wanted =
+                        (int)
+                                Math.max(
+                                        0,
+                                        Math.min(index, last()) - compactedIndex - packed.count());
+                if (wanted == 0) {
+                    return;
+                }
+                room = packed.reserve(recent.slice(0, wanted, Long.MAX_VALUE));
+                removalsBefore = removals;
             }
-            recent.drop((int) wanted);
+            room.fill();
+            synchronized (this) {
+                // Otherwise the entries stay as they are, until the next call.
+                if (removals == removalsBefore) {
+                    packed.add(room);
+                    recent.drop(wanted);
+                }
+            }
         }
     }
 
@@ -221,6 +267,7 @@ public final class MemoryStorage implements RaftStorage {
                             + Long.toUnsignedString(last())
                             + ")");
         }
+        removals++;
         int last = position(index);
         compactedTerm = termAt(last);
         compactedIndex = index;
@@ -255,6 +302,9 @@ public final class MemoryStorage implements RaftStorage {
                             + ", append at: "
                             + Long.toUnsignedString(addedFirst)
                             + "]");
+        }
+        if (addedFirst != last() + 1) {
+            removals++;
         }
         int kept = (int) (addedFirst - first);
         packed.truncate(Math.min(kept, packed.count()));

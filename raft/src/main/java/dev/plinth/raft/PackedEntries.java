@@ -3,6 +3,7 @@ package dev.plinth.raft;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.List;
+import org.jspecify.annotations.Nullable;
 
 /**
  * A sequence of encoded entries, one after the other in blocks that are used again and again.
@@ -20,7 +21,6 @@ final class PackedEntries {
     private final List<byte[]> blocks = new ArrayList<>();
 
     private final ArrayDeque<byte[]> spareBlocks = new ArrayDeque<>();
-    private final byte[] header = new byte[Entry.HEADER_SIZE_MAX];
 
     // Two rings with a slot for each entry. Their length is a power of two.
     private long[] ends = new long[SLOTS_MIN];
@@ -82,34 +82,81 @@ final class PackedEntries {
         return (int) offset & (BLOCK_BYTES - 1);
     }
 
-    void add(Entry entry) {
-        if (entry.isContiguous()) {
-            Bytes encoded = entry.encoded();
-            write(encoded.array(), encoded.offset(), encoded.length());
-        } else {
-            write(header, 0, entry.writeHeader(header, 0));
-            write(entry.dataArray(), entry.dataOffset(), entry.dataLength());
+    /** Sets aside the room for entries at the end. There must be no other room in use. */
+    Room reserve(List<Entry> entries) {
+        int first = blockOf(end);
+        byte[] @Nullable [] targets =
+                new byte[blockOf(end + EntryList.encodedSize(entries) - 1) - first + 1][];
+        for (int i = 0; i < targets.length; i++) {
+            targets[i] = first + i < blocks.size() ? blocks.get(first + i) : spareBlocks.pollLast();
         }
-        if (count == ends.length) {
-            ends = doubled(ends);
-            terms = doubled(terms);
-            firstSlot = 0;
-        }
-        ends[slot(count)] = end;
-        terms[slot(count)] = entry.term();
-        count++;
+        return new Room(entries, targets, inBlock(end));
     }
 
-    private void write(byte[] source, int offset, int length) {
-        for (int done = 0; done < length; ) {
-            if (blockOf(end) == blocks.size()) {
-                byte[] spare = spareBlocks.pollLast();
-                blocks.add(spare == null ? new byte[BLOCK_BYTES] : spare);
+    /**
+     * Adds the entries of a room that is filled. Nothing may have changed since it was reserved.
+     */
+    void add(Room room) {
+        for (int i = blocks.size() - blockOf(end); i < room.targets.length; i++) {
+            blocks.add(room.target(i));
+        }
+        for (Entry entry : room.entries) {
+            if (count == ends.length) {
+                ends = doubled(ends);
+                terms = doubled(terms);
+                firstSlot = 0;
             }
-            int part = Math.min(length - done, BLOCK_BYTES - inBlock(end));
-            System.arraycopy(source, offset + done, blocks.get(blockOf(end)), inBlock(end), part);
-            done += part;
-            end += part;
+            end += entry.encodedSize();
+            ends[slot(count)] = end;
+            terms[slot(count)] = entry.term();
+            count++;
+        }
+    }
+
+    /** The place for some entries. Nobody reads there, so filling it needs no lock. */
+    static final class Room {
+        private final List<Entry> entries;
+        private final byte[] @Nullable [] targets;
+
+        /** Counts from the start of the first block. */
+        private long position;
+
+        private Room(List<Entry> entries, byte[] @Nullable [] targets, int position) {
+            this.entries = entries;
+            this.targets = targets;
+            this.position = position;
+        }
+
+        void fill() {
+            byte[] header = new byte[Entry.HEADER_SIZE_MAX];
+            for (Entry entry : entries) {
+                if (entry.isContiguous()) {
+                    Bytes encoded = entry.encoded();
+                    write(encoded.array(), encoded.offset(), encoded.length());
+                } else {
+                    write(header, 0, entry.writeHeader(header, 0));
+                    write(entry.dataArray(), entry.dataOffset(), entry.dataLength());
+                }
+            }
+        }
+
+        private void write(byte[] source, int offset, int length) {
+            for (int done = 0; done < length; ) {
+                int part = Math.min(length - done, BLOCK_BYTES - inBlock(position));
+                byte[] block = target((int) (position >> SHIFT));
+                System.arraycopy(source, offset + done, block, inBlock(position), part);
+                done += part;
+                position += part;
+            }
+        }
+
+        private byte[] target(int i) {
+            byte[] block = targets[i];
+            if (block == null) {
+                block = new byte[BLOCK_BYTES];
+                targets[i] = block;
+            }
+            return block;
         }
     }
 

@@ -69,13 +69,33 @@ class PackedEntriesTest {
         return Entry.of(1, 1, EntryType.NORMAL, Bytes.utf8(("" + content).repeat(length)));
     }
 
+    private static void add(PackedEntries packed, Entry entry) {
+        PackedEntries.Room room = packed.reserve(List.of(entry));
+        room.fill();
+        packed.add(room);
+    }
+
+    @Test
+    void roomThatIsFilledAfterARemovalChangesNoEntry() {
+        PackedEntries packed = new PackedEntries();
+        add(packed, filled(1, PackedEntries.BLOCK_BYTES));
+        add(packed, filled(2, 100));
+        PackedEntries.Room abandoned =
+                packed.reserve(List.of(filled(3, 2 * PackedEntries.BLOCK_BYTES)));
+        packed.drop(1);
+        abandoned.fill();
+        add(packed, filled(4, PackedEntries.BLOCK_BYTES));
+        assertThat(packed.get(0)).isEqualTo(filled(2, 100));
+        assertThat(packed.get(1)).isEqualTo(filled(4, PackedEntries.BLOCK_BYTES));
+    }
+
     @Test
     void entriesThatWereReadOutliveTheirBlocks() {
         PackedEntries packed = new PackedEntries();
-        packed.add(filled(1, PackedEntries.BLOCK_BYTES));
+        add(packed, filled(1, PackedEntries.BLOCK_BYTES));
         Entry read = packed.get(0);
         for (int i = 0; i < 5; i++) {
-            packed.add(filled(2, PackedEntries.BLOCK_BYTES));
+            add(packed, filled(2, PackedEntries.BLOCK_BYTES));
             packed.drop(1);
         }
         assertThat(read).isEqualTo(filled(1, PackedEntries.BLOCK_BYTES));
@@ -84,8 +104,8 @@ class PackedEntriesTest {
     @Test
     void memoryShrinksAfterLargeEntries() {
         PackedEntries packed = new PackedEntries();
-        packed.add(filled(1, 100 * PackedEntries.BLOCK_BYTES));
-        packed.add(filled(2, 10));
+        add(packed, filled(1, 100 * PackedEntries.BLOCK_BYTES));
+        add(packed, filled(2, 10));
         packed.drop(1);
         assertThat(packed.reservedBytes()).isEqualTo(2 * PackedEntries.BLOCK_BYTES);
         assertThat(packed.get(0)).isEqualTo(filled(2, 10));

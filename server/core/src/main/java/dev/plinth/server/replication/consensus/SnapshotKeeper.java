@@ -3,6 +3,7 @@ package dev.plinth.server.replication.consensus;
 import dev.plinth.raft.Bytes;
 import dev.plinth.raft.MemoryStorage;
 import dev.plinth.raft.ProgressStatus;
+import dev.plinth.raft.ReplicationState;
 import dev.plinth.raft.Snapshot;
 import dev.plinth.raft.SnapshotMetadata;
 import dev.plinth.raft.StorageException;
@@ -44,6 +45,12 @@ public final class SnapshotKeeper {
     /** How many applied entries to pack together. */
     private static final long PACK_STEP = 64;
 
+    // Limits for the entries that stay in memory although the files have them and nobody lacks
+    // them. They spare a new leader the files, and are so few that they die young without packing.
+    private static final long TAIL_BYTES = 1 << 20;
+    private static final long TAIL_ENTRIES = 1000;
+    private static final long TAIL_NANOS = 500_000_000;
+
     /**
      * The entries in memory may exceed their limit by this fraction of it. Otherwise, every new
      * entry would trim the log.
@@ -68,7 +75,7 @@ public final class SnapshotKeeper {
      * @param catchUpBytes approximate maximum size of these entries; it may be exceeded by a
      *     {@value #SLACK_SHARE}th
      * @param spareBytes how much of them to keep although no follower is known to lack them. A
-     *     member needs those if it becomes the leader
+     *     member needs those if it becomes the leader, unless it can send them from its files
      * @param isExact whether a snapshot follows as soon as it is due
      */
     public record Settings(
@@ -95,6 +102,17 @@ public final class SnapshotKeeper {
 
     private long packedAt;
     private boolean isLowered;
+
+    /** Size of the log in memory after the last time that its tail was cut. */
+    private long tailCutBytes;
+
+    // The entries up to this index were applied at that time.
+    private long markIndex;
+    private long markNanos;
+
+    // What was dropped in favour of the files, since that last reached the spare bytes.
+    private long droppedBytes;
+    private long droppedEntries;
 
     /** A snapshot is needed if the newest one is below this index. */
     private volatile long leastIndex;
@@ -195,15 +213,65 @@ public final class SnapshotKeeper {
     /**
      * Drops entries from memory that no follower will need, or that take too much memory. Entries
      * that are not applied yet always stay. If a follower is being sent a snapshot, the entries
-     * that it needs next also stay, as long as there is room. Packs the applied entries that stay.
+     * that it needs next also stay, as long as there is room. Packs the applied entries that stay,
+     * except for a short tail if the files serve slow followers.
      *
      * @param confirmedIndex the last entry that raft knows to be applied; it may read later ones
      */
     void trim(long appliedIndex, long confirmedIndex) {
         dropUnneeded(appliedIndex, confirmedIndex);
-        if (confirmedIndex - packedAt >= PACK_STEP) {
-            packedAt = confirmedIndex;
-            storage.pack(confirmedIndex);
+        long tailBytes = Math.min(TAIL_BYTES, settings.spareBytes() / SLACK_SHARE);
+        long now = tiers.nowNanos();
+        boolean isMarkOld = now - markNanos >= TAIL_NANOS;
+        if (confirmedIndex - packedAt < PACK_STEP
+                && !isMarkOld
+                && storage.bytes() - tailCutBytes < tailBytes / 2) {
+            return;
+        }
+        packedAt = confirmedIndex;
+        long old = confirmedIndex;
+        if (tiers.canReplaceMemory(tailBytes)) {
+            old = Math.max(storage.beforeNewest(tailBytes), confirmedIndex - TAIL_ENTRIES);
+            old = Math.min(Math.max(old, isMarkOld ? markIndex : 0), confirmedIndex);
+            leaveToFiles(Math.min(old, sentToAll()), appliedIndex);
+        }
+        if (isMarkOld) {
+            markIndex = confirmedIndex;
+            markNanos = now;
+        }
+        storage.pack(old);
+        tailCutBytes = storage.bytes();
+    }
+
+    /**
+     * The last entry that no follower waits for. The leader's knowledge is up to a tick old, so a
+     * follower that had been sent everything then counts as one that keeps up.
+     */
+    private long sentToAll() {
+        SortedMap<Long, ProgressStatus> members = progress.get();
+        ProgressStatus own = members.get(settings.localId());
+        long sent = Long.MAX_VALUE;
+        for (ProgressStatus member : members.values()) {
+            if (member.state() != ReplicationState.REPLICATE
+                    || (own != null && member.next() <= own.match())) {
+                sent = Math.min(sent, member.match());
+            }
+        }
+        return sent;
+    }
+
+    private void leaveToFiles(long index, long appliedIndex) {
+        droppedBytes += storage.bytesUpTo(index);
+        droppedEntries += Math.max(0, index + 1 - storage.firstIndex());
+        compact(index, appliedIndex);
+        if (droppedBytes > settings.spareBytes()) {
+            if (droppedEntries <= settings.catchUpEntries()) {
+                // The entries are large, and a restart needs memory for all since the last
+                // snapshot.
+                leastIndex = Math.max(leastIndex, index);
+            }
+            droppedBytes = 0;
+            droppedEntries = 0;
         }
     }
 
@@ -240,12 +308,16 @@ public final class SnapshotKeeper {
             return;
         }
         try {
-            ClusterView view = apply.viewAt(appliedIndex);
-            // The snapshot's data is created when it is sent, from the state at that time.
-            storage.createSnapshot(appliedIndex, view.confState(), null);
+            if (storage.snapshot().index() < appliedIndex) {
+                // The snapshot's data is created when it is sent, from the state at that time.
+                storage.createSnapshot(appliedIndex, apply.viewAt(appliedIndex).confState(), null);
+            }
             tiers.compact(compactIndex);
         } catch (StorageException e) {
-            throw new IllegalStateException("log in memory: " + e.getMessage(), e);
+            // The log writer may just have replaced all entries with a leader's snapshot.
+            if (storage.snapshot().index() <= appliedIndex) {
+                throw new IllegalStateException("log in memory: " + e.getMessage(), e);
+            }
         }
     }
 

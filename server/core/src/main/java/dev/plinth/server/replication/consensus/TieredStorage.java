@@ -75,6 +75,19 @@ public final class TieredStorage implements RaftStorage {
         files = newFiles;
     }
 
+    /**
+     * Whether the files can take the place of the entries in memory. They cannot for those from
+     * before the start. A new cluster has none, but keeps a short log for members that join.
+     */
+    synchronized boolean canReplaceMemory(long shortBytes) {
+        return files != null
+                && (memory.firstIndex() > floor || (floor == 1 && memory.bytes() > shortBytes));
+    }
+
+    long nowNanos() {
+        return clock.monotonicNanos();
+    }
+
     /** Drops the entries up to an index from the memory. They must be applied. */
     synchronized void compact(long index) throws StorageException {
         long from = memory.firstIndex() - 1;

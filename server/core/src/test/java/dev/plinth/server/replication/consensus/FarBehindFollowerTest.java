@@ -38,6 +38,48 @@ final class FarBehindFollowerTest {
     }
 
     @Test
+    void withFilesOnlyAShortTailStaysUnlessAFollowerWaitsForMore() {
+        int entryBytes = 40_000;
+        try (MemberCluster cluster = new MemberCluster(dir, 3)) {
+            for (int i = 0; i < 3; i++) {
+                cluster.at(i)
+                        .consensus
+                        .catchUpFrom(
+                                new TieredStorage.Files(
+                                        _ -> {
+                                            throw new AssertionError(
+                                                    "the memory has what followers lack");
+                                        },
+                                        Runnable::run));
+            }
+            OneMember leader = cluster.at(cluster.leader());
+            OneMember other = cluster.at((cluster.leader() + 1) % 3);
+            int slow = (cluster.leader() + 2) % 3;
+            Runnable writes =
+                    () -> {
+                        for (int i = 0; i < 5; i++) {
+                            leader.proposeBytes(entryBytes);
+                            cluster.pass(OneMember.TICK_NANOS);
+                        }
+                    };
+            writes.run();
+            assertThat(leader.consensus.logMemoryBytes()).isLessThan(3L * entryBytes);
+
+            cluster.stop(slow);
+            leader.consensus.receiver().unreachable(OneMember.id(slow));
+            cluster.pass(OneMember.TICK_NANOS);
+            writes.run();
+            assertThat(leader.consensus.logMemoryBytes()).isGreaterThan(5L * entryBytes);
+            assertThat(other.consensus.logMemoryBytes()).isLessThan(3L * entryBytes);
+
+            cluster.goOn(slow);
+            writes.run();
+            assertThat(cluster.at(slow).log.durableIndex()).isEqualTo(leader.log.durableIndex());
+            assertThat(leader.consensus.logMemoryBytes()).isLessThan(3L * entryBytes);
+        }
+    }
+
+    @Test
     void eachEntryIsSentOnce() {
         try (MemberCluster cluster = new MemberCluster(dir, 2)) {
             OneMember leader = cluster.at(cluster.leader());
