@@ -6,6 +6,7 @@ import dev.plinth.pagestore.file.Pages;
 import dev.plinth.pagestore.format.Bytes;
 import dev.plinth.pagestore.format.FreelistPage;
 import dev.plinth.pagestore.format.Meta;
+import dev.plinth.pagestore.format.ValueSource;
 import dev.plinth.pagestore.freelist.Freelist;
 import dev.plinth.pagestore.options.Durability;
 import dev.plinth.pagestore.options.Options;
@@ -122,6 +123,28 @@ public final class WriteTransaction extends Transaction {
     /** Deletes a top-level bucket with all its content. */
     public void deleteBucket(byte[] name) {
         root().deleteBucket(name);
+    }
+
+    /**
+     * Puts a value into a bucket of this transaction with fewer copies. The value stays in its
+     * source until the commit, and must not change until then. If its key is the new last one, a
+     * last leaf with long values is not written again; so the file may differ from bbolt's.
+     *
+     * @param number which of the source's values it is
+     * @throws IllegalArgumentException if the key is empty or too long, or names a nested bucket
+     */
+    public void append(Bucket bucket, byte[] key, ValueSource source, int number) {
+        requireOpen();
+        if (!equals(bucket.transaction())) {
+            throw new IllegalArgumentException("the bucket belongs to another transaction");
+        }
+        if (key.length == 0 || key.length > Bucket.KEY_BYTES_MAX) {
+            throw new IllegalArgumentException("a key of " + key.length + " bytes");
+        }
+        if (bucket.tree().kindOf(key, key.length) == BucketTree.Kind.BUCKET) {
+            throw new IllegalArgumentException("the key names a nested bucket");
+        }
+        bucket.tree().append(key, source, number);
     }
 
     /** Runs an action after a successful commit, without holding any locks. */

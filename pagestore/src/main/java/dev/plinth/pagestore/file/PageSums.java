@@ -10,6 +10,7 @@ import dev.plinth.pagestore.format.PageHeader;
 import java.lang.foreign.MemorySegment;
 import java.lang.foreign.ValueLayout;
 import java.lang.invoke.VarHandle;
+import java.nio.ByteBuffer;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.Arrays;
@@ -29,6 +30,7 @@ public final class PageSums {
 
     private static final int CHUNK_SHIFT = 12;
     private static final int CHUNK_PAGES = 1 << CHUNK_SHIFT;
+    private static final int PAGES_AT_ONCE = 16;
     private static final int KEY_BYTES_SHOWN = 64;
     private static final int VALUE_BYTES_SHOWN = 512;
 
@@ -83,8 +85,13 @@ public final class PageSums {
 
     /** Takes the bytes at an offset as the right content of some pages. Writer-only. */
     void update(long first, long count, MemorySegment bytes, long offset) {
-        for (long i = 0; i < count; i++) {
-            set(first + i, compute(bytes, offset + i * pageSize));
+        CRC32C crc = new CRC32C();
+        for (long done = 0; done < count; done += PAGES_AT_ONCE) {
+            int pages = (int) Math.min(PAGES_AT_ONCE, count - done);
+            ByteBuffer part = readable(bytes, offset + done * pageSize, pages);
+            for (int i = 0; i < pages; i++) {
+                set(first + done + i, sum(crc, part.limit((i + 1) * pageSize)));
+            }
         }
     }
 
@@ -95,13 +102,23 @@ public final class PageSums {
     }
 
     private int compute(MemorySegment bytes, long offset) {
+        return sum(new CRC32C(), readable(bytes, offset, 1));
+    }
+
+    private ByteBuffer readable(MemorySegment bytes, long offset, int pages) {
         // If the device cannot read a mapped page, this throws. Within the CRC's machine code, the
         // JVM would crash.
-        for (int at = 0; at < pageSize; at += MEMORY_PAGE_BYTES) {
+        long length = (long) pages * pageSize;
+        for (long at = 0; at < length; at += MEMORY_PAGE_BYTES) {
             var _ = (byte) BYTE.getOpaque(bytes, offset + at);
         }
-        CRC32C crc = new CRC32C();
-        crc.update(bytes.asSlice(offset, pageSize).asByteBuffer());
+        return bytes.asSlice(offset, length).asByteBuffer();
+    }
+
+    /** Consumes the rest of the buffer. */
+    private static int sum(CRC32C crc, ByteBuffer page) {
+        crc.reset();
+        crc.update(page);
         int sum = (int) crc.getValue();
         return sum == NONE ? 1 : sum;
     }

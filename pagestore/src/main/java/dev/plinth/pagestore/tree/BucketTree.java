@@ -4,13 +4,16 @@ import dev.plinth.pagestore.error.DatabaseException;
 import dev.plinth.pagestore.file.Pages;
 import dev.plinth.pagestore.format.BranchPage;
 import dev.plinth.pagestore.format.BucketHeader;
+import dev.plinth.pagestore.format.Bytes;
 import dev.plinth.pagestore.format.LeafPage;
 import dev.plinth.pagestore.format.PageHeader;
+import dev.plinth.pagestore.format.ValueSource;
 import dev.plinth.walio.io.Check;
 import java.lang.foreign.MemorySegment;
 import java.lang.foreign.ValueLayout;
 import java.util.ArrayList;
 import java.util.Arrays;
+import java.util.Collections;
 import java.util.List;
 import java.util.Map;
 import java.util.TreeMap;
@@ -42,10 +45,10 @@ public final class BucketTree {
     private @Nullable PageNode root;
 
     /** Open nested buckets, sorted by name. A commit visits them in this order. */
-    private final TreeMap<byte[], BucketTree> openChildren = new TreeMap<>(Arrays::compareUnsigned);
+    private final Map<byte[], BucketTree> openChildren;
 
     /** Leaves with deleted elements, and branches that lost children. */
-    private final List<PageNode> unbalanced = new ArrayList<>();
+    private final List<PageNode> unbalanced;
 
     /**
      * The last leaf, once something was added there. Appending then needs no search from the root.
@@ -66,6 +69,10 @@ public final class BucketTree {
         this.rootPage = rootPage;
         this.inlineOffset = inlineOffset;
         this.sequence = sequence;
+        // Each reader opens its own trees, and changes none.
+        this.openChildren =
+                space == null ? Collections.emptyMap() : new TreeMap<>(Arrays::compareUnsigned);
+        this.unbalanced = space == null ? Collections.emptyList() : new ArrayList<>();
     }
 
     /**
@@ -287,7 +294,56 @@ public final class BucketTree {
         place(leaf, key, keyLength, place, value.length, isBucket);
     }
 
-    private void place(
+    /** Inserts or replaces a value that stays in its source until it is read or written. */
+    public void append(byte[] key, ValueSource source, int number) {
+        long place = space().refer(key, source, number);
+        PageNode leaf = rightmost == null ? leafAfterFullOne(key, place) : null;
+        if (leaf == null) {
+            leaf = leafFor(key, key.length);
+        }
+        leaf.setInSource(place(leaf, key, key.length, place, source.length(number), false));
+    }
+
+    /**
+     * Adds an empty last leaf for a key beyond all others, if the present one has several values
+     * that each fill a page. Copying those to new pages would save no space. Otherwise null.
+     */
+    private @Nullable PageNode leafAfterFullOne(byte[] key, long keyPlace) {
+        MemorySegment map = pages.map();
+        PageNode node = rootNode();
+        for (int depth = 0; !node.isLeaf() && depth < Pages.DEPTH_MAX; depth++) {
+            int last = node.count() - 1;
+            if (node.childNode(last) == null) {
+                long page = pages.locate(node.child(last));
+                if (PageHeader.isLeaf(map, page)) {
+                    int count = PageHeader.count(map, page);
+                    if (count < 2
+                            || pages.runLength(page) <= count
+                            || !isAfter(key, LeafPage.element(page, count - 1))) {
+                        return null;
+                    }
+                    rightmost = node.addLeaf(keyPlace, key.length);
+                    return rightmost;
+                }
+            }
+            node = node.readChild(last);
+        }
+        return null;
+    }
+
+    private boolean isAfter(byte[] key, long element) {
+        MemorySegment map = pages.map();
+        return Bytes.compare(
+                        map,
+                        LeafPage.keyOffset(map, element),
+                        LeafPage.keySize(map, element),
+                        key,
+                        key.length)
+                < 0;
+    }
+
+    /** Returns the element's index. */
+    private int place(
             PageNode leaf, byte[] key, int keyLength, long place, int valueSize, boolean isBucket) {
         int last = leaf.count() - 1;
         // A key after the last one needs no search. As in PageNode.search, negative means new.
@@ -296,8 +352,10 @@ public final class BucketTree {
                         ? -(last + 1) - 1
                         : leaf.search(key, keyLength);
         boolean replace = index >= 0;
-        leaf.putLeaf(replace ? index : -index - 1, replace, place, keyLength, valueSize, isBucket);
+        int at = replace ? index : -index - 1;
+        leaf.putLeaf(at, replace, place, keyLength, valueSize, isBucket);
         changes++;
+        return at;
     }
 
     /** Whether the key belongs to a bucket or a value, or does not exist. */

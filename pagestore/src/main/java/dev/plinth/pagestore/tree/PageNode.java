@@ -12,12 +12,13 @@ import org.jspecify.annotations.Nullable;
 /**
  * A page being modified. The elements are in parallel arrays. Keys and values stay where they are:
  * in the mapping if they were read, in the transaction's {@link ByteArena} if they are new. So
- * loading a page copies no keys or values, and a put copies its bytes once.
+ * loading a page copies no keys or values, and a put copies its bytes once, or leaves the value in
+ * its source.
  *
  * <pre>
  *  element i     leaf                                branch
  *  places[i]     key, directly followed by value     key
- *  sizes[i]      bucket flag | key size | value size key size
+ *  sizes[i]      two flags | key size | value size   key size
  *  children[i]   -                                   page id of the child
  *  nodes[i]      -                                   the child's node, if it is loaded
  * </pre>
@@ -26,6 +27,7 @@ final class PageNode {
     private static final int SIZE_BITS = 31;
     private static final long SIZE_MASK = (1L << SIZE_BITS) - 1;
     private static final long BUCKET_BIT = 1L << (2 * SIZE_BITS);
+    private static final long IN_SOURCE_BIT = BUCKET_BIT << 1;
     private static final long[] NO_CHILDREN = new long[0];
     private static final @Nullable PageNode[] NO_NODES = new @Nullable PageNode[0];
     private static final int FIRST_CAPACITY = 8;
@@ -121,8 +123,31 @@ final class PageNode {
         return count;
     }
 
+    /**
+     * Where the key is, directly followed by the value. Fetches a value from its source for that.
+     */
     long place(int index) {
+        if (isInSource(index)) {
+            long whole = space.arena.reserve((long) keySize(index) + valueSize(index));
+            space.copyReferred(
+                    places[index], keySize(index), space.segment(whole), NodeSpace.offset(whole));
+            places[index] = whole;
+            sizes[index] &= ~IN_SOURCE_BIT;
+        }
         return places[index];
+    }
+
+    long keyPlace(int index) {
+        return places[index];
+    }
+
+    /** Marks an element whose place is from {@link NodeSpace#refer}. */
+    void setInSource(int index) {
+        sizes[index] |= IN_SOURCE_BIT;
+    }
+
+    private boolean isInSource(int index) {
+        return (sizes[index] & IN_SOURCE_BIT) != 0;
     }
 
     int keySize(int index) {
@@ -284,6 +309,19 @@ final class PageNode {
         dataBytes += keySize;
     }
 
+    /** Adds an empty leaf as the last child. The caller must put this key into it. */
+    PageNode addLeaf(long keyPlace, int keySize) {
+        PageNode child = empty(space, true);
+        child.parent = this;
+        child.nameInParent = keyPlace;
+        child.nameInParentSize = keySize;
+        int index = count;
+        openGap(index, 1);
+        setChild(index, keyPlace, keySize, 0);
+        nodes[index] = child;
+        return child;
+    }
+
     /** Inserts room for elements that the caller sets next. */
     void openGap(int index, int width) {
         ensureCapacity(count + width);
@@ -386,7 +424,12 @@ final class PageNode {
                 BranchPage.writeElement(
                         target, element, (int) (data - element), keySize, children[i]);
             }
-            MemorySegment.copy(space.segment(place), NodeSpace.offset(place), target, data, length);
+            if (isInSource(i)) {
+                space.copyReferred(place, keySize, target, data);
+            } else {
+                MemorySegment.copy(
+                        space.segment(place), NodeSpace.offset(place), target, data, length);
+            }
             data += length;
         }
     }

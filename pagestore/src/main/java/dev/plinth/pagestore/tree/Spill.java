@@ -139,7 +139,7 @@ final class Spill {
             // An empty node has no first key.
             parent.setChild(
                     index + piece,
-                    from < node.count() ? node.place(from) : 0,
+                    from < node.count() ? node.keyPlace(from) : 0,
                     from < node.count() ? node.keySize(from) : 0,
                     page);
             from = to;
