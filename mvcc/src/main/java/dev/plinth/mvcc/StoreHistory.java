@@ -121,7 +121,7 @@ final class StoreHistory implements History {
                     add(
                             main,
                             segment.isTombstone(entry),
-                            segment.memory(),
+                            segment.memory(entry),
                             segment.offset(entry),
                             segment.length(entry));
                 }

@@ -43,7 +43,7 @@ final class ValueLocator {
             RevisionSegment segment = segments[i];
             if (segment.reaches(main, sub)) {
                 int entry = segment.entry(main, sub);
-                memory = segment.memory();
+                memory = segment.memory(entry);
                 offset = segment.offset(entry);
                 length = segment.length(entry);
                 return;

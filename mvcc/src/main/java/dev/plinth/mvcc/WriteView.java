@@ -14,6 +14,7 @@ import dev.plinth.mvcc.quota.LiveKeys;
 import dev.plinth.mvcc.quota.NamespaceQuotas;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Objects;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -27,7 +28,7 @@ import org.jspecify.annotations.Nullable;
  * because of an exception, no one sees the changes, and the backend writes nothing any more.
  *
  * <p>The store reuses a single object for all its write transactions. A put copies the key and
- * value once, into the write buffer, and allocates nothing.
+ * value at most once, into the write buffer, and allocates nothing.
  */
 public final class WriteView implements ReadView {
     /** A delete copies this many keys out of the index at a time. */
@@ -130,20 +131,76 @@ public final class WriteView implements ReadView {
 
     /** Like {@link #put(byte[], byte[], long)}, for a value that has no array of its own. */
     public long put(byte[] key, ValueBytes value, long lease) {
+        int length = value.length();
+        int gap = beginPut(key, length, length, lease);
+        if (length > 0) {
+            value.copyTo(backend.revisions().lastData(), gap);
+        }
+        return endPut(key, lease);
+    }
+
+    /**
+     * Like {@link #put(byte[], byte[], long)}, for a value in a part of an array. If it is long and
+     * fills most of the array, the store refers to it until the next flush instead of copying it.
+     * So never change the array afterwards.
+     */
+    public long putShared(byte[] key, byte[] array, int offset, int length, long lease) {
+        Objects.checkFromIndexSize(offset, length, array.length);
+        RevisionBuffer buffer = backend.revisions();
+        if (RevisionBuffer.isWorthSharing(array, length)) {
+            buffer.share(beginPut(key, length, 0, lease), array, offset, length);
+        } else {
+            int gap = beginPut(key, length, length, lease);
+            System.arraycopy(array, offset, buffer.lastData(), gap, length);
+        }
+        return endPut(key, lease);
+    }
+
+    /**
+     * Writes a pair except for its value, and returns where that belongs in the buffer.
+     *
+     * @param room how many bytes to leave for it there
+     */
+    private int beginPut(byte[] key, int valueLength, int room, long lease) {
         requireOpen();
         long main = beginRevision + 1;
-        countSize(key, (long) key.length + value.length());
+        countSize(key, (long) key.length + valueLength);
         index.put(key, main, sub, state);
-        long create = state.create;
-        long version = state.version;
-        int size = KeyValueEncoder.size(key, create, main, version, value.length(), lease);
+        int size = KeyValueEncoder.size(key, state.create, main, state.version, valueLength, lease);
         RevisionBuffer buffer = backend.revisions();
-        byte[] target = buffer.append(main, sub, false, size);
-        int at = buffer.lastOffset();
-        KeyValueEncoder.write(target, at, key, create, main, version, value, lease);
-        recordChange(key, false, create, size);
-        moveLease(key, version > 1, lease);
-        return main;
+        byte[] target = buffer.append(main, sub, false, size - valueLength + room);
+        int gap =
+                KeyValueEncoder.writeBeforeValue(
+                        target,
+                        buffer.lastOffset(),
+                        key,
+                        state.create,
+                        main,
+                        state.version,
+                        valueLength);
+        KeyValueEncoder.writeAfterValue(target, gap + room, lease);
+        return gap;
+    }
+
+    private long endPut(byte[] key, long lease) {
+        recordChange(key, false, state.create);
+        moveLease(key, state.version > 1, lease);
+        return beginRevision + 1;
+    }
+
+    /** The revision of a key's last change; 0 if it does not exist. Reads only the index. */
+    public long modRevision(byte[] key) {
+        return find(key) ? state.mod : 0;
+    }
+
+    /** The revision that has created a key; 0 if it does not exist. Reads only the index. */
+    public long createRevision(byte[] key) {
+        return find(key) ? state.create : 0;
+    }
+
+    private boolean find(byte[] key) {
+        requireOpen();
+        return indexReader.find(index.root(), key, revision(), state);
     }
 
     /**
@@ -189,7 +246,7 @@ public final class WriteView implements ReadView {
         RevisionBuffer buffer = backend.revisions();
         byte[] target = buffer.append(main, sub, true, size);
         KeyValueEncoder.write(target, buffer.lastOffset(), key, 0, 0, 0, Bytes.EMPTY, 0);
-        recordChange(key, true, 0, size);
+        recordChange(key, true, 0);
         moveLease(key, true, 0);
         return true;
     }
@@ -203,9 +260,9 @@ public final class WriteView implements ReadView {
         }
     }
 
-    private void recordChange(byte[] key, boolean tombstone, long create, int size) {
+    private void recordChange(byte[] key, boolean tombstone, long create) {
         RevisionBuffer buffer = backend.revisions();
-        changes.add(key, tombstone, create, buffer.lastSegment(), buffer.lastOffset(), size);
+        changes.add(key, tombstone, create, buffer.lastSegment(), buffer.lastEntry());
         backend.revisionAppended();
         sub++;
     }

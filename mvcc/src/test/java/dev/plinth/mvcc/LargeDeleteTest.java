@@ -28,7 +28,7 @@ final class LargeDeleteTest {
             assertThat(deleteAll(member)).isEqualTo(KEYS);
 
             RevisionSegment[] segments = member.backend().revisions().segments();
-            long held = Arrays.stream(segments).mapToLong(one -> one.memory().byteSize()).sum();
+            long held = Arrays.stream(segments).mapToLong(RevisionSegment::capacityBytes).sum();
             assertThat(held).isLessThan(2 * member.backend().revisions().bufferedBytes());
             try (ReadView view = member.store().read()) {
                 assertThat(view.range(RangeQuery.count(ALL, ALL, 0)).count()).isZero();

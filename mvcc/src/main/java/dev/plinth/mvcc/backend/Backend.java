@@ -360,7 +360,7 @@ public final class Backend implements AutoCloseable {
                         main,
                         segment.sub(entry, main),
                         segment.isTombstone(entry),
-                        segment.memory(),
+                        segment.memory(entry),
                         segment.offset(entry),
                         segment.length(entry));
             }

@@ -37,7 +37,7 @@ final class FlushBatch {
             return;
         }
         try (WriteTransaction write = database.beginWrite()) {
-            appendRevisions(Backend.bucket(write, SchemaBucket.KEY), segments);
+            appendRevisions(write);
             SmallBuckets.write(write, changes);
             if (index > 0) {
                 Bucket meta = Backend.bucket(write, SchemaBucket.META);
@@ -51,17 +51,19 @@ final class FlushBatch {
         isCommitted = true;
     }
 
-    private static void appendRevisions(Bucket bucket, RevisionSegment[] segments) {
+    private void appendRevisions(WriteTransaction write) {
+        Bucket bucket = Backend.bucket(write, SchemaBucket.KEY);
         bucket.setFillPercent(FILL_PERCENT);
+        byte[] put = RevisionKey.encode(0, 0, false);
+        byte[] tombstone = RevisionKey.encode(0, 0, true);
         for (RevisionSegment segment : segments) {
             // All of them. The method adds 1, so the maximum could overflow.
             int entries = segment.entriesUpTo(Long.MAX_VALUE - 1);
             for (int entry = 0; entry < entries; entry++) {
                 long main = segment.main(entry);
-                boolean tombstone = segment.isTombstone(entry);
-                bucket.put(
-                        RevisionKey.encode(main, segment.sub(entry, main), tombstone),
-                        segment.memory().asSlice(segment.offset(entry), segment.length(entry)));
+                byte[] key = segment.isTombstone(entry) ? tombstone : put;
+                RevisionKey.write(key, main, segment.sub(entry, main));
+                write.append(bucket, key, segment, entry);
             }
         }
     }

@@ -15,8 +15,7 @@ public final class Changes {
 
     private byte[] @Nullable [] keys = new byte[8][];
     private RevisionSegment[] segments = new RevisionSegment[8];
-    private int[] offsets = new int[8];
-    private int[] lengths = new int[8];
+    private int[] entries = new int[8];
     private boolean[] tombstones = new boolean[8];
     private long[] creates = new long[8];
     private final KeyValueView parser = new KeyValueView();
@@ -34,20 +33,14 @@ public final class Changes {
 
     /** Adds a change. Do not modify {@code key} afterwards. */
     public void add(
-            byte[] key,
-            boolean tombstone,
-            long create,
-            RevisionSegment segment,
-            int offset,
-            int length) {
+            byte[] key, boolean tombstone, long create, RevisionSegment segment, int entry) {
         if (count == keys.length) {
             resize(count + count / 2);
         }
         // The keys of a large delete would take as much memory as its tombstones.
         keys[count] = tombstone && count >= KEPT_MAX ? null : key;
         segments[count] = segment;
-        offsets[count] = offset;
-        lengths[count] = length;
+        entries[count] = entry;
         tombstones[count] = tombstone;
         creates[count] = create;
         count++;
@@ -56,8 +49,7 @@ public final class Changes {
     private void resize(int size) {
         keys = Arrays.copyOf(keys, size);
         segments = Arrays.copyOf(segments, size);
-        offsets = Arrays.copyOf(offsets, size);
-        lengths = Arrays.copyOf(lengths, size);
+        entries = Arrays.copyOf(entries, size);
         tombstones = Arrays.copyOf(tombstones, size);
         creates = Arrays.copyOf(creates, size);
     }
@@ -73,7 +65,7 @@ public final class Changes {
 
     public byte[] key(int i) {
         byte[] key = keys[i];
-        return key != null ? key : parser.wrap(memory(i), offsets[i], lengths[i]).key();
+        return key != null ? key : parser.wrap(memory(i), offset(i), length(i)).key();
     }
 
     public boolean isTombstone(int i) {
@@ -84,15 +76,22 @@ public final class Changes {
         return creates[i];
     }
 
+    /**
+     * Copies the encoded pair, {@link #length} bytes. Unlike {@link #memory}, this joins nothing.
+     */
+    public void copyTo(int i, byte[] target, int at) {
+        segments[i].copyTo(entries[i], MemorySegment.ofArray(target), at);
+    }
+
     public MemorySegment memory(int i) {
-        return segments[i].memory();
+        return segments[i].memory(entries[i]);
     }
 
     public int offset(int i) {
-        return offsets[i];
+        return segments[i].offset(entries[i]);
     }
 
     public int length(int i) {
-        return lengths[i];
+        return segments[i].length(entries[i]);
     }
 }

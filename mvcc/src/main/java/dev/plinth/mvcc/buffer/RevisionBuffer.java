@@ -13,6 +13,12 @@ import java.util.Arrays;
  */
 public final class RevisionBuffer {
     private static final RevisionSegment[] NONE = {};
+    private static final int ENTRIES_MIN = 16;
+    private static final int DATA_BYTES_MIN = 2 << 10;
+
+    /** For a shorter value, joining it for a reader costs more than sharing saves. */
+    private static final int SHARED_BYTES_MIN = 1 << 10;
+
     private static final VarHandle APPENDED;
 
     static {
@@ -28,7 +34,7 @@ public final class RevisionBuffer {
     private volatile RevisionSegment[] segments = NONE;
 
     /** The last segment. It gets more entries as long as {@link #isOpen} is set. */
-    private RevisionSegment open = new RevisionSegment(0, 0, 0);
+    private RevisionSegment open = new RevisionSegment(0, 0, 0, 0);
 
     private boolean isOpen;
 
@@ -45,7 +51,7 @@ public final class RevisionBuffer {
      */
     public byte[] append(long main, int sub, boolean tombstone, int bytes) {
         if (!isOpen || !open.hasRoom(bytes)) {
-            openSegment(main, sub, segmentBytes(bytes));
+            openSegment(new RevisionSegment(main, sub, segmentBytes(bytes), segmentEntries()));
         }
         lastOffset = open.append(main, tombstone, bytes);
         // Cheaper than a volatile write, and there is no other writer.
@@ -53,19 +59,44 @@ public final class RevisionBuffer {
         return open.data();
     }
 
+    /** Whether a value is worth sharing: it is long, and keeps little else in memory. */
+    public static boolean isWorthSharing(byte[] array, int length) {
+        return length >= SHARED_BYTES_MIN && length >= array.length - array.length / 4;
+    }
+
     /**
-     * A long pair gets a segment of its own size, because the rest might not hold another one.
-     * After a segment that ran out of entries, the next one has little more than that one used. The
-     * tombstones of a large delete would otherwise take four times their size.
+     * Gives the last appended entry its value, which stays in its array.
+     *
+     * @param gap where the value belongs among the bytes that the caller has written
+     */
+    public void share(int gap, byte[] array, int offset, int length) {
+        open.share(gap, array, offset, length);
+        APPENDED.setRelease(this, appendedBytes + array.length);
+    }
+
+    /**
+     * A segment has room for twice what the previous one got, so that a light load does not zero
+     * memory that it never uses. A long pair gets a segment of its own size, because the rest might
+     * not hold another one. After a segment with the most entries, the next one has little more
+     * than that one used. The tombstones of a large delete would otherwise take twice their size.
      */
     private int segmentBytes(int firstPairBytes) {
         if (firstPairBytes > RevisionSegment.DATA_BYTES / 4) {
             return firstPairBytes;
         }
-        if (open.hasRoom(0)) {
-            return RevisionSegment.DATA_BYTES;
-        }
-        return Math.clamp(open.bytes() * 17L / 16, firstPairBytes, RevisionSegment.DATA_BYTES);
+        long used = open.dataBytes();
+        long wanted = open.entries() == RevisionSegment.ENTRIES ? used * 17 / 16 : 2 * used;
+        return Math.clamp(
+                wanted, Math.max(firstPairBytes, DATA_BYTES_MIN), RevisionSegment.DATA_BYTES);
+    }
+
+    private int segmentEntries() {
+        return Math.clamp(2L * open.entries(), ENTRIES_MIN, RevisionSegment.ENTRIES);
+    }
+
+    /** Index of the last appended entry in its segment. */
+    public int lastEntry() {
+        return open.entries() - 1;
     }
 
     /** Where the data of the last appended entry starts in its segment. */
@@ -73,12 +104,17 @@ public final class RevisionBuffer {
         return lastOffset;
     }
 
+    /** The array that {@link #append} has returned last. */
+    public byte[] lastData() {
+        return open.data();
+    }
+
     public RevisionSegment lastSegment() {
         return open;
     }
 
-    private synchronized void openSegment(long main, int sub, int dataBytes) {
-        open = new RevisionSegment(main, sub, dataBytes);
+    private synchronized void openSegment(RevisionSegment segment) {
+        open = segment;
         isOpen = true;
         // Readers take the array without a lock, so it must be complete before they can see it.
         RevisionSegment[] longer = Arrays.copyOf(segments, segments.length + 1);
@@ -110,7 +146,10 @@ public final class RevisionBuffer {
         droppedBytes += bytes;
     }
 
-    /** Size of the encoded pairs in the buffer. Approximate while others append. */
+    /**
+     * Size of the pairs in the buffer, and of the arrays that they share. Approximate while others
+     * append.
+     */
     public long bufferedBytes() {
         return appendedBytes - droppedBytes;
     }

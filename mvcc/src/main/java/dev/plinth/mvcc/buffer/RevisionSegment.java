@@ -1,9 +1,12 @@
 package dev.plinth.mvcc.buffer;
 
+import dev.plinth.pagestore.format.ValueSource;
 import java.lang.foreign.MemorySegment;
+import java.lang.foreign.ValueLayout;
 import java.lang.invoke.MethodHandles;
 import java.lang.invoke.VarHandle;
 import java.util.Arrays;
+import org.jspecify.annotations.Nullable;
 
 /**
  * A series of consecutive revisions with their encoded pairs. Lookup is by array index: {@code main
@@ -14,13 +17,18 @@ import java.util.Arrays;
  * changes them while others look for the end of a published revision. It is full when it runs out
  * of either entries or bytes, and never grows. It takes up to {@value #DATA_BYTES} bytes of heap,
  * which are garbage collected when no reader and no watch event uses them.
+ *
+ * <p>A value may be <em>shared</em>: it stays in the array in which it came, and the segment has
+ * only the fields around it. A flush copies the pieces straight into the page. The first reader
+ * that needs the pair in one piece joins them, and its copy takes the place of that array.
  */
-public final class RevisionSegment {
+public final class RevisionSegment implements ValueSource {
     static final int ENTRIES = 1024;
     static final int DATA_BYTES = 192 << 10;
 
     private static final VarHandle ENTRY_COUNT;
     private static final VarHandle MAIN_COUNT;
+    private static final VarHandle OUTSIDE = MethodHandles.arrayElementVarHandle(Object[].class);
 
     static {
         try {
@@ -36,21 +44,60 @@ public final class RevisionSegment {
     private final int firstSub;
     private final byte[] data;
     private final MemorySegment memory;
-    private final int[] entryOfMain = new int[ENTRIES + 1];
-    private final int[] offsets = new int[ENTRIES + 1];
-    private final boolean[] tombstones = new boolean[ENTRIES];
+    private final int[] entryOfMain;
+    private final int[] offsets;
+    private final boolean[] tombstones;
+
+    /**
+     * For an entry with a shared value: its array, or later the joined pair as a memory segment.
+     */
+    private final @Nullable Object[] outside;
+
+    // Where a shared value is in its array, and where it belongs in the data. Others have length 0.
+    private final int[] sharedOffsets;
+    private final int[] sharedLengths;
+    private final int[] gaps;
+
     private int entries;
     private int mains;
+    private long sharedBytes;
 
-    RevisionSegment(long firstMain, int firstSub, int dataBytes) {
+    RevisionSegment(long firstMain, int firstSub, int dataBytes, int entriesMax) {
         this.firstMain = firstMain;
         this.firstSub = firstSub;
         this.data = new byte[dataBytes];
         this.memory = MemorySegment.ofArray(data);
+        this.entryOfMain = new int[entriesMax + 1];
+        this.offsets = new int[entriesMax + 1];
+        this.tombstones = new boolean[entriesMax];
+        this.outside = new Object[entriesMax];
+        this.sharedOffsets = new int[entriesMax];
+        this.sharedLengths = new int[entriesMax];
+        this.gaps = new int[entriesMax];
     }
 
     boolean hasRoom(int bytes) {
-        return entries < ENTRIES && data.length - offsets[entries] >= bytes;
+        return entries < tombstones.length && data.length - offsets[entries] >= bytes;
+    }
+
+    /** Gives the last entry a value that is not in the data, and belongs at {@code gap} there. */
+    void share(int gap, byte[] array, int offset, int length) {
+        int entry = entries - 1;
+        outside[entry] = array;
+        sharedOffsets[entry] = offset;
+        sharedLengths[entry] = length;
+        gaps[entry] = gap;
+        sharedBytes += array.length;
+    }
+
+    /** Number of entries. Only for the apply thread. */
+    int entries() {
+        return entries;
+    }
+
+    /** How much of {@link #data} is in use. */
+    int dataBytes() {
+        return offsets[entries];
     }
 
     /** Appends an entry. The caller must write its data to {@link #data} at the returned offset. */
@@ -82,17 +129,52 @@ public final class RevisionSegment {
         return entryOfMain[index] + (index == 0 ? sub - firstSub : sub);
     }
 
-    /** The data of all entries, as a memory segment on a heap array. */
-    public MemorySegment memory() {
-        return memory;
+    /** The memory that has an entry's pair in one piece, at {@link #offset}. */
+    public MemorySegment memory(int entry) {
+        if (sharedLengths[entry] == 0) {
+            return memory;
+        }
+        if ((Object) OUTSIDE.getAcquire(outside, entry) instanceof MemorySegment joined) {
+            return joined;
+        }
+        // If several readers get here, each makes the same bytes.
+        MemorySegment joined = MemorySegment.ofArray(new byte[length(entry)]);
+        copyTo(entry, joined, 0);
+        OUTSIDE.setRelease(outside, entry, (Object) joined);
+        return joined;
     }
 
     public int offset(int entry) {
-        return offsets[entry];
+        return sharedLengths[entry] == 0 ? offsets[entry] : 0;
     }
 
+    @Override
     public int length(int entry) {
-        return offsets[entry + 1] - offsets[entry];
+        return offsets[entry + 1] - offsets[entry] + sharedLengths[entry];
+    }
+
+    @Override
+    public void copyTo(int entry, MemorySegment target, long offset) {
+        int start = offsets[entry];
+        int valueLength = sharedLengths[entry];
+        if (valueLength == 0) {
+            copy(data, start, target, offset, length(entry));
+            return;
+        }
+        Object held = OUTSIDE.getAcquire(outside, entry);
+        if (held instanceof byte[] array) {
+            int gap = gaps[entry];
+            long valueAt = offset + gap - start;
+            copy(data, start, target, offset, gap - start);
+            copy(array, sharedOffsets[entry], target, valueAt, valueLength);
+            copy(data, gap, target, valueAt + valueLength, offsets[entry + 1] - gap);
+        } else {
+            MemorySegment.copy((MemorySegment) held, 0, target, offset, length(entry));
+        }
+    }
+
+    private static void copy(byte[] source, int from, MemorySegment target, long to, int length) {
+        MemorySegment.copy(source, from, target, ValueLayout.JAVA_BYTE, to, length);
     }
 
     public boolean isTombstone(int entry) {
@@ -124,7 +206,13 @@ public final class RevisionSegment {
         return entry - entryOfMain[index] + (index == 0 ? firstSub : 0);
     }
 
-    public int bytes() {
-        return offsets[entries];
+    /** Size of the pairs. A shared value counts with its whole array. */
+    public long bytes() {
+        return dataBytes() + sharedBytes;
+    }
+
+    /** Size of the segment's own array for pairs, used or not. */
+    public int capacityBytes() {
+        return data.length;
     }
 }

@@ -60,16 +60,32 @@ public final class KeyValueEncoder {
             long version,
             ValueBytes value,
             long lease) {
+        int position = writeBeforeValue(target, at, key, create, mod, version, value.length());
+        if (value.length() > 0) {
+            value.copyTo(target, position);
+        }
+        return writeAfterValue(target, position + value.length(), lease);
+    }
+
+    /** Writes what comes before the bytes of a pair's value. Returns the position after it. */
+    public static int writeBeforeValue(
+            byte[] target,
+            int at,
+            byte[] key,
+            long create,
+            long mod,
+            long version,
+            int valueLength) {
         int position = putBytes(target, at, KEY, key);
         position = putNumber(target, position, CREATE, create);
         position = putNumber(target, position, MOD, mod);
         position = putNumber(target, position, VERSION, version);
-        if (value.length() > 0) {
-            position = putNumber(target, position, VALUE, value.length());
-            value.copyTo(target, position);
-            position += value.length();
-        }
-        return putNumber(target, position, LEASE, lease);
+        return putNumber(target, position, VALUE, valueLength);
+    }
+
+    /** Writes what comes after the bytes of a pair's value. Returns the position after it. */
+    public static int writeAfterValue(byte[] target, int at, long lease) {
+        return putNumber(target, at, LEASE, lease);
     }
 
     /** A pair without its value and lease, for a keys-only range. */

@@ -30,8 +30,8 @@ class ChangesTest {
 
     private List<WeakReference<Object>> addOne() {
         byte[] key = {1};
-        RevisionSegment segment = new RevisionSegment(1, 0, 1);
-        changes.add(key, false, 1, segment, 0, 1);
+        RevisionSegment segment = new RevisionSegment(1, 0, 1, 1);
+        changes.add(key, false, 1, segment, 0);
         return List.of(new WeakReference<>(key), new WeakReference<>(segment));
     }
 
@@ -44,7 +44,7 @@ class ChangesTest {
             int size = KeyValueEncoder.size(key, 0, 0, 0, none, 0);
             byte[] target = buffer.append(2, i, true, size);
             KeyValueEncoder.write(target, buffer.lastOffset(), key, 0, 0, 0, none, 0);
-            changes.add(key, true, 0, buffer.lastSegment(), buffer.lastOffset(), size);
+            changes.add(key, true, 0, buffer.lastSegment(), buffer.lastEntry());
         }
         for (int i = 0; i < changes.count(); i++) {
             assertThat(changes.key(i)).containsExactly(i >> 8, i);
@@ -53,10 +53,10 @@ class ChangesTest {
 
     @Test
     void clearingALargeTransactionReleasesItsArrays() {
-        RevisionSegment segment = new RevisionSegment(1, 0, 1);
+        RevisionSegment segment = new RevisionSegment(1, 0, 1, 1);
         byte[] key = {1};
         for (int i = 0; i < 100_000; i++) {
-            changes.add(key, true, 0, segment, 0, 1);
+            changes.add(key, true, 0, segment, 0);
         }
 
         changes.clear();

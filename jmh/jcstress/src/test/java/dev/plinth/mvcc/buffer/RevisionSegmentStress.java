@@ -21,7 +21,7 @@ public class RevisionSegmentStress {
     /** One try would rarely meet the few instructions in which a revision begins. */
     private static final int REVISIONS = RevisionSegment.ENTRIES;
 
-    private final RevisionSegment segment = new RevisionSegment(1, 0, REVISIONS);
+    private final RevisionSegment segment = new RevisionSegment(1, 0, REVISIONS, REVISIONS);
     private volatile int published;
 
     /** Revision 1 is published. */
