@@ -91,7 +91,7 @@ public final class EncodedResponse implements EncodableMessage {
                 Status.OK,
                 revision,
                 size,
-                body instanceof ResponseBody.MessageBody(var message) ? message : null);
+                body instanceof ResponseBody.WithMessage known ? known.message() : null);
     }
 
     ResponseHeader header() {

@@ -105,8 +105,10 @@ public final class AlarmStore {
     }
 
     public boolean isActive(AlarmType type) {
-        for (AlarmMember alarm : active) {
-            if (alarm.getAlarm() == type) {
+        List<AlarmMember> now = active;
+        // Each write asks, so this makes no iterator.
+        for (int i = 0; i < now.size(); i++) {
+            if (now.get(i).getAlarm() == type) {
                 return true;
             }
         }

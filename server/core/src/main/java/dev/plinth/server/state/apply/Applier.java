@@ -25,6 +25,7 @@ import dev.plinth.mvcc.lease.LeaseCheckpoint;
 import dev.plinth.mvcc.lease.Lessor;
 import dev.plinth.pagestore.error.DatabaseException;
 import dev.plinth.server.error.EtcdError;
+import dev.plinth.server.key.PlainWrite;
 import dev.plinth.server.state.auth.AuthApplier;
 import dev.plinth.server.state.auth.AuthStore;
 import dev.plinth.server.state.auth.Caller;
@@ -37,6 +38,7 @@ import dev.plinth.walio.io.Clock;
 import java.util.List;
 import java.util.concurrent.CompletionStage;
 import java.util.function.LongSupplier;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Applies the data of committed normal entries in order, and completes the local requests that wait
@@ -49,8 +51,8 @@ import java.util.function.LongSupplier;
  *
  * <p>The checks run in this order: corrupt alarm, space alarm, permissions, quotas of key prefixes.
  *
- * <p>To apply a put, the entry is scanned once. The parsed message uses the entry's bytes. The key
- * is copied out of it once, and the value goes straight into the store.
+ * <p>The most common writes are {@linkplain PlainWrite read in place}, and the store may keep
+ * referring to their values. So an entry's array must never change.
  */
 public final class Applier {
     /**
@@ -85,6 +87,7 @@ public final class Applier {
     private final LongSupplier consistentIndex;
     private final ApplyRecorder recorder;
     private final EntryReader entry = new EntryReader();
+    private final PlainWrite plain = new PlainWrite();
 
     /**
      * Creates the applier.
@@ -171,7 +174,8 @@ public final class Applier {
         long startNanos = recorder.now();
         ApplyResult result;
         try {
-            result = execute();
+            ApplyResult written = entry.readInto(plain) ? writePlain() : null;
+            result = written != null ? written : execute();
         } catch (RefusedException refused) {
             result = new ApplyResult.Refused(refused);
         } catch (MvccException refused) {
@@ -304,6 +308,40 @@ public final class Applier {
      */
     private boolean isAwaited() {
         return waiters.isWaiting(entry.requestId());
+    }
+
+    /**
+     * Does the same as {@link #put} or {@link #txn}, with far less code. Changes nothing and
+     * returns null if the case needs them: for prefix quotas, a missing lease or a failed compare.
+     */
+    private @Nullable ApplyResult writePlain() throws RefusedException {
+        long lease = plain.lease();
+        if (!store.quotas().isEmpty() || (lease != 0 && !lessor.exists(lease))) {
+            return null;
+        }
+        checkNotCorrupt();
+        checkSpaceAlarm();
+        boolean isGuarded = entry.field() == InternalRaftRequest.TXN_FIELD_NUMBER;
+        byte[] key = plain.key(entry.array());
+        rights.checkPut(key, lease, isGuarded, caller());
+        boolean admitted = quota.admits(BackendQuota.charge(key.length, plain.valueLength()));
+        try (WriteView view = store.write()) {
+            if (isGuarded
+                    && plain.revision()
+                            != (plain.comparesMod()
+                                    ? view.modRevision(key)
+                                    : view.createRevision(key))) {
+                return null;
+            }
+            long revision =
+                    view.putShared(
+                            key, entry.array(), plain.valueOffset(), plain.valueLength(), lease);
+            recorder.operations().plainPut((long) key.length + plain.valueLength(), isGuarded);
+            view.end();
+            ResponseBody body =
+                    isGuarded && isAwaited() ? new GuardedPutBody(revision) : ResponseBody.EMPTY;
+            return unlessFull(new ApplyResult.Done(revision, body), admitted);
+        }
     }
 
     private ApplyResult put(PutRequest request) throws RefusedException {

@@ -43,7 +43,11 @@ public final class BackendQuota {
     }
 
     public static long charge(PutRequest request) {
-        return PUT_OVERHEAD_BYTES + request.getKey().size() + request.getValue().size();
+        return charge(request.getKey().size(), request.getValue().size());
+    }
+
+    static long charge(int keyBytes, int valueBytes) {
+        return PUT_OVERHEAD_BYTES + keyBytes + valueBytes;
     }
 
     /**

@@ -11,6 +11,7 @@ import com.google.protobuf.UnsafeByteOperations;
 import com.google.protobuf.WireFormat;
 import dev.plinth.api.etcdserverpb.InternalRaftRequest;
 import dev.plinth.api.etcdserverpb.RequestHeader;
+import dev.plinth.server.key.PlainWrite;
 import dev.plinth.server.state.auth.Names;
 import java.io.IOException;
 import java.util.Set;
@@ -136,6 +137,19 @@ final class EntryReader {
     /** The field number of the request; 0 if the entry contains none. */
     int field() {
         return field;
+    }
+
+    /** Reads the request in place. Returns false if it has none of the forms that allow that. */
+    boolean readInto(PlainWrite write) {
+        return field == InternalRaftRequest.PUT_FIELD_NUMBER
+                ? write.readPut(data, bodyOffset, bodyLength)
+                : field == InternalRaftRequest.TXN_FIELD_NUMBER
+                        && write.readGuardedPut(data, bodyOffset, bodyLength);
+    }
+
+    /** The array that contains the entry. */
+    byte[] array() {
+        return data;
     }
 
     /** The request's bytes. Shares the entry's array. */

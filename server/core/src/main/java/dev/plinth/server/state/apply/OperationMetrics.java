@@ -43,6 +43,15 @@ public final class OperationMetrics {
         endStep(countPut(request));
     }
 
+    /** Counts a put without options, and the compare that may have guarded it. */
+    void plainPut(long bytes, boolean isGuarded) {
+        puts.increment();
+        putBytes.add(bytes);
+        if (isGuarded) {
+            ranges.increment();
+        }
+    }
+
     void delete(DeleteRangeRequest request) {
         endStep(countDelete(request));
     }

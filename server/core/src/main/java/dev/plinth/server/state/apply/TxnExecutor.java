@@ -94,16 +94,33 @@ public final class TxnExecutor {
     /**
      * Executes a transaction that contains writes.
      *
-     * @param withPairs false if no one waits for the result; it then contains no pairs, and ranges
-     *     are checked but not read
+     * @param isAwaited false if no one waits for the result; it is then empty, and ranges are
+     *     checked but not read
      */
-    public ApplyResult.Done write(TxnRequest request, WriteView view, boolean withPairs)
+    public ApplyResult.Done write(TxnRequest request, WriteView view, boolean isAwaited)
             throws RefusedException {
         TxnPath path = checked(request, view);
         namespaces.check(request, view, path);
-        TxnResponse.Builder response = execute(request, view, path, withPairs);
+        ResponseBody body = ResponseBody.EMPTY;
+        if (isAwaited) {
+            body = ResponseBody.of(execute(request, view, path).build());
+        } else {
+            change(request, view, path);
+        }
         metrics.writeTxn(request, path);
-        return new ApplyResult.Done(view.revision(), ResponseBody.of(response.build()));
+        return new ApplyResult.Done(view.revision(), body);
+    }
+
+    /** Makes the changes of {@link #execute}, without a response. */
+    private void change(TxnRequest request, WriteView view, TxnPath path) {
+        for (RequestOp op : TxnPath.branch(request, path.take())) {
+            switch (op.getRequestCase()) {
+                case REQUEST_PUT -> executePut(op.getRequestPut(), view, false);
+                case REQUEST_DELETE_RANGE -> executeDelete(op.getRequestDeleteRange(), view, false);
+                case REQUEST_TXN -> change(op.getRequestTxn(), view, path);
+                case REQUEST_RANGE, REQUEST_NOT_SET -> {}
+            }
+        }
     }
 
     /**
@@ -122,7 +139,7 @@ public final class TxnExecutor {
         boolean succeeded = path.take();
         TxnResponse.Builder response = TxnResponse.newBuilder().setSucceeded(succeeded);
         for (RequestOp op : TxnPath.branch(request, succeeded)) {
-            RangeResponse range = executeRange(op.getRequestRange(), view, true);
+            RangeResponse range = executeRange(op.getRequestRange(), view);
             response.addResponses(ResponseOp.newBuilder().setResponseRange(range));
         }
         metrics.readTxn(request, path);
@@ -218,63 +235,58 @@ public final class TxnExecutor {
         }
     }
 
-    private TxnResponse.Builder execute(
-            TxnRequest request, WriteView view, TxnPath path, boolean withPairs) {
+    private TxnResponse.Builder execute(TxnRequest request, WriteView view, TxnPath path) {
         boolean succeeded = path.take();
         TxnResponse.Builder response = TxnResponse.newBuilder().setSucceeded(succeeded);
         // All writes of a transaction have the same revision, so plain puts share one response.
         ResponseOp plainPut = null;
         for (RequestOp op : TxnPath.branch(request, succeeded)) {
             if (!op.hasRequestPut()) {
-                response.addResponses(executeOther(op, view, path, withPairs));
+                response.addResponses(executeOther(op, view, path));
                 continue;
             }
-            KeyValue previous = executePut(op.getRequestPut(), view, withPairs);
+            KeyValue previous = executePut(op.getRequestPut(), view, true);
             if (previous != null) {
                 response.addResponses(
-                        putResponse(PutResponse.newBuilder().setPrevKv(previous), view));
+                        putResponse(PutResponse.newBuilder().setPrevKv(previous), view.revision()));
                 continue;
             }
             if (plainPut == null) {
-                plainPut = putResponse(PutResponse.newBuilder(), view);
+                plainPut = putResponse(PutResponse.newBuilder(), view.revision());
             }
             response.addResponses(plainPut);
         }
         return response;
     }
 
-    private static ResponseOp putResponse(PutResponse.Builder put, ReadView view) {
-        return ResponseOp.newBuilder().setResponsePut(put.setHeader(header(view))).build();
+    static ResponseOp putResponse(PutResponse.Builder put, long revision) {
+        return ResponseOp.newBuilder().setResponsePut(put.setHeader(header(revision))).build();
     }
 
-    private ResponseOp executeOther(RequestOp op, WriteView view, TxnPath path, boolean withPairs) {
+    private ResponseOp executeOther(RequestOp op, WriteView view, TxnPath path) {
         ResponseOp.Builder response = ResponseOp.newBuilder();
         if (op.hasRequestRange()) {
-            RangeResponse range =
-                    readForResponse(() -> executeRange(op.getRequestRange(), view, withPairs));
+            RangeResponse range = readForResponse(() -> executeRange(op.getRequestRange(), view));
             response.setResponseRange(range == null ? RangeResponse.getDefaultInstance() : range);
         } else if (op.hasRequestDeleteRange()) {
             DeleteRangeResponse.Builder delete =
-                    executeDelete(op.getRequestDeleteRange(), view, withPairs);
-            response.setResponseDeleteRange(delete.setHeader(header(view)));
+                    executeDelete(op.getRequestDeleteRange(), view, true);
+            response.setResponseDeleteRange(delete.setHeader(header(view.revision())));
         } else if (op.hasRequestTxn()) {
-            TxnResponse.Builder nested = execute(op.getRequestTxn(), view, path, withPairs);
+            TxnResponse.Builder nested = execute(op.getRequestTxn(), view, path);
             // As in etcd, a nested response has an empty header.
             response.setResponseTxn(nested.setHeader(ResponseHeader.getDefaultInstance()));
         }
         return response.build();
     }
 
-    private static ResponseHeader header(ReadView view) {
-        return ResponseHeader.newBuilder().setRevision(view.revision()).build();
+    private static ResponseHeader header(long revision) {
+        return ResponseHeader.newBuilder().setRevision(revision).build();
     }
 
-    private static RangeResponse executeRange(RangeRequest request, ReadView view, boolean read) {
-        RangeResponse.Builder response =
-                read
-                        ? StoredPairs.response(view.range(RangeQueries.of(request)))
-                        : RangeResponse.newBuilder();
-        return response.setHeader(header(view)).build();
+    private static RangeResponse executeRange(RangeRequest request, ReadView view) {
+        RangeResponse.Builder response = StoredPairs.response(view.range(RangeQueries.of(request)));
+        return response.setHeader(header(view.revision())).build();
     }
 
     /** Returns the previous pair, if there is one and the response needs it. */

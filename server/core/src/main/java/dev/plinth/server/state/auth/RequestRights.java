@@ -40,14 +40,29 @@ public final class RequestRights {
 
     /** Throws unless the caller may execute the put. */
     public void check(PutRequest request, Caller caller) throws RefusedException {
-        check(request, caller, new HashSet<>(0));
+        if (auth.isEnabled()) {
+            check(request, caller, new HashSet<>(0));
+        }
     }
 
-    private void check(PutRequest request, Caller caller, Set<Long> checkedLeases)
+    /** Throws unless the caller may put the key with this lease, and read it if it must. */
+    public void checkPut(byte[] key, long lease, boolean isRead, Caller caller)
             throws RefusedException {
         if (!auth.isEnabled()) {
             return;
         }
+        ByteString wrapped = UnsafeByteOperations.unsafeWrap(key);
+        if (isRead) {
+            auth.checkRead(caller, wrapped, ByteString.EMPTY);
+        }
+        auth.checkWrite(caller, wrapped, ByteString.EMPTY);
+        if (lease != 0) {
+            checkLease(lease, caller);
+        }
+    }
+
+    private void check(PutRequest request, Caller caller, Set<Long> checkedLeases)
+            throws RefusedException {
         auth.checkWrite(caller, request.getKey(), ByteString.EMPTY);
         if (request.getLease() != 0 && checkedLeases.add(request.getLease())) {
             checkLease(request.getLease(), caller);

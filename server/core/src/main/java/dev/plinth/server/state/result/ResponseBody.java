@@ -17,6 +17,11 @@ public interface ResponseBody {
     /** Writes exactly {@link #size()} bytes. */
     void writeTo(CodedOutputStream out) throws IOException;
 
+    /** A body that observers can get as a message. */
+    interface WithMessage extends ResponseBody {
+        MessageLite message();
+    }
+
     /** Creates a body from a message that has no header set. */
     static ResponseBody of(MessageLite message) {
         return new MessageBody(message);
@@ -25,7 +30,7 @@ public interface ResponseBody {
     /** A response that consists only of its header. */
     ResponseBody EMPTY = new EmptyBody();
 
-    record MessageBody(MessageLite message) implements ResponseBody {
+    record MessageBody(MessageLite message) implements WithMessage {
         @Override
         public int size() {
             return message.getSerializedSize();

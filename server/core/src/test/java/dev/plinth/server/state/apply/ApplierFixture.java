@@ -25,6 +25,7 @@ import java.util.List;
 final class ApplierFixture implements ClusterState, AutoCloseable {
     final List<ApplyResult> results = new ArrayList<>();
     final List<String> clusterChanges = new ArrayList<>();
+    final Metrics metrics = new Metrics();
     final KeyValueStore store;
     boolean isAwaited;
 
@@ -76,14 +77,16 @@ final class ApplierFixture implements ClusterState, AutoCloseable {
                         () -> {},
                         TestClock.STOPPED,
                         new ApplyRecorder(
-                                new Metrics(),
-                                TestClock.STOPPED,
-                                Long.MAX_VALUE,
-                                QuietLog.create()));
+                                metrics, TestClock.STOPPED, Long.MAX_VALUE, QuietLog.create()));
     }
 
     void apply(byte[] entry) {
-        applier.apply(entry, 0, entry.length, true);
+        backend.beginEntry(backend.consistentIndex() + 1, 1);
+        try {
+            applier.apply(entry, 0, entry.length, true);
+        } finally {
+            backend.endEntry();
+        }
     }
 
     @Override

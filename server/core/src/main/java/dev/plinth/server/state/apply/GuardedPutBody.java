@@ -1,0 +1,42 @@
+package dev.plinth.server.state.apply;
+
+import com.google.protobuf.CodedOutputStream;
+import com.google.protobuf.MessageLite;
+import com.google.protobuf.WireFormat;
+import dev.plinth.api.etcdserverpb.PutResponse;
+import dev.plinth.api.etcdserverpb.ResponseHeader;
+import dev.plinth.api.etcdserverpb.ResponseOp;
+import dev.plinth.api.etcdserverpb.TxnResponse;
+import dev.plinth.server.state.result.ResponseBody;
+import java.io.IOException;
+
+/** The response of a transaction that has succeeded and made one put, at this revision. */
+record GuardedPutBody(long revision) implements ResponseBody.WithMessage {
+    @Override
+    public int size() {
+        // Five tags, four of them with a number of one byte.
+        return 9 + CodedOutputStream.computeInt64SizeNoTag(revision);
+    }
+
+    @Override
+    public void writeTo(CodedOutputStream out) throws IOException {
+        out.writeBool(TxnResponse.SUCCEEDED_FIELD_NUMBER, true);
+        begin(TxnResponse.RESPONSES_FIELD_NUMBER, size() - 4, out);
+        begin(ResponseOp.RESPONSE_PUT_FIELD_NUMBER, size() - 6, out);
+        begin(PutResponse.HEADER_FIELD_NUMBER, size() - 8, out);
+        out.writeInt64(ResponseHeader.REVISION_FIELD_NUMBER, revision);
+    }
+
+    private static void begin(int field, int length, CodedOutputStream out) throws IOException {
+        out.writeTag(field, WireFormat.WIRETYPE_LENGTH_DELIMITED);
+        out.writeUInt32NoTag(length);
+    }
+
+    @Override
+    public MessageLite message() {
+        return TxnResponse.newBuilder()
+                .setSucceeded(true)
+                .addResponses(TxnExecutor.putResponse(PutResponse.newBuilder(), revision))
+                .build();
+    }
+}
