@@ -2,6 +2,7 @@ package dev.plinth.raft;
 
 import dev.plinth.raft.encoding.Wire;
 import java.util.ArrayList;
+import java.util.Arrays;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 
@@ -24,6 +25,11 @@ final class MessageCodec {
      */
     private static final int SCRATCH_SIZE = 13 * 11;
 
+    static final String NAME = "raftpb.Message";
+
+    /** What etcd up to 3.6 sends in every message that has no snapshot. */
+    private static final byte[] NO_SNAPSHOT = Snapshot.EMPTY.toBytes(WireForm.V3_5);
+
     private MessageCodec() {}
 
     static int size(Message m, WireForm form) {
@@ -40,7 +46,8 @@ final class MessageCodec {
             size += Wire.lengthDelimitedSize(m.context().length());
         }
         size += scalarSize(m.vote(), false);
-        for (Message response : m.responses()) {
+        for (int i = 0; i < m.responses().size(); i++) {
+            Message response = m.responses().get(i);
             size += Wire.lengthDelimitedSize(size(response, form));
         }
         return size;
@@ -137,7 +144,8 @@ final class MessageCodec {
                             m.context().length());
         }
         pos = putScalar(dst, pos, 13, m.vote(), false);
-        for (Message response : m.responses()) {
+        for (int i = 0; i < m.responses().size(); i++) {
+            Message response = m.responses().get(i);
             pos = Wire.putLength(dst, pos, 14, size(response, form));
             pos = write(response, dst, pos, form);
         }
@@ -149,18 +157,23 @@ final class MessageCodec {
     }
 
     static Message decode(byte[] array, int offset, int length) throws RaftDecodeException {
-        return decode(new WireReader(array, offset, length, "raftpb.Message"), array, 0);
+        return decode(new WireReader(array, offset, length, NAME), array, 0);
     }
 
     private static Message decode(WireReader in, byte[] array, int depth)
+            throws RaftDecodeException {
+        return decode(in, array, Message.of(MessageType.HUP), depth);
+    }
+
+    /** Fills an empty builder. */
+    static Message decode(WireReader in, byte[] array, Message.Builder m, int depth)
             throws RaftDecodeException {
         if (depth > NESTING_MAX) {
             throw new RaftDecodeException("raftpb.Message: responses nested deeper than " + depth);
         }
         MessageType type = MessageType.HUP;
-        Message.Builder m = Message.of(type);
-        List<Entry> entries = new ArrayList<>();
-        List<Message> responses = new ArrayList<>();
+        List<Entry> entries = List.of();
+        List<Message> responses = List.of();
         while (in.next()) {
             switch (in.field()) {
                 case 1 -> type = MessageType.ofNumber(in.number());
@@ -171,15 +184,15 @@ final class MessageCodec {
                 case 6 -> m.index(in.number());
                 case 7 -> {
                     in.delimited();
-                    entries.add(Entry.decode(array, in.start(), in.length()));
+                    entries = with(entries, Entry.decode(array, in.start(), in.length()));
                 }
                 case 8 -> m.commit(in.number());
-                case 9 -> m.snapshot(Snapshot.decode(in.message("raftpb.Snapshot")));
+                case 9 -> m.snapshot(snapshot(in, array));
                 case 10 -> m.reject(in.bool());
                 case 11 -> m.rejectHint(in.number());
                 case 12 -> m.context(in.bytes());
                 case 13 -> m.vote(in.number());
-                case 14 -> responses.add(decode(in.message("raftpb.Message"), array, depth + 1));
+                case 14 -> responses = with(responses, decode(in.message(NAME), array, depth + 1));
                 default -> in.skip();
             }
         }
@@ -190,5 +203,24 @@ final class MessageCodec {
             m.responses(List.copyOf(responses));
         }
         return m.build(type);
+    }
+
+    /** Adds an element. Most lists end with none or one, and need no list that can grow. */
+    private static <T> List<T> with(List<T> list, T element) {
+        if (list.isEmpty()) {
+            return List.of(element);
+        }
+        List<T> growing = list.size() == 1 ? new ArrayList<>(list) : list;
+        growing.add(element);
+        return growing;
+    }
+
+    private static @Nullable Snapshot snapshot(WireReader in, byte[] array)
+            throws RaftDecodeException {
+        in.delimited();
+        int end = in.start() + in.length();
+        return Arrays.equals(array, in.start(), end, NO_SNAPSHOT, 0, NO_SNAPSHOT.length)
+                ? null
+                : Snapshot.decode(array, in.start(), in.length());
     }
 }

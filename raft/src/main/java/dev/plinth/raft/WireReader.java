@@ -9,7 +9,7 @@ import java.util.List;
  */
 final class WireReader {
     private final byte[] array;
-    private final int limit;
+    private int limit;
     private final String what;
     private int pos;
     private int field;
@@ -26,6 +26,13 @@ final class WireReader {
         this.pos = offset;
         this.limit = offset + length;
         this.what = what;
+    }
+
+    /** Begins again, with so many bytes at the start of the array. */
+    void restart(int bytes) {
+        java.util.Objects.checkFromIndexSize(0, bytes, array.length);
+        pos = 0;
+        limit = bytes;
     }
 
     /** Moves to the next field. Returns false at the end. */

@@ -3,8 +3,6 @@ package dev.plinth.server.replication.peer;
 import dev.plinth.raft.Message;
 import dev.plinth.server.shared.observe.Log;
 import dev.plinth.server.state.cluster.MemberIds;
-import java.util.ArrayList;
-import java.util.List;
 import java.util.Set;
 
 /** Rejects messages from removed members, and messages for other members. Any thread. */
@@ -31,7 +29,7 @@ public final class MessageGate {
     }
 
     public boolean admits(Message message) {
-        if (removed.contains(message.from())) {
+        if (!removed.isEmpty() && removed.contains(message.from())) {
             log.warn(
                     "rejected Raft message from removed member",
                     "removed-member-id",
@@ -46,16 +44,5 @@ public final class MessageGate {
             return false;
         }
         return true;
-    }
-
-    /** Returns the messages that may be passed on, as a new list. */
-    List<Message> admitted(List<Message> messages) {
-        List<Message> kept = new ArrayList<>(messages.size());
-        for (Message message : messages) {
-            if (admits(message)) {
-                kept.add(message);
-            }
-        }
-        return kept;
     }
 }

@@ -48,6 +48,9 @@ public final class NettyPeerTransport implements PeerTransport, AutoCloseable {
     private final Set<Long> knownMembers = new HashSet<>();
     private boolean isClosed;
 
+    /** The values of {@link #peers}. Looking one up there would box its ID for each message. */
+    private volatile Peer[] listed = {};
+
     /**
      * @param snapshots how to send and receive snapshots
      */
@@ -88,13 +91,14 @@ public final class NettyPeerTransport implements PeerTransport, AutoCloseable {
 
     @Override
     public void send(List<Message> messages) {
-        for (Message message : messages) {
+        for (int i = 0; i < messages.size(); i++) {
+            Message message = messages.get(i);
             long to = message.to();
             if (to == 0) {
                 // No member has this id.
                 continue;
             }
-            Peer peer = peers.get(to);
+            Peer peer = peer(to);
             if (peer != null) {
                 peer.send(message);
                 continue;
@@ -141,6 +145,7 @@ public final class NettyPeerTransport implements PeerTransport, AutoCloseable {
         for (long id : view.removed()) {
             Peer gone = peers.remove(id);
             if (gone != null) {
+                list();
                 surroundings
                         .log()
                         .info(
@@ -187,9 +192,14 @@ public final class NettyPeerTransport implements PeerTransport, AutoCloseable {
         }
     }
 
+    private void list() {
+        listed = peers.values().toArray(Peer[]::new);
+    }
+
     private void add(ClusterMember member) {
         Peer peer = new Peer(member.id(), member.peerUrls(), surroundings, gate);
         peers.put(member.id(), peer);
+        list();
         peer.start();
         surroundings
                 .log()
@@ -221,7 +231,12 @@ public final class NettyPeerTransport implements PeerTransport, AutoCloseable {
     }
 
     public @Nullable Peer peer(long id) {
-        return peers.get(id);
+        for (Peer peer : listed) {
+            if (peer.memberId() == id) {
+                return peer;
+            }
+        }
+        return null;
     }
 
     public ReceiveMetrics received(long senderId) {
@@ -263,6 +278,7 @@ public final class NettyPeerTransport implements PeerTransport, AutoCloseable {
     private void stopAll() {
         peers.values().forEach(Peer::stop);
         peers.clear();
+        list();
         leaving.forEach(this::stopLeaving);
         remotes.values().forEach(Pipeline::stop);
         remotes.clear();

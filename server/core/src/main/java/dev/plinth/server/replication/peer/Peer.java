@@ -70,6 +70,10 @@ public final class Peer {
         }
     }
 
+    long memberId() {
+        return memberId;
+    }
+
     void start() {
         messageReader.start();
         appendReader.start();

@@ -11,28 +11,34 @@ import dev.plinth.server.replication.peer.http.PeerIdentity;
 import dev.plinth.server.replication.peer.http.PeerUrl;
 import dev.plinth.server.shared.observe.Log;
 import dev.plinth.server.state.cluster.MemberIds;
+import dev.plinth.server.wire.ChunkReader;
+import dev.plinth.server.wire.LoanedReads;
 import io.netty.buffer.ByteBuf;
+import io.netty.channel.AdaptiveRecvByteBufAllocator;
 import io.netty.channel.Channel;
 import io.netty.channel.ChannelHandlerContext;
 import io.netty.channel.ChannelInboundHandlerAdapter;
 import io.netty.channel.EventLoop;
 import io.netty.handler.codec.http.DefaultFullHttpRequest;
+import io.netty.handler.codec.http.HttpClientCodec;
 import io.netty.handler.codec.http.HttpContent;
 import io.netty.handler.codec.http.HttpHeaderNames;
 import io.netty.handler.codec.http.HttpMethod;
 import io.netty.handler.codec.http.HttpObject;
 import io.netty.handler.codec.http.HttpResponse;
+import io.netty.handler.codec.http.HttpUtil;
 import io.netty.handler.codec.http.HttpVersion;
 import io.netty.handler.codec.http.LastHttpContent;
-import io.netty.handler.timeout.ReadTimeoutHandler;
 import io.netty.util.ReferenceCountUtil;
 import java.io.IOException;
 import java.net.ConnectException;
 import java.nio.charset.StandardCharsets;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.concurrent.Future;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicLong;
+import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -52,6 +58,10 @@ final class StreamReader {
     /** How much may wait in raft's queue before we stop reading. */
     private static final long UNTAKEN_BYTES_MAX = 32L << 20;
 
+    /** Shorter reads do not count against that, since the length of the queue limits them. */
+    private static final int COUNTED_BYTES_MIN = 512;
+
+    private static final int READS_PER_TURN = 16;
     private static final int ERROR_BODY_BYTES_MAX = 1024;
 
     private final long memberId;
@@ -148,13 +158,19 @@ final class StreamReader {
         private final PeerUrl url;
         private final List<Message> arrived = new ArrayList<>();
         private final StringBuilder refusal = new StringBuilder();
+        private final Consumer<Message> onMessage = this::admit;
+        private final ChunkReader chunks = new ChunkReader();
         private @Nullable StreamDecoder decoder;
+        private @Nullable Future<?> silenceCheck;
         private int refusedWith;
         private long arrivedBytes;
         private long heardNanos;
         private long silenceEndNanos;
         private boolean hasOldProposals;
         private boolean isEnded;
+
+        /** TLS may pass on more of what it has read, but our place in the stream is lost. */
+        private boolean isBroken;
 
         Attempt(PeerUrl url) {
             this.url = url;
@@ -167,9 +183,10 @@ final class StreamReader {
                 var _ = context.close();
                 return;
             }
-            context.pipeline()
-                    .addFirst(new ReadTimeoutHandler(readTimeoutNanos(), TimeUnit.NANOSECONDS));
+            var sizes = new AdaptiveRecvByteBufAllocator().maxMessagesPerRead(READS_PER_TURN);
+            context.channel().config().setRecvByteBufAllocator(new LoanedReads(sizes));
             heardNanos = surroundings.clock().monotonicNanos();
+            checkSilence(context);
             PeerIdentity self = surroundings.self();
             var request =
                     new DefaultFullHttpRequest(
@@ -185,12 +202,19 @@ final class StreamReader {
         @Override
         public void channelRead(ChannelHandlerContext context, Object part) throws IOException {
             try {
+                if (isBroken) {
+                    return;
+                }
                 hear();
+                if (part instanceof ByteBuf bytes) {
+                    receivedChunks(context, bytes);
+                    return;
+                }
                 if (part instanceof HttpObject object && object.decoderResult().isFailure()) {
                     throw new IOException("malformed response", object.decoderResult().cause());
                 }
                 if (part instanceof HttpResponse response) {
-                    receivedHead(response);
+                    receivedHead(context, response);
                 }
                 if (part instanceof HttpContent content) {
                     received(content.content());
@@ -200,6 +224,16 @@ final class StreamReader {
                 }
             } finally {
                 ReferenceCountUtil.release(part);
+            }
+        }
+
+        private void checkSilence(ChannelHandlerContext context) {
+            long left = readTimeoutNanos() - (surroundings.clock().monotonicNanos() - heardNanos);
+            if (left > 0) {
+                silenceCheck =
+                        loop.schedule(() -> checkSilence(context), left, TimeUnit.NANOSECONDS);
+            } else {
+                exceptionCaught(context, new IOException("the peer is silent"));
             }
         }
 
@@ -230,14 +264,36 @@ final class StreamReader {
             }
         }
 
-        private void receivedHead(HttpResponse response) {
+        private void receivedHead(ChannelHandlerContext context, HttpResponse response) {
             int code = response.status().code();
             if (code == 200) {
                 decoder = kind.newDecoder(memberId, surroundings.self().memberId());
                 status.activate();
                 streamLog().info("established TCP streaming connection with remote peer");
+                if (HttpUtil.isTransferEncodingChunked(response)) {
+                    // It passes on the bytes that have come after the head.
+                    context.pipeline().remove(HttpClientCodec.class);
+                }
             } else {
                 refusedWith = code;
+            }
+        }
+
+        private void receivedChunks(ChannelHandlerContext context, ByteBuf in) throws IOException {
+            int end = in.writerIndex();
+            int bytes;
+            while ((bytes = chunks.next(in)) > 0) {
+                received(in.writerIndex(in.readerIndex() + bytes));
+                in.writerIndex(end);
+            }
+            if (bytes == ChunkReader.END) {
+                ended(context);
+            }
+        }
+
+        private void admit(Message message) {
+            if (gate.admits(message)) {
+                arrived.add(message);
             }
         }
 
@@ -245,7 +301,7 @@ final class StreamReader {
             StreamDecoder open = decoder;
             if (open != null) {
                 arrivedBytes += bytes.readableBytes();
-                open.decode(bytes, arrived::add);
+                open.decode(bytes, onMessage);
             } else if (refusal.length() < ERROR_BODY_BYTES_MAX) {
                 refusal.append(bytes.toString(StandardCharsets.UTF_8));
             }
@@ -258,7 +314,8 @@ final class StreamReader {
                 return;
             }
             dropOldProposals();
-            List<Message> messages = gate.admitted(arrived);
+            List<Message> messages =
+                    arrived.size() == 1 ? List.of(arrived.getFirst()) : List.copyOf(arrived);
             arrived.clear();
             long bytes = arrivedBytes;
             arrivedBytes = 0;
@@ -266,22 +323,9 @@ final class StreamReader {
             if (messages.isEmpty()) {
                 return;
             }
-            Channel source = context.channel();
-            if (untakenBytes.addAndGet(bytes) > UNTAKEN_BYTES_MAX) {
-                source.config().setAutoRead(false);
-            }
-            boolean isTaken =
-                    surroundings
-                            .receiver()
-                            .receive(
-                                    messages,
-                                    () -> {
-                                        untakenBytes.addAndGet(-bytes);
-                                        resume(source);
-                                    });
-            if (!isTaken) {
-                untakenBytes.addAndGet(-bytes);
-                resume(source);
+            Runnable taken = hold(context.channel(), bytes);
+            if (!surroundings.receiver().receive(messages, taken)) {
+                taken.run();
                 metrics.receive().failed();
                 surroundings
                         .log()
@@ -294,7 +338,19 @@ final class StreamReader {
             }
         }
 
-        private void resume(Channel source) {
+        /** Counts bytes that wait for raft. Returns what to run once it has taken them. */
+        private Runnable hold(Channel source, long bytes) {
+            if (bytes < COUNTED_BYTES_MIN) {
+                return () -> {};
+            }
+            if (untakenBytes.addAndGet(bytes) > UNTAKEN_BYTES_MAX) {
+                source.config().setAutoRead(false);
+            }
+            return () -> resume(source, bytes);
+        }
+
+        private void resume(Channel source, long takenBytes) {
+            untakenBytes.addAndGet(-takenBytes);
             if (!source.config().isAutoRead() && untakenBytes.get() <= UNTAKEN_BYTES_MAX / 2) {
                 source.config().setAutoRead(true);
             }
@@ -362,6 +418,9 @@ final class StreamReader {
                 return;
             }
             isEnded = true;
+            if (silenceCheck != null) {
+                silenceCheck.cancel(false);
+            }
             channel = null;
             if (decoder != null && !isStopped) {
                 status.deactivate(kind.path() + " stream reader", "connection closed");
@@ -372,6 +431,7 @@ final class StreamReader {
 
         @Override
         public void exceptionCaught(ChannelHandlerContext context, Throwable cause) {
+            isBroken = true;
             if (decoder == null) {
                 urls.failed(url);
             }

@@ -3,14 +3,15 @@ package dev.plinth.server.replication.peer;
 import dev.plinth.raft.Message;
 import dev.plinth.server.replication.peer.codec.StreamEncoder;
 import dev.plinth.server.replication.peer.codec.StreamKind;
-import dev.plinth.server.replication.peer.http.StreamChunks;
 import dev.plinth.server.shared.observe.Log;
 import dev.plinth.server.state.cluster.MemberIds;
+import dev.plinth.server.wire.ChunkWriter;
 import io.netty.buffer.ByteBuf;
 import io.netty.channel.Channel;
-import io.netty.channel.ChannelFutureListener;
 import io.netty.channel.ChannelHandlerContext;
 import io.netty.channel.ChannelInboundHandlerAdapter;
+import io.netty.channel.ChannelPromise;
+import io.netty.handler.codec.http.HttpServerCodec;
 import io.netty.util.concurrent.ScheduledFuture;
 import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
@@ -31,23 +32,26 @@ final class StreamWriter {
      */
     private static final long LINK_HEARTBEAT_NANOS = 5_000_000_000L / 3;
 
-    /** Waiting messages are put into one buffer until it has this size, and written together. */
+    /** The size of the buffers for the waiting messages that do not fit into the first one. */
     private static final int BURST_BYTES = 64 << 10;
 
-    /** Room in that buffer for a few messages without entries after the first one. */
+    /** Room in the first buffer for a few messages without entries after the first one. */
     private static final int SHORT_MESSAGES_BYTES = 512;
 
+    /** The most that a stream puts before an entry. */
+    private static final int ENTRY_PREFIX_BYTES = Long.BYTES;
+
     /** A connection to write to. Only the event loop uses its fields. */
-    private final class Link extends ChannelInboundHandlerAdapter {
+    private final class Link extends ChannelInboundHandlerAdapter implements Runnable {
         private final Channel channel;
-        private final StreamChunks chunks;
+        private final ChunkWriter chunks;
         private final StreamEncoder encoder;
         private @Nullable ScheduledFuture<?> heartbeats;
         private int unwrittenHeartbeats;
 
         Link(Channel channel, StreamEncoder encoder) {
             this.channel = channel;
-            this.chunks = new StreamChunks(channel);
+            this.chunks = new ChunkWriter(channel.pipeline().context(HttpServerCodec.class));
             this.encoder = encoder;
         }
 
@@ -70,50 +74,57 @@ final class StreamWriter {
             unwrittenHeartbeats++;
             ByteBuf frame = chunks.begin(64);
             encoder.encodeLinkHeartbeat(frame);
-            chunks.write(frame)
-                    .addListener(done -> {
-                        if (done.isSuccess()) {
-                            unwrittenHeartbeats = 0;
-                        }
-                    });
+            ChannelPromise written = channel.newPromise();
+            written.addListener(done -> {
+                if (done.isSuccess()) {
+                    unwrittenHeartbeats = 0;
+                }
+            });
+            chunks.write(frame, written);
             chunks.flush();
         }
 
+        @Override
+        public void run() {
+            try {
+                drain();
+            } catch (RuntimeException | Error fault) {
+                // A message is lost, and no further task would come.
+                lost(String.valueOf(fault));
+            }
+        }
+
+        /** Ends when the queue is empty, or goes on when the socket accepts more. */
         private void drain() {
-            boolean hasWritten = false;
+            ByteBuf burst = null;
             while (channel.isWritable()) {
-                ByteBuf burst = null;
-                for (Message message = take(this); message != null; message = take(this)) {
-                    if (burst == null) {
-                        burst = chunks.begin(firstCapacity(message));
-                    }
-                    encoder.encode(message, burst);
-                    if (burst.readableBytes() >= BURST_BYTES) {
-                        break;
-                    }
-                }
-                if (burst == null) {
+                Message message = take(this);
+                if (message == null) {
                     break;
                 }
-                metrics.sent(burst.readableBytes());
-                chunks.write(burst).addListener(onWritten);
-                hasWritten = true;
+                // A buffer that grows would copy its entries again.
+                int size =
+                        Math.toIntExact(MessageQueue.size(message))
+                                + message.entries().size() * ENTRY_PREFIX_BYTES;
+                if (burst == null) {
+                    burst = chunks.begin(size + SHORT_MESSAGES_BYTES);
+                } else if (!ChunkWriter.hasRoom(burst, size)) {
+                    write(burst);
+                    burst = chunks.begin(Math.max(size, BURST_BYTES));
+                }
+                encoder.encode(message, burst);
             }
-            if (hasWritten) {
+            if (burst != null) {
+                write(burst);
                 chunks.flush();
             }
         }
 
-        private static int firstCapacity(Message message) {
-            return Math.toIntExact(MessageQueue.size(message) + SHORT_MESSAGES_BYTES);
+        /** A failure closes the connection. */
+        private void write(ByteBuf burst) {
+            metrics.sent(burst.readableBytes());
+            chunks.write(burst, channel.voidPromise());
         }
-
-        private final ChannelFutureListener onWritten =
-                written -> {
-                    if (!written.isSuccess()) {
-                        lost(String.valueOf(written.cause().getMessage()));
-                    }
-                };
 
         @Override
         public void channelWritabilityChanged(ChannelHandlerContext context) {
@@ -156,7 +167,10 @@ final class StreamWriter {
     // Guarded by this.
     private final MessageQueue queue;
     private @Nullable Link link;
+
+    /** Whether {@link #link} will look at the queue without another task. */
     private boolean isDrainScheduled;
+
     private boolean isStopped;
 
     StreamWriter(
@@ -197,21 +211,7 @@ final class StreamWriter {
             }
             isDrainScheduled = true;
         }
-        current.channel
-                .eventLoop()
-                .execute(() -> {
-                    Link now;
-                    synchronized (this) {
-                        isDrainScheduled = false;
-                        now = link;
-                    }
-                    // The member may have opened a new stream since, on another event loop.
-                    if (now == current) {
-                        now.drain();
-                    } else if (now != null) {
-                        now.channel.eventLoop().execute(now::drain);
-                    }
-                });
+        current.channel.eventLoop().execute(current);
         return true;
     }
 
@@ -221,7 +221,12 @@ final class StreamWriter {
      */
     @SuppressWarnings("ReferenceEquality") // which connection it is
     private synchronized @Nullable Message take(Link taker) {
-        return taker == link ? queue.poll() : null;
+        if (taker != link) {
+            return null;
+        }
+        Message next = queue.poll();
+        isDrainScheduled = next != null;
+        return next;
     }
 
     /** Starts using a connection whose response has begun. Call this on its event loop. */
@@ -235,6 +240,7 @@ final class StreamWriter {
             }
             replaced = link;
             link = added;
+            isDrainScheduled = false;
             queue.clear();
         }
         channel.pipeline().addLast(added);

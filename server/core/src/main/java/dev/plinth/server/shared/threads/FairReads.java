@@ -1,5 +1,7 @@
 package dev.plinth.server.shared.threads;
 
+import dev.plinth.server.wire.BufferLoan;
+import dev.plinth.server.wire.LoanedReads;
 import dev.plinth.walio.io.Clock;
 import io.netty.buffer.ByteBuf;
 import io.netty.buffer.ByteBufAllocator;
@@ -33,9 +35,10 @@ public final class FairReads implements RecvByteBufAllocator {
      */
     public FairReads(int bytesMin, int bytesMax, Clock clock) {
         this.sizes =
-                new AdaptiveRecvByteBufAllocator(
-                                bytesMin, Math.max(bytesMin, BYTES_FIRST), bytesMax)
-                        .maxMessagesPerRead(1);
+                new LoanedReads(
+                        new AdaptiveRecvByteBufAllocator(
+                                        bytesMin, Math.max(bytesMin, BYTES_FIRST), bytesMax)
+                                .maxMessagesPerRead(1));
         this.bytesMax = bytesMax;
         this.clock = clock;
     }
@@ -60,7 +63,8 @@ public final class FairReads implements RecvByteBufAllocator {
 
         @Override
         public ByteBuf allocate(ByteBufAllocator allocator) {
-            return allocator.ioBuffer(guess());
+            boolean isLimited = limit < Math.max(BufferLoan.BYTES, sizes.guess());
+            return isLimited ? allocator.ioBuffer(guess()) : sizes.allocate(allocator);
         }
 
         @Override
@@ -82,7 +86,7 @@ public final class FairReads implements RecvByteBufAllocator {
             long nanos = clock.monotonicNanos() - readNanos;
             if (nanos > TURN_NANOS) {
                 limit = (int) Math.max(LIMIT_MIN, readBytes * TURN_NANOS / nanos);
-            } else if (limit < bytesMax) {
+            } else if (limit < bytesMax && 2 * nanos <= TURN_NANOS) {
                 limit = Math.min(bytesMax, 2 * limit);
             }
         }

@@ -39,7 +39,7 @@ import org.jspecify.annotations.Nullable;
  * Comes after the TLS handler of an accepted connection. After the handshake, even if it resumed a
  * session, this checks that the client's certificate is not revoked and matches its address.
  * Nothing passes before that, not even the event of the handshake. If the connection is rejected,
- * it logs the reason.
+ * it logs the reason. Otherwise it leaves the pipeline.
  */
 final class AcceptedConnection extends ChannelInboundHandlerAdapter {
     /**
@@ -169,6 +169,9 @@ final class AcceptedConnection extends ChannelInboundHandlerAdapter {
         }
         if (hasEarly) {
             ctx.fireChannelReadComplete();
+        }
+        if (!ctx.isRemoved()) {
+            ctx.pipeline().remove(this);
         }
     }
 

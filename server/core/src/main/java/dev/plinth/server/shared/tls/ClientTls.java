@@ -4,6 +4,7 @@ import dev.plinth.server.handshake.Dialer;
 import dev.plinth.server.handshake.TlsSide;
 import dev.plinth.server.shared.config.TlsSettings;
 import dev.plinth.server.shared.observe.Log;
+import dev.plinth.server.wire.ShortRecords;
 import io.netty.channel.Channel;
 import io.netty.handler.ssl.SslHandler;
 import java.time.InstantSource;
@@ -46,6 +47,6 @@ public final class ClientTls {
     public void secure(Channel connection, String host, int port) {
         SslHandler handler = dialer.newHandler(connection.alloc(), host, port);
         handler.setHandshakeTimeoutMillis(ServerTls.HANDSHAKE_MILLIS);
-        dialer.watch(connection).pipeline().addLast(handler);
+        ShortRecords.addAround(handler, dialer.watch(connection).pipeline());
     }
 }

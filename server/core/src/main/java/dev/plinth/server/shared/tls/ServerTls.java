@@ -5,6 +5,7 @@ import dev.plinth.server.handshake.TlsSide;
 import dev.plinth.server.shared.config.TlsSettings;
 import dev.plinth.server.shared.observe.LineAllowance;
 import dev.plinth.server.shared.observe.Log;
+import dev.plinth.server.wire.ShortRecords;
 import dev.plinth.server.x509.Identity;
 import dev.plinth.server.x509.RefusedCertificate;
 import io.netty.channel.Channel;
@@ -130,13 +131,13 @@ public final class ServerTls {
     public void secure(Channel connection) throws SSLException {
         ChannelPipeline pipeline = connection.pipeline();
         if (settings.demandsCertificate()) {
-            pipeline.addLast(new FirstRecord(side, settings.isForPeers()));
+            ShortRecords.addAround(new FirstRecord(side, settings.isForPeers()), pipeline);
         } else {
             SslHandler handler =
                     side.context(AcceptedConnection.host(connection))
                             .newHandler(connection.alloc());
             handler.setHandshakeTimeoutMillis(HANDSHAKE_MILLIS);
-            pipeline.addLast(handler);
+            ShortRecords.addAround(handler, pipeline);
         }
         pipeline.addLast(new AcceptedConnection(rules));
     }

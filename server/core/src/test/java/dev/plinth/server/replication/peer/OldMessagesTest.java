@@ -29,6 +29,7 @@ import io.netty.channel.MultiThreadIoEventLoopGroup;
 import io.netty.channel.nio.NioIoHandler;
 import io.netty.channel.socket.nio.NioDomainSocketChannel;
 import io.netty.channel.socket.nio.NioSocketChannel;
+import java.io.BufferedOutputStream;
 import java.io.IOException;
 import java.io.OutputStream;
 import java.net.InetAddress;
@@ -50,6 +51,7 @@ final class OldMessagesTest {
     private static final long LOCAL = 1;
     private static final long PEER = 2;
     private static final long PAUSE_NANOS = MessageReceiver.PROPOSAL_WAIT_NANOS_MAX;
+    private static final String HEAD = "HTTP/1.1 200 OK\r\nTransfer-Encoding: chunked\r\n\r\n";
     private static final Log QUIET = QuietLog.create();
 
     private PeerTimeouts timeouts = PeerTimeouts.DEFAULT;
@@ -146,6 +148,31 @@ final class OldMessagesTest {
     }
 
     @Test
+    void messageThatComesWithTheHeadArrivesAndSilenceEndsTheConnection() throws Exception {
+        EventLoopGroup loops = new MultiThreadIoEventLoopGroup(1, NioIoHandler.newFactory());
+        timeouts = new PeerTimeouts(TimeUnit.MILLISECONDS.toNanos(10), 0);
+        try (ServerSocket peer = new ServerSocket(0, 10, InetAddress.getLoopbackAddress())) {
+            peer.setSoTimeout((int) TimeUnit.SECONDS.toMillis(30));
+            StreamReader reader = reader(loops, peer.getLocalPort());
+            reader.start();
+            try (Socket connection = peer.accept()) {
+                connection.setSoTimeout(peer.getSoTimeout());
+                OutputStream together = new BufferedOutputStream(connection.getOutputStream());
+                together.write(HEAD.getBytes(StandardCharsets.US_ASCII));
+                write(together, heartbeat());
+                together.flush();
+                assertThat(next().type()).isEqualTo(MessageType.HEARTBEAT);
+                clock.addAndGet(timeouts.readNanos());
+                assertThat(connection.getInputStream().readAllBytes()).asString().startsWith("GET");
+            } finally {
+                reader.stop();
+            }
+        } finally {
+            var _ = loops.shutdownGracefully(0, 1, TimeUnit.SECONDS);
+        }
+    }
+
+    @Test
     void readerTriesTheNextUrlIfAnotherMemberAnswers() throws Exception {
         EventLoopGroup loops = new MultiThreadIoEventLoopGroup(1, NioIoHandler.newFactory());
         InetAddress loopback = InetAddress.getLoopbackAddress();
@@ -221,18 +248,17 @@ final class OldMessagesTest {
     /** Accepts the reader's connection and starts to answer its request. */
     private static Socket accept(ServerSocket peer) throws IOException {
         Socket connection = peer.accept();
-        connection
-                .getOutputStream()
-                .write(
-                        "HTTP/1.1 200 OK\r\nTransfer-Encoding: chunked\r\n\r\n"
-                                .getBytes(StandardCharsets.US_ASCII));
+        connection.getOutputStream().write(HEAD.getBytes(StandardCharsets.US_ASCII));
         return connection;
     }
 
     private static void write(Socket connection, Message message) throws IOException {
+        write(connection.getOutputStream(), message);
+    }
+
+    private static void write(OutputStream out, Message message) throws IOException {
         ByteBuf frame = Unpooled.buffer();
         StreamKind.MESSAGE.newEncoder(WireForm.V3_7).encode(message, frame);
-        OutputStream out = connection.getOutputStream();
         String head = Integer.toHexString(frame.readableBytes()) + "\r\n";
         out.write(head.getBytes(StandardCharsets.US_ASCII));
         frame.readBytes(out, frame.readableBytes());

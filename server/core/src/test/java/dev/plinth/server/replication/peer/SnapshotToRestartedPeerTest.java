@@ -25,6 +25,7 @@ import io.netty.channel.MultiThreadIoEventLoopGroup;
 import io.netty.channel.embedded.EmbeddedChannel;
 import io.netty.channel.nio.NioIoHandler;
 import io.netty.channel.socket.nio.NioSocketChannel;
+import io.netty.handler.codec.http.HttpServerCodec;
 import java.io.IOException;
 import java.io.InputStream;
 import java.net.InetAddress;
@@ -74,10 +75,12 @@ final class SnapshotToRestartedPeerTest {
         try (ServerSocket address = new ServerSocket(0, 10, InetAddress.getLoopbackAddress())) {
             threads.execute(() -> accept(address));
             try (NettyPeerTransport transport = transport(address.getLocalPort())) {
-                transport.attach(PEER, StreamKind.MESSAGE, new EmbeddedChannel());
+                transport.attach(
+                        PEER, StreamKind.MESSAGE, new EmbeddedChannel(new HttpServerCodec()));
                 transport.send(List.of(Message.of(MessageType.SNAP).from(LOCAL).to(PEER).build()));
                 hasAll.get(30, TimeUnit.SECONDS);
-                transport.attach(PEER, StreamKind.MESSAGE, new EmbeddedChannel());
+                transport.attach(
+                        PEER, StreamKind.MESSAGE, new EmbeddedChannel(new HttpServerCodec()));
                 assertThat(ended.get(30, TimeUnit.SECONDS)).as("delivered").isFalse();
             }
         }

@@ -40,13 +40,13 @@ final class AppendDecoder implements StreamDecoder {
     private long index;
     private long entriesLeft;
     private long entryBytes;
-    private List<Entry> entries = new ArrayList<>();
+    private final List<Entry> entries = new ArrayList<>();
 
     AppendDecoder(long remoteId, long localId, long frameBytesMax) {
         this.remoteId = remoteId;
         this.localId = localId;
         this.frameBytesMax = frameBytesMax;
-        this.frames = new SplitFieldReader(frameBytesMax);
+        this.frames = SplitFieldReader.ofStream(frameBytesMax);
     }
 
     @Override
@@ -105,7 +105,6 @@ final class AppendDecoder implements StreamDecoder {
         }
         entriesLeft = count;
         entryBytes = 0;
-        entries = new ArrayList<>();
         expecting = count == 0 ? Expecting.COMMIT : Expecting.ENTRY_LENGTH;
     }
 
@@ -123,8 +122,9 @@ final class AppendDecoder implements StreamDecoder {
     }
 
     private void endFollowing(long commit, Consumer<Message> messages) {
-        List<Entry> taken = entries;
-        entries = new ArrayList<>();
+        List<Entry> taken =
+                entries.size() == 1 ? List.of(entries.getFirst()) : List.copyOf(entries);
+        entries.clear();
         messages.accept(
                 Message.of(MessageType.APP)
                         .from(remoteId)

@@ -1,6 +1,7 @@
 package dev.plinth.server.replication.peer.codec;
 
 import dev.plinth.raft.Message;
+import dev.plinth.raft.MessageParser;
 import dev.plinth.raft.RaftDecodeException;
 import io.netty.buffer.ByteBuf;
 import java.util.function.Consumer;
@@ -10,11 +11,16 @@ import java.util.function.Consumer;
  * link heartbeats, which only keep the connection alive.
  */
 public final class MessageDecoder implements StreamDecoder {
+    /** Enough for all messages that consist of numbers. */
+    static final int SHORT_BYTES = 128;
+
     private final SplitFieldReader frames;
+    private byte[] shortBytes = new byte[SHORT_BYTES];
+    private MessageParser parser = new MessageParser(shortBytes);
     private boolean isInMessage;
 
     MessageDecoder(long frameBytesMax) {
-        frames = new SplitFieldReader(frameBytesMax);
+        frames = SplitFieldReader.ofStream(frameBytesMax);
     }
 
     @Override
@@ -24,7 +30,12 @@ public final class MessageDecoder implements StreamDecoder {
                 if (!frames.readNumber(in)) {
                     return;
                 }
-                frames.beginPayload(frames.number());
+                long length = frames.number();
+                if (length >= 0 && length <= Math.min(SHORT_BYTES, in.readableBytes())) {
+                    pass(shortMessage(in, (int) length), messages);
+                    continue;
+                }
+                frames.beginPayload(length);
                 isInMessage = true;
             }
             byte[] encoded = frames.readPayload(in);
@@ -32,10 +43,30 @@ public final class MessageDecoder implements StreamDecoder {
                 return;
             }
             isInMessage = false;
-            Message message = message(encoded);
-            if (!MessageEncoder.isLinkHeartbeat(message)) {
-                messages.accept(message);
+            pass(message(encoded), messages);
+        }
+    }
+
+    private static void pass(Message message, Consumer<Message> messages) {
+        if (!MessageEncoder.isLinkHeartbeat(message)) {
+            messages.accept(message);
+        }
+    }
+
+    private Message shortMessage(ByteBuf in, int length) throws StreamFormatException {
+        in.readBytes(shortBytes, 0, length);
+        try {
+            Message message = parser.parse(length);
+            if (!message.context().isEmpty()
+                    || message.entries().size() + message.responses().size() > 0
+                    || message.snapshot() != null) {
+                // It refers to the array.
+                shortBytes = new byte[SHORT_BYTES];
+                parser = new MessageParser(shortBytes);
             }
+            return message;
+        } catch (RaftDecodeException e) {
+            throw new StreamFormatException(String.valueOf(e.getMessage()), e);
         }
     }
 

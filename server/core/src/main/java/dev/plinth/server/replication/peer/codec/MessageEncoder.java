@@ -19,6 +19,7 @@ final class MessageEncoder implements StreamEncoder {
     private static final Message LINK_HEARTBEAT = Message.of(MessageType.HEARTBEAT).build();
 
     private final WireForm form;
+    private final byte[] shortBytes = new byte[MessageDecoder.SHORT_BYTES];
 
     /**
      * @param form the etcd release whose encoding of {@code raftpb.Message} to use
@@ -29,8 +30,13 @@ final class MessageEncoder implements StreamEncoder {
 
     @Override
     public void encode(Message message, ByteBuf out) {
-        out.writeLong(message.encodedSize(form));
-        message.writeTo(new BufferSink(out), form);
+        int size = message.encodedSize(form);
+        out.writeLong(size);
+        if (size <= shortBytes.length) {
+            out.writeBytes(shortBytes, 0, message.writeTo(shortBytes, 0, form));
+        } else {
+            message.writeTo(new BufferSink(out), form);
+        }
     }
 
     @Override

@@ -13,10 +13,15 @@ import org.jspecify.annotations.Nullable;
 public final class SplitFieldReader {
     private static final int FIRST_BYTES = 64 << 10;
 
+    /** The same for a member that this one has dialled: any entry within the default limit. */
+    private static final int MEMBER_FIRST_BYTES = 2 << 20;
+
+    private static final byte[] NOTHING = {};
+
     private final long payloadBytesMax;
-    private final byte[] number = new byte[Long.BYTES];
+    private long number;
     private int numberFilled;
-    private byte[] payload = new byte[0];
+    private byte[] payload = NOTHING;
     private int payloadFilled;
     private int payloadLength = -1;
 
@@ -30,25 +35,31 @@ public final class SplitFieldReader {
         this.payloadBytesMax = payloadBytesMax;
     }
 
+    static SplitFieldReader ofStream(long payloadBytesMax) {
+        SplitFieldReader reader = new SplitFieldReader(payloadBytesMax);
+        reader.trustedBytes = MEMBER_FIRST_BYTES;
+        return reader;
+    }
+
     /**
      * Reads the available part of an 8-byte integer. Returns true once {@link #number} has the
      * complete value.
      */
     public boolean readNumber(ByteBuf in) {
-        int taken = Math.min(Long.BYTES - numberFilled, in.readableBytes());
-        in.readBytes(number, numberFilled, taken);
-        numberFilled += taken;
+        if (numberFilled == 0 && in.isReadable(Long.BYTES)) {
+            number = in.readLong();
+            return true;
+        }
+        for (; numberFilled < Long.BYTES && in.isReadable(); numberFilled++) {
+            number = number << Byte.SIZE | in.readUnsignedByte();
+        }
         return numberFilled == Long.BYTES;
     }
 
     /** Returns the integer, which is big-endian, and prepares for the next one. */
     public long number() {
         numberFilled = 0;
-        long value = 0;
-        for (byte b : number) {
-            value = (value << 8) | (b & 0xff);
-        }
-        return value;
+        return number;
     }
 
     public void beginPayload(long length) throws StreamFormatException {
@@ -79,10 +90,9 @@ public final class SplitFieldReader {
         if (payloadFilled < payloadLength) {
             return null;
         }
-        byte[] whole =
-                payload.length == payloadLength ? payload : Arrays.copyOf(payload, payloadLength);
+        byte[] whole = payload;
         trustedBytes = Math.clamp(2L * payloadLength, trustedBytes, Integer.MAX_VALUE);
-        payload = new byte[0];
+        payload = NOTHING;
         payloadLength = -1;
         return whole;
     }

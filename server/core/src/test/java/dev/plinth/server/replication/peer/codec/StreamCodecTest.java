@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import com.google.gson.JsonObject;
+import dev.plinth.raft.Bytes;
 import dev.plinth.raft.Entry;
 import dev.plinth.raft.Message;
 import dev.plinth.raft.MessageType;
@@ -200,6 +201,35 @@ class StreamCodecTest {
             decoder.decode(Unpooled.wrappedBuffer(piece), messages::add);
         }
         return messages;
+    }
+
+    @Test
+    void shortMessagesKeepNothingOfEachOther() throws IOException {
+        List<Message> sent =
+                List.of(
+                        Message.of(MessageType.APP_RESP).from(1).reject(true).rejectHint(7).build(),
+                        Message.of(MessageType.READ_INDEX)
+                                .context(Bytes.wrap(new byte[] {9}, 0, 1))
+                                .build(),
+                        Message.of(MessageType.PROP)
+                                .entries(List.of(Entry.proposal(new byte[] {8})))
+                                .build(),
+                        Message.of(MessageType.APP)
+                                .to(2)
+                                .term(3)
+                                .logTerm(4)
+                                .index(5)
+                                .commit(6)
+                                .build(),
+                        Message.of(MessageType.APP_RESP).build());
+        for (WireForm form : WireForm.values()) {
+            ByteBuf stream = Unpooled.buffer();
+            sent.forEach(message -> StreamKind.MESSAGE.newEncoder(form).encode(message, stream));
+            List<Message> received = new ArrayList<>();
+            StreamKind.MESSAGE.newDecoder(1, 2).decode(stream, received::add);
+            assertThat(received.stream().map(message -> message.toBytes(form)).toArray())
+                    .isEqualTo(sent.stream().map(message -> message.toBytes(form)).toArray());
+        }
     }
 
     @Test

@@ -1,0 +1,33 @@
+package dev.plinth.raft;
+
+import java.util.List;
+
+/**
+ * Decodes one message after another from the same array, and makes no other objects than those
+ * messages. Not thread-safe.
+ */
+public final class MessageParser {
+    private final byte[] array;
+    private final WireReader in;
+    private final Message.Builder builder = Message.of(MessageType.HUP);
+
+    /** Creates a parser for the messages that the caller puts at the start of this array. */
+    public MessageParser(byte[] array) {
+        this.array = array;
+        this.in = new WireReader(array, 0, 0, MessageCodec.NAME);
+    }
+
+    /**
+     * Decodes the first bytes of the array, as {@link Message#decode} does. Entries, a context and
+     * a snapshot share the array, so it must not change while they are in use.
+     *
+     * @throws RaftDecodeException if the bytes are not a message
+     */
+    public Message parse(int length) throws RaftDecodeException {
+        in.restart(length);
+        builder.to(0).from(0).term(0).logTerm(0).index(0).commit(0).vote(0);
+        builder.reject(false).rejectHint(0).context(Bytes.EMPTY).snapshot(null);
+        builder.entries(List.of()).responses(List.of());
+        return MessageCodec.decode(in, array, builder, 0);
+    }
+}
