@@ -146,6 +146,13 @@ public enum PlantedBug {
                                             MethodTypeDesc.of(ConstantDescs.CD_int))
                                     .pop()))),
 
+    /** A socket's thread applies entries of any kind. */
+    SOCKET_APPLIES_SLOW_ENTRY(
+            in(
+                    "dev.plinth.server.replication.consensus.GuestLimits",
+                    "admits",
+                    returning("isSmall", 1))),
+
     /**
      * A new leader prolongs leases by half of what it must, although the old one may be an etcd.
      */
