@@ -1,5 +1,7 @@
 package dev.plinth.server.shared.agent;
 
+import dev.plinth.server.handover.Baton;
+import dev.plinth.server.handover.MpscQueue;
 import java.util.concurrent.atomic.AtomicBoolean;
 import org.openjdk.jcstress.annotations.Actor;
 import org.openjdk.jcstress.annotations.Arbiter;

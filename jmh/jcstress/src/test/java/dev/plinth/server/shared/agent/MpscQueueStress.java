@@ -1,5 +1,6 @@
 package dev.plinth.server.shared.agent;
 
+import dev.plinth.server.handover.MpscQueue;
 import org.jspecify.annotations.Nullable;
 import org.openjdk.jcstress.annotations.Actor;
 import org.openjdk.jcstress.annotations.Arbiter;

@@ -4,7 +4,7 @@ import dev.plinth.raft.Entry;
 import dev.plinth.raft.Message;
 import dev.plinth.raft.RaftException;
 import dev.plinth.raft.RawNode;
-import dev.plinth.server.shared.agent.MpscQueue;
+import dev.plinth.server.handover.MpscQueue;
 import dev.plinth.server.shared.agent.RaftWaker;
 import dev.plinth.server.shared.observe.Log;
 import java.util.List;

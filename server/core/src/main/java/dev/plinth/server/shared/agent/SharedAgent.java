@@ -1,5 +1,6 @@
 package dev.plinth.server.shared.agent;
 
+import dev.plinth.server.handover.Baton;
 import java.util.function.BooleanSupplier;
 import java.util.function.IntSupplier;
 

@@ -1,5 +1,6 @@
 package dev.plinth.server.shared.agent;
 
+import dev.plinth.server.handover.MpscQueue;
 import dev.plinth.walio.peers.Sizes;
 import org.jetbrains.lincheck.datastructures.IntGen;
 import org.jetbrains.lincheck.datastructures.ModelCheckingOptions;

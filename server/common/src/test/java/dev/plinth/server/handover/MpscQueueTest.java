@@ -1,4 +1,4 @@
-package dev.plinth.server.shared.agent;
+package dev.plinth.server.handover;
 
 import static org.assertj.core.api.Assertions.assertThat;
 

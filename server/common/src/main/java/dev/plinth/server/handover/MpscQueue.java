@@ -1,4 +1,4 @@
-package dev.plinth.server.shared.agent;
+package dev.plinth.server.handover;
 
 import java.lang.invoke.MethodHandles;
 import java.lang.invoke.VarHandle;

@@ -1,4 +1,4 @@
-package dev.plinth.server.shared.agent;
+package dev.plinth.server.handover;
 
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.function.BooleanSupplier;
@@ -45,7 +45,7 @@ public final class Baton {
     }
 
     /** Returns when no thread holds the baton. Only for turns that never block. */
-    void awaitRelease() {
+    public void awaitRelease() {
         while (isHeld.get()) {
             Thread.onSpinWait();
         }
