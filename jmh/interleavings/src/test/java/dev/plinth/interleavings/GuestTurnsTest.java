@@ -16,7 +16,8 @@ class GuestTurnsTest {
             try (Members members = new Members(2)) {
                 members.elect(0);
                 long before = members.member(0).store().currentRevision();
-                members.put(0, "committed", "v");
+                // Too large for a socket's thread, so it waits for the apply loop.
+                members.put(0, "committed", "v".repeat(40_000));
                 members.settleBut(0, Set.of(Loop.APPLY));
                 members.put(0, "appended", "v");
                 members.turns(0, Loop.SOCKET);
