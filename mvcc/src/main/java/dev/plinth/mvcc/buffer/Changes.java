@@ -65,7 +65,11 @@ public final class Changes {
 
     public byte[] key(int i) {
         byte[] key = keys[i];
-        return key != null ? key : parser.wrap(memory(i), offset(i), length(i)).key();
+        if (key != null) {
+            return key;
+        }
+        RevisionSegment segment = segments[i];
+        return parser.wrap(segment.memory(entries[i]), segment.offset(entries[i]), length(i)).key();
     }
 
     public boolean isTombstone(int i) {
@@ -76,19 +80,9 @@ public final class Changes {
         return creates[i];
     }
 
-    /**
-     * Copies the encoded pair, {@link #length} bytes. Unlike {@link #memory}, this joins nothing.
-     */
+    /** Copies the encoded pair, {@link #length} bytes. */
     public void copyTo(int i, byte[] target, int at) {
         segments[i].copyTo(entries[i], MemorySegment.ofArray(target), at);
-    }
-
-    public MemorySegment memory(int i) {
-        return segments[i].memory(entries[i]);
-    }
-
-    public int offset(int i) {
-        return segments[i].offset(entries[i]);
     }
 
     public int length(int i) {

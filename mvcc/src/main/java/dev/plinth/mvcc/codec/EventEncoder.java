@@ -21,10 +21,16 @@ public final class EventEncoder {
     private EventEncoder() {}
 
     public static byte[] put(MemorySegment source, long at, int length) {
+        byte[] event = putWithRoom(length);
+        MemorySegment.copy(source, Bytes.BYTE, at, event, event.length - length, length);
+        return event;
+    }
+
+    /** A put whose last {@code length} bytes the caller must fill with the pair. */
+    public static byte[] putWithRoom(int length) {
         byte[] event = new byte[1 + Bytes.varintSize(length) + length];
         event[0] = KV;
-        int position = Bytes.putVarint(event, 1, length);
-        MemorySegment.copy(source, Bytes.BYTE, at, event, position, length);
+        Bytes.putVarint(event, 1, length);
         return event;
     }
 

@@ -1,6 +1,7 @@
 package dev.plinth.mvcc.watch;
 
 import dev.plinth.mvcc.KeyValueStore;
+import dev.plinth.mvcc.buffer.Changes;
 import dev.plinth.mvcc.codec.EventEncoder;
 import java.lang.foreign.MemorySegment;
 import org.jspecify.annotations.Nullable;
@@ -39,6 +40,13 @@ public final class WatchEvent {
             int length) {
         return new WatchEvent(
                 key, false, createRevision, modRevision, EventEncoder.put(memory, at, length));
+    }
+
+    /** Creates the event for one of a transaction's puts, with a single copy of its value. */
+    static WatchEvent put(Changes changes, int i, long modRevision) {
+        byte[] event = EventEncoder.putWithRoom(changes.length(i));
+        changes.copyTo(i, event, event.length - changes.length(i));
+        return new WatchEvent(changes.key(i), false, changes.create(i), modRevision, event);
     }
 
     /** Creates the event for a deletion. */

@@ -228,13 +228,7 @@ public final class WatchHub {
         byte[] key = changes.key(i);
         return changes.isTombstone(i)
                 ? WatchEvent.delete(key, revision)
-                : WatchEvent.put(
-                        key,
-                        changes.create(i),
-                        revision,
-                        changes.memory(i),
-                        changes.offset(i),
-                        changes.length(i));
+                : WatchEvent.put(changes, i, revision);
     }
 
     /**
