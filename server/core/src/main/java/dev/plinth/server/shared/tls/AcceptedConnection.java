@@ -9,6 +9,7 @@ import dev.plinth.server.shared.observe.LineAllowance;
 import dev.plinth.server.shared.observe.Log;
 import dev.plinth.server.x509.CertificateNames;
 import dev.plinth.server.x509.RefusedCertificate;
+import dev.plinth.server.x509.RevocationList;
 import io.netty.channel.Channel;
 import io.netty.channel.ChannelHandlerContext;
 import io.netty.channel.ChannelInboundHandlerAdapter;

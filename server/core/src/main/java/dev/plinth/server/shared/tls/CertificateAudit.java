@@ -11,6 +11,7 @@ import dev.plinth.server.x509.CertificateNames;
 import dev.plinth.server.x509.Identity;
 import dev.plinth.server.x509.Purpose;
 import dev.plinth.server.x509.RefusedCertificate;
+import dev.plinth.server.x509.RevocationList;
 import java.nio.file.Path;
 import java.security.GeneralSecurityException;
 import java.security.cert.Certificate;

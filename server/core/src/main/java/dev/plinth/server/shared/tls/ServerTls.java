@@ -1,5 +1,6 @@
 package dev.plinth.server.shared.tls;
 
+import dev.plinth.server.handshake.FirstRecord;
 import dev.plinth.server.handshake.TlsEngine;
 import dev.plinth.server.handshake.TlsSide;
 import dev.plinth.server.shared.config.TlsSettings;
@@ -8,6 +9,7 @@ import dev.plinth.server.shared.observe.Log;
 import dev.plinth.server.wire.ShortRecords;
 import dev.plinth.server.x509.Identity;
 import dev.plinth.server.x509.RefusedCertificate;
+import dev.plinth.server.x509.RevocationList;
 import io.netty.channel.Channel;
 import io.netty.channel.ChannelPipeline;
 import io.netty.handler.ssl.SslHandler;
@@ -130,12 +132,12 @@ public final class ServerTls {
      */
     public void secure(Channel connection) throws SSLException {
         ChannelPipeline pipeline = connection.pipeline();
+        String host = AcceptedConnection.host(connection);
         if (settings.demandsCertificate()) {
-            ShortRecords.addAround(new FirstRecord(side, settings.isForPeers()), pipeline);
+            ShortRecords.addAround(
+                    new FirstRecord(side, settings.isForPeers(), host, HANDSHAKE_MILLIS), pipeline);
         } else {
-            SslHandler handler =
-                    side.context(AcceptedConnection.host(connection))
-                            .newHandler(connection.alloc());
+            SslHandler handler = side.context(host).newHandler(connection.alloc());
             handler.setHandshakeTimeoutMillis(HANDSHAKE_MILLIS);
             ShortRecords.addAround(handler, pipeline);
         }

@@ -1,6 +1,5 @@
-package dev.plinth.server.shared.tls;
+package dev.plinth.server.handshake;
 
-import dev.plinth.server.handshake.TlsSide;
 import io.netty.buffer.ByteBuf;
 import io.netty.buffer.ByteBufUtil;
 import io.netty.buffer.Unpooled;
@@ -21,7 +20,7 @@ import org.jspecify.annotations.Nullable;
  * JDK's engine. gRPC clients and members connect again by themselves, but curl and browsers do not,
  * so they get the JDK's engine at once. The protocols in the first record tell them apart.
  */
-final class FirstRecord extends ByteToMessageDecoder {
+public final class FirstRecord extends ByteToMessageDecoder {
     private static final int HEADER_BYTES = 5;
     private static final int LENGTH_AT = 3;
     private static final byte HANDSHAKE = 22;
@@ -31,9 +30,19 @@ final class FirstRecord extends ByteToMessageDecoder {
 
     private final TlsSide side;
     private final boolean isForPeers;
+    private final String host;
+    private final long handshakeMillis;
     private @Nullable ScheduledFuture<?> timeout;
 
-    FirstRecord(TlsSide side, boolean isForPeers) {
+    /**
+     * Creates the handler for one accepted connection.
+     *
+     * @param host the client, as {@link Fallbacks} knows it
+     * @param handshakeMillis time limit for the whole handshake
+     */
+    public FirstRecord(TlsSide side, boolean isForPeers, String host, long handshakeMillis) {
+        this.host = host;
+        this.handshakeMillis = handshakeMillis;
         this.side = side;
         this.isForPeers = isForPeers;
     }
@@ -46,7 +55,7 @@ final class FirstRecord extends ByteToMessageDecoder {
                                 () -> {
                                     var _ = ctx.close();
                                 },
-                                ServerTls.HANDSHAKE_MILLIS,
+                                handshakeMillis,
                                 TimeUnit.MILLISECONDS);
     }
 
@@ -69,10 +78,7 @@ final class FirstRecord extends ByteToMessageDecoder {
         }
         boolean connectsAgain =
                 isForPeers ? !has(in, "http/1.1") : has(in, ONLY_HTTP2) || has(in, "grpc-exp");
-        SslContext context =
-                connectsAgain
-                        ? side.context(AcceptedConnection.host(ctx.channel()))
-                        : side.jdkContext();
+        SslContext context = connectsAgain ? side.context(host) : side.jdkContext();
         SslHandler handler = context.newHandler(ctx.alloc());
         long millisLeft = timeout == null ? 0 : timeout.getDelay(TimeUnit.MILLISECONDS);
         handler.setHandshakeTimeoutMillis(Math.max(1, millisLeft));

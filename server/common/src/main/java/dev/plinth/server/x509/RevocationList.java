@@ -1,6 +1,5 @@
-package dev.plinth.server.shared.tls;
+package dev.plinth.server.x509;
 
-import dev.plinth.server.x509.RefusedCertificate;
 import java.io.ByteArrayInputStream;
 import java.io.IOException;
 import java.math.BigInteger;
@@ -20,13 +19,13 @@ import java.security.cert.X509Certificate;
  *
  * @param file the list, as PEM or DER
  */
-record RevocationList(Path file) {
+public record RevocationList(Path file) {
     /**
      * Rejects a chain if any of its certificates is on the list.
      *
      * @throws CertificateException with the serial number, or the reason why the list is unreadable
      */
-    void check(Certificate[] chain) throws CertificateException {
+    public void check(Certificate[] chain) throws CertificateException {
         X509CRL list = read();
         for (Certificate certificate : chain) {
             BigInteger serial = ((X509Certificate) certificate).getSerialNumber();
