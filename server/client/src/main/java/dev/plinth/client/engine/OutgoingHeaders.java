@@ -1,6 +1,7 @@
 package dev.plinth.client.engine;
 
 import io.grpc.Metadata;
+import java.util.HashMap;
 import java.util.Map;
 
 /**
@@ -37,5 +38,15 @@ public record OutgoingHeaders(boolean requiresLeader, Map<String, String> more) 
         }
         more.forEach((name, value) -> headers.put(key(name), value));
         return headers;
+    }
+
+    /** Returns the same headers by name. */
+    Map<String, String> all(String token) {
+        Metadata headers = withToken(token);
+        Map<String, String> all = new HashMap<>();
+        for (String name : headers.keys()) {
+            all.put(name, headers.get(key(name)));
+        }
+        return all;
     }
 }

@@ -56,7 +56,7 @@ public final class RpcClient implements AutoCloseable {
 
     private static final Status CLOSED = Status.CANCELLED.withDescription(CLOSED_TEXT);
 
-    private final Connection connection;
+    private final Carriers carriers;
     private final EngineSettings settings;
     private final Failures failures;
     private final RandomGenerator random;
@@ -65,11 +65,8 @@ public final class RpcClient implements AutoCloseable {
     private final boolean hasIdentity;
 
     private RpcClient(
-            Connection connection,
-            EngineSettings settings,
-            Failures failures,
-            RandomGenerator random) {
-        this.connection = connection;
+            Carriers carriers, EngineSettings settings, Failures failures, RandomGenerator random) {
+        this.carriers = carriers;
         this.settings = settings;
         this.failures = failures;
         this.random = random;
@@ -91,7 +88,17 @@ public final class RpcClient implements AutoCloseable {
             RandomGenerator random,
             @Nullable EventLoops loops)
             throws IOException, GeneralSecurityException {
-        return new RpcClient(Connection.open(settings, loops), settings, failures, random);
+        Carriers carriers = new Carriers(settings, Connection.open(settings, loops));
+        return new RpcClient(carriers, settings, failures, random);
+    }
+
+    /**
+     * Creates a client that starts gRPC only when the shortcut is not enough. Until then, {@link
+     * #call} and the login block their caller. The client closes the shortcut.
+     */
+    public static RpcClient startingWith(
+            Shortcut shortcut, EngineSettings settings, Failures failures, RandomGenerator random) {
+        return new RpcClient(new Carriers(settings, shortcut), settings, failures, random);
     }
 
     private TokenCache.Source source() {
@@ -135,7 +142,7 @@ public final class RpcClient implements AutoCloseable {
 
     /** The list of servers, which may change at any time. */
     public EndpointList endpoints() {
-        return connection.endpoints();
+        return carriers.connection().endpoints();
     }
 
     /**
@@ -147,10 +154,6 @@ public final class RpcClient implements AutoCloseable {
         if (!suitable.isEmpty()) {
             endpoints().replace(suitable);
         }
-    }
-
-    private int servers() {
-        return endpoints().current().size();
     }
 
     /**
@@ -204,7 +207,9 @@ public final class RpcClient implements AutoCloseable {
             String token,
             ClientCall.Listener<A> listener) {
         ClientCall<Q, A> call =
-                connection.channel().newCall(method, CallOptions.DEFAULT.withWaitForReady());
+                carriers.connection()
+                        .channel()
+                        .newCall(method, CallOptions.DEFAULT.withWaitForReady());
         call.start(listener, headers.withToken(token));
         return call;
     }
@@ -212,14 +217,14 @@ public final class RpcClient implements AutoCloseable {
     /** Returns a channel that sends the token, for calls made without this class. */
     public Channel identified(OutgoingHeaders headers, String token) {
         return ClientInterceptors.intercept(
-                connection.channel(),
+                carriers.connection().channel(),
                 MetadataUtils.newAttachHeadersInterceptor(headers.withToken(token)));
     }
 
     /** Fails all open calls and streams. */
     @Override
     public void close() {
-        connection.close();
+        carriers.close();
     }
 
     /**
@@ -250,7 +255,7 @@ public final class RpcClient implements AutoCloseable {
         private final Function<A, R> reading;
         private final boolean isIdentified;
         private final boolean isRepeatable;
-        private final @Nullable Deadline deadline;
+        private volatile @Nullable Deadline deadline;
         private volatile @Nullable ClientCall<Q, A> current;
 
         /** Attempts never overlap: the end of one starts the next. */
@@ -341,6 +346,38 @@ public final class RpcClient implements AutoCloseable {
                 return;
             }
             attempts++;
+            if (carriers.hasConnection() || !endsWithoutGrpc(token)) {
+                sendByGrpc(token);
+            }
+        }
+
+        /** Tries the shortcut, and opens the connection if that leaves the call to it. */
+        private boolean endsWithoutGrpc(String token) {
+            Deadline limit = deadline;
+            Shortcut.Outcome<A> outcome =
+                    carriers.tryShortcut(shortcut ->
+                            shortcut.call(
+                                    method, request, headers.all(token), isRepeatable, limit));
+            if (outcome != null) {
+                ended(outcome.status(), outcome.response(), token, outcome.wasSent());
+                return true;
+            }
+            long start = System.nanoTime();
+            try {
+                var _ = carriers.connection();
+            } catch (RuntimeException e) {
+                end(Status.UNAVAILABLE.withDescription(e.getMessage()), false);
+                return true;
+            }
+            // The time limit is for the servers, and not for the start of gRPC.
+            if (limit != null) {
+                deadline = limit.offset(System.nanoTime() - start, TimeUnit.NANOSECONDS);
+            }
+            return false;
+        }
+
+        private void sendByGrpc(String token) {
+            Connection connection = carriers.connection();
             SendTracer tracer = new SendTracer();
             // gRPC starts a call that has waited for the connection on the call's executor, whose
             // threads would mix up the order.
@@ -371,6 +408,19 @@ public final class RpcClient implements AutoCloseable {
             }
         }
 
+        private void ended(Status status, @Nullable A response, String token, boolean wasSent) {
+            if (status.isOk() && response != null) {
+                read(response);
+            } else {
+                Status known =
+                        status.isOk()
+                                ? Status.INTERNAL.withDescription(
+                                        "the call ended without a response")
+                                : understood(status);
+                failed(known, token, wasSent);
+            }
+        }
+
         private void read(A response) {
             try {
                 result.complete(reading.apply(response));
@@ -381,14 +431,14 @@ public final class RpcClient implements AutoCloseable {
 
         private void failed(Status status, String token, boolean wasSent) {
             boolean isHarmless = isRepeatable || !wasSent;
-            if (isHarmless && connection.channel().isShutdown()) {
+            if (isHarmless && carriers.isClosed()) {
                 end(CLOSED, false);
             } else if (attempts >= settings.retries().attemptsMax() || isOver()) {
                 end(status, !isHarmless);
             } else if (isIdentified && Retries.wantsToken(status.getDescription())) {
                 // A call with such a token has changed nothing, so even a write may be repeated.
                 pause(() -> attemptWith(tokens.replace(token)));
-            } else if (settings.retries().isAllowed(isHarmless, status, servers())) {
+            } else if (settings.retries().isAllowed(isHarmless, status, carriers.servers())) {
                 pause(this::attempt);
             } else {
                 end(status, !isHarmless);
@@ -401,14 +451,16 @@ public final class RpcClient implements AutoCloseable {
 
         void end(Status status, boolean mayBeDone) {
             result.completeExceptionally(
-                    failures.of(mayBeDone ? status : connection.explained(status), mayBeDone));
+                    failures.of(mayBeDone ? status : carriers.explained(status), mayBeDone));
         }
 
         private void pause(Runnable next) {
             if (result.isDone()) {
                 return;
             }
-            long nanos = settings.retries().pauseNanos(attempts, servers(), random);
+            // The next attempt may run on a thread that must not block.
+            carriers.leaveShortcut();
+            long nanos = settings.retries().pauseNanos(attempts, carriers.servers(), random);
             if (nanos == 0) {
                 next.run();
             } else {
@@ -447,17 +499,7 @@ public final class RpcClient implements AutoCloseable {
             }
 
             private void closed(Status status) {
-                A got = response;
-                if (status.isOk() && got != null) {
-                    read(got);
-                } else {
-                    Status known =
-                            status.isOk()
-                                    ? Status.INTERNAL.withDescription(
-                                            "the call ended without a response")
-                                    : understood(status);
-                    failed(known, token, tracer.wasSent);
-                }
+                ended(status, response, token, tracer.wasSent);
             }
         }
     }

@@ -20,7 +20,7 @@ import org.jspecify.annotations.Nullable;
  * Checks the other side's certificate during a handshake. The engines add no rules to an extended
  * trust manager, so this one also checks a server's name.
  */
-class Verifier extends X509ExtendedTrustManager {
+public class Verifier extends X509ExtendedTrustManager {
     /** For listeners: a client that resumes a session may have a certificate that has expired. */
     static final class OfClients extends Verifier implements ResumableX509ExtendedTrustManager {
         OfClients(Authorities authorities, TlsProfile.Trust trust, InstantSource clock) {
@@ -44,7 +44,7 @@ class Verifier extends X509ExtendedTrustManager {
     private final TlsProfile.Trust trust;
     private final InstantSource clock;
 
-    Verifier(Authorities authorities, TlsProfile.Trust trust, InstantSource clock) {
+    public Verifier(Authorities authorities, TlsProfile.Trust trust, InstantSource clock) {
         this.authorities = authorities;
         this.trust = trust;
         this.clock = clock;
@@ -72,7 +72,8 @@ class Verifier extends X509ExtendedTrustManager {
         }
     }
 
-    private void verifyServer(X509Certificate[] shown, @Nullable String host)
+    /** Fails unless a chain is trusted, and is for the host. */
+    public void verifyServer(X509Certificate[] shown, @Nullable String host)
             throws CertificateException {
         if (host == null) {
             throw new CertificateException("tls: the server's name is not known");

@@ -71,6 +71,11 @@ public final class Routes {
                 .toArray(InetAddress[]::new);
     }
 
+    /** Whether gRPC reaches a server by TCP, without a proxy. */
+    public boolean isDirect(Endpoint server) {
+        return !server.isUnix() && proxyFor(server, true) == null;
+    }
+
     /** Whether gRPC may go through a proxy for some server. */
     boolean hasProxyForCalls() {
         return proxies.namesProxy(true);

@@ -11,6 +11,7 @@ import java.security.cert.X509Certificate;
 import java.security.interfaces.RSAKey;
 import java.util.List;
 import java.util.Set;
+import java.util.function.Predicate;
 
 /**
  * A certificate with its private key.
@@ -27,6 +28,17 @@ public record Identity(Path file, List<X509Certificate> chain, PrivateKey key) {
      * @throws GeneralSecurityException naming the unusable file
      */
     public static Identity parse(Path file, byte[] certificates, Path keyFile, byte[] key)
+            throws GeneralSecurityException {
+        return parse(file, certificates, keyFile, key, _ -> false);
+    }
+
+    /**
+     * The same with a faster way to see that the key belongs to the certificate.
+     *
+     * @param isPair true only if it does; otherwise the JDK decides
+     */
+    public static Identity parse(
+            Path file, byte[] certificates, Path keyFile, byte[] key, Predicate<Identity> isPair)
             throws GeneralSecurityException {
         List<X509Certificate> chain;
         try {
@@ -45,12 +57,13 @@ public record Identity(Path file, List<X509Certificate> chain, PrivateKey key) {
         }
         try {
             PrivateKey secret = PemKeys.privateKey(key, known.getAlgorithm());
-            if (!match(known, secret)) {
+            Identity identity = new Identity(file, chain, secret);
+            if (!isPair.test(identity) && !match(known, secret)) {
                 throw new GeneralSecurityException(
                         "tls: private key does not match public key: %s is not the key of %s"
                                 .formatted(keyFile, whose));
             }
-            return new Identity(file, chain, secret);
+            return identity;
         } catch (PemException e) {
             throw new GeneralSecurityException(
                     keyFile + ": " + e.getMessage() + "; it is for " + whose, e);

@@ -10,6 +10,7 @@ import dev.plinth.client.engine.RpcClient;
 import dev.plinth.client.engine.WatchMultiplexer;
 import dev.plinth.server.outbound.Endpoint;
 import dev.plinth.server.outbound.Routes;
+import dev.plinth.tools.direct.DirectCalls;
 import io.grpc.CallOptions;
 import io.grpc.Channel;
 import io.grpc.Deadline;
@@ -23,6 +24,7 @@ import java.security.GeneralSecurityException;
 import java.time.Duration;
 import java.util.List;
 import java.util.Map;
+import java.util.Random;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.ExecutionException;
@@ -95,7 +97,32 @@ public final class EtcdClient implements AutoCloseable {
     private static EtcdClient connect(
             ClientSettings settings, EventLoops loops, Runnable end, boolean mayGrow)
             throws CallFailure {
-        EtcdClient client = new EtcdClient(settings, open(settings, loops, mayGrow), end);
+        return loggedIn(new EtcdClient(settings, open(settings, loops, mayGrow), end));
+    }
+
+    /**
+     * Like {@link #connect(ClientSettings)}, for a process that makes a few unary calls and ends.
+     * The client starts gRPC only if it has to.
+     */
+    public static EtcdClient brief(ClientSettings settings) throws CallFailure {
+        EngineSettings engine;
+        try {
+            engine = engineSettings(settings, false);
+        } catch (IllegalArgumentException e) {
+            throw CallFailure.local(TlsFlags.text(e));
+        }
+        RandomGenerator random = new Random();
+        DirectCalls direct = DirectCalls.of(engine, random);
+        if (direct == null) {
+            return connect(settings);
+        }
+        RpcClient rpc =
+                RpcClient.startingWith(
+                        direct, engine, (status, _) -> CallFailure.of(status), random);
+        return loggedIn(new EtcdClient(settings, rpc, () -> {}));
+    }
+
+    private static EtcdClient loggedIn(EtcdClient client) throws CallFailure {
         try {
             client.token = await(client.rpc.token());
             return client;

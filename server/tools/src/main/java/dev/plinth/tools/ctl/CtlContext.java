@@ -36,11 +36,21 @@ record CtlContext(
     }
 
     /**
-     * Connects to the cluster and runs a command. If a call fails, the command fails with exit code
-     * 1. An interrupt ends it without a message.
+     * Connects to the cluster and runs a command that makes a few unary calls. If a call fails, the
+     * command fails with exit code 1. An interrupt ends it without a message.
      */
     void connected(ParsedFlags flags, Work work) throws ToolFailure {
-        try (CtlSession session = connect(flags)) {
+        run(flags, true, work);
+    }
+
+    /** The same for a command with streams or many calls. */
+    void streaming(ParsedFlags flags, Work work) throws ToolFailure {
+        run(flags, false, work);
+    }
+
+    /** The same as {@link #connected} if {@code isBrief}, or else as {@link #streaming}. */
+    void run(ParsedFlags flags, boolean isBrief, Work work) throws ToolFailure {
+        try (CtlSession session = connect(flags, isBrief)) {
             work.run(session);
         } catch (CallFailure e) {
             throw ToolFailure.of(e);
@@ -82,11 +92,12 @@ record CtlContext(
                 (printer, response) -> printer.sentence(response, sentence));
     }
 
-    private CtlSession connect(ParsedFlags flags) throws ToolFailure {
+    private CtlSession connect(ParsedFlags flags, boolean isBrief) throws ToolFailure {
         ClientSettings settings = settings(flags);
         CtlSession.Output output = output(flags);
         try {
-            return new CtlSession(flags, EtcdClient.connect(settings), output);
+            EtcdClient client = isBrief ? EtcdClient.brief(settings) : EtcdClient.connect(settings);
+            return new CtlSession(flags, client, output);
         } catch (CallFailure e) {
             throw new ToolFailure(ToolFailure.BAD_CONNECTION, e.text());
         }

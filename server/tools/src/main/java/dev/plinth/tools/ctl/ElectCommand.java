@@ -38,7 +38,7 @@ record ElectCommand(CtlContext context) {
             throw ToolFailure.arguments("proposal given but -l is set");
         }
         ByteString name = KeyFlags.bytes(words.getFirst());
-        context.connected(
+        context.streaming(
                 flags,
                 session -> {
                     if (isListening) {

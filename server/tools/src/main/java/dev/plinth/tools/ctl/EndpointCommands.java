@@ -92,7 +92,7 @@ record EndpointCommands(CtlContext context) {
 
     private static EndpointHealth ask(ParsedFlags flags, ClientSettings settings, String endpoint) {
         long start = System.nanoTime();
-        try (EtcdClient client = EtcdClient.connect(settings)) {
+        try (EtcdClient client = EtcdClient.brief(settings)) {
             start = System.nanoTime(); // the login does not count
             Deadline deadline = deadline(flags);
             requireQuorum(client, deadline);
@@ -216,8 +216,7 @@ record EndpointCommands(CtlContext context) {
             throws ToolFailure {
         List<A> responses = new ArrayList<>();
         for (String endpoint : ClusterEndpoints.of(flags, settings)) {
-            try (EtcdClient client =
-                    EtcdClient.connect(settings.withEndpoints(List.of(endpoint)))) {
+            try (EtcdClient client = EtcdClient.brief(settings.withEndpoints(List.of(endpoint)))) {
                 responses.add(question.ask(client, endpoint));
             } catch (CallFailure e) {
                 context.console()

@@ -73,8 +73,9 @@ record KeyCommands(CtlContext context) {
         if (!decoder.isEmpty() && !decoder.equals("k8s")) {
             throw new ToolFailure(ToolFailure.BAD_FEATURE, "unknown decoder " + decoder);
         }
-        context.connected(
+        context.run(
                 flags,
+                !flags.isOn("stream"),
                 session -> {
                     RangeResponse response =
                             flags.isOn("stream")

@@ -121,7 +121,7 @@ record LeaseCommands(CtlContext context) {
 
     private void keepAlive(ParsedFlags flags) throws ToolFailure {
         long lease = onlyLease(flags, "lease keep-alive command needs lease ID as argument");
-        context.connected(
+        context.streaming(
                 flags,
                 session -> {
                     if (flags.isOn("once")) {

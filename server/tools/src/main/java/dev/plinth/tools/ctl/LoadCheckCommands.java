@@ -108,7 +108,7 @@ record LoadCheckCommands(CtlContext context) {
                         new Load(8000, 500),
                         new Load(15_000, 1000));
         ByteString value = ByteString.copyFrom(new byte[PERF_VALUE_BYTES]);
-        context.connected(
+        context.streaming(
                 flags,
                 session -> {
                     KeyFlags.Range range = freeRange(flags, session);
@@ -190,7 +190,7 @@ record LoadCheckCommands(CtlContext context) {
                         new Load(3_000_000, 1000));
         byte[] value = new byte[SCALE_BYTES];
         new Random(SEED).nextBytes(value);
-        context.connected(
+        context.streaming(
                 flags,
                 session -> {
                     KeyFlags.Range range = freeRange(flags, session);

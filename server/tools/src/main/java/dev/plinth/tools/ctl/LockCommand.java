@@ -36,7 +36,7 @@ record LockCommand(CtlContext context) {
             throw ToolFailure.arguments(
                     "lock takes a lock name argument and an optional command to execute");
         }
-        context.connected(
+        context.streaming(
                 flags,
                 session -> {
                     try (LeaseSession lease =

@@ -88,7 +88,7 @@ record MirrorCommand(CtlContext context) {
                     "`--dest-prefix` and `--no-dest-prefix` cannot be set at the same time, choose"
                             + " one");
         }
-        context.connected(
+        context.streaming(
                 flags,
                 session -> {
                     try (EtcdClient destination = destination(endpoint, flags, session)) {

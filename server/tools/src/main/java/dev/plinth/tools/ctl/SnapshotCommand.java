@@ -76,7 +76,7 @@ record SnapshotCommand(CtlContext context) {
 
     private void save(ParsedFlags flags) throws ToolFailure {
         String name = flags.onlyArgument("snapshot save expects one argument <filename>");
-        context.connected(
+        context.streaming(
                 flags,
                 session -> {
                     List<String> endpoints = session.client().settings().endpoints();

@@ -5,6 +5,7 @@ import static java.nio.charset.StandardCharsets.ISO_8859_1;
 import dev.plinth.server.x509.Authorities;
 import dev.plinth.server.x509.Identity;
 import dev.plinth.tools.cli.ToolFailure;
+import dev.plinth.tools.direct.NativeTls;
 import dev.plinth.tools.text.FileErrors;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -31,7 +32,13 @@ final class TlsFileCheck {
             if (!certificate.isEmpty()) {
                 requirePem(certificate, shown, "certificate");
                 requirePem(key, secret, "key");
-                var _ = Identity.parse(Path.of(certificate), shown, Path.of(key), secret);
+                var _ =
+                        Identity.parse(
+                                Path.of(certificate),
+                                shown,
+                                Path.of(key),
+                                secret,
+                                NativeTls::accepts);
             }
             if (!authorities.isEmpty()) {
                 var _ = Authorities.parse(Path.of(authorities), trusted);

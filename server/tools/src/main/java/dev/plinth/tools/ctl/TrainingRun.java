@@ -2,6 +2,7 @@ package dev.plinth.tools.ctl;
 
 import dev.plinth.server.handshake.JdkSettings;
 import dev.plinth.server.ports.FreePorts;
+import dev.plinth.server.x509.Authorities;
 import dev.plinth.tools.text.Console;
 import dev.plinth.tools.text.ProcessWords;
 import java.io.ByteArrayInputStream;
@@ -9,7 +10,10 @@ import java.io.IOException;
 import java.io.InputStream;
 import java.io.OutputStream;
 import java.nio.charset.StandardCharsets;
+import java.nio.file.Files;
 import java.nio.file.Path;
+import java.security.GeneralSecurityException;
+import java.security.cert.X509Certificate;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
@@ -36,6 +40,9 @@ public final class TrainingRun {
                     "txn",
                     "user list",
                     "auth status",
+                    "alarm list",
+                    "get training --user root:none",
+                    "get training --stream",
                     "version",
                     "get --help",
                     "--help",
@@ -46,9 +53,10 @@ public final class TrainingRun {
 
     /**
      * Runs the commands and ends the process. {@code arguments[0]} is the directory for the
-     * server's data, and the others are the files of a self-signed certificate and its key.
+     * server's data, and the others are the files of two self-signed certificates and their keys:
+     * first RSA, then an elliptic curve.
      */
-    public static void main(String[] arguments) throws IOException {
+    public static void main(String[] arguments) throws IOException, GeneralSecurityException {
         // As in a real run, or the training would load Bouncy Castle.
         JdkSettings.apply();
         FreePorts ports = FreePorts.reserve(3);
@@ -69,11 +77,26 @@ public final class TrainingRun {
                 run(endpoint, List.of(), command);
             }
             code |= run(secure, tls, "get training --command-timeout 60s");
+            // A stream takes the way through gRPC and Netty.
+            code |= run(secure, tls, "get training --stream --command-timeout 60s");
+            run(secure.replace("127.0.0.1", "localhost"), tls, "get training");
+            List<String> other = List.of("--cert=" + arguments[3], "--key=" + arguments[4]);
+            run(endpoint.replace("127.", "http://127."), other, "get training");
+            checkSignature(arguments[1]);
+            checkSignature(arguments[3]);
         } finally {
             server.destroyForcibly();
             ports.close();
         }
         Runtime.getRuntime().halt(code);
+    }
+
+    /** The commands never do this here, because each certificate is its own CA. */
+    private static void checkSignature(String file) throws IOException, GeneralSecurityException {
+        Path path = Path.of(file);
+        for (X509Certificate own : Authorities.parse(path, Files.readAllBytes(path)).trusted()) {
+            own.verify(own.getPublicKey());
+        }
     }
 
     private static Process server(String[] files, String endpoint, String secure, String peer)

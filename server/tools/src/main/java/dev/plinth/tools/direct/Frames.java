@@ -1,0 +1,100 @@
+package dev.plinth.tools.direct;
+
+import static java.nio.charset.StandardCharsets.US_ASCII;
+
+import java.io.ByteArrayOutputStream;
+import java.io.IOException;
+import java.net.ProtocolException;
+import java.nio.ByteBuffer;
+
+/** Reads and writes the frames of HTTP/2. A read that ran out of time can be repeated. */
+final class Frames {
+    static final int DATA = 0;
+    static final int HEADERS = 1;
+    static final int RST_STREAM = 3;
+    static final int SETTINGS = 4;
+    static final int PING = 6;
+    static final int GOAWAY = 7;
+    static final int WINDOW_UPDATE = 8;
+    static final int CONTINUATION = 9;
+
+    static final int ACK = 1;
+    static final int END_STREAM = 1;
+    static final int END_HEADERS = 4;
+
+    /** The size that both sides must accept. */
+    static final int PAYLOAD_MAX = 16 << 10;
+
+    private static final int PADDED = 8;
+    private static final int PRIORITY = 0x20;
+    private static final int PRIORITY_BYTES = 5;
+    private static final int HEAD_BYTES = 9;
+
+    /**
+     * A frame that was received.
+     *
+     * @param payload without padding and priority; valid until the next read
+     */
+    record Frame(int type, int flags, int stream, ByteBuffer payload) {
+        boolean has(int flag) {
+            return (flags & flag) != 0;
+        }
+    }
+
+    private final Wire wire;
+    private final ByteBuffer in = ByteBuffer.allocate(4 * PAYLOAD_MAX).limit(0);
+    private final ByteArrayOutputStream out = new ByteArrayOutputStream();
+
+    Frames(Wire wire) {
+        this.wire = wire;
+        out.writeBytes("PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n".getBytes(US_ASCII));
+    }
+
+    /** Adds a frame to those that {@link #flush} sends. */
+    void add(int type, int flags, int stream, byte[] payload) {
+        ByteBuffer head = ByteBuffer.allocate(HEAD_BYTES);
+        head.putInt(payload.length << Byte.SIZE | type).put((byte) flags).putInt(stream);
+        out.writeBytes(head.array());
+        out.writeBytes(payload);
+    }
+
+    void flush() throws IOException {
+        byte[] all = out.toByteArray();
+        out.reset();
+        wire.write(all, 0, all.length);
+    }
+
+    Frame read() throws IOException {
+        await(HEAD_BYTES);
+        int length = in.getInt(in.position()) >>> Byte.SIZE;
+        if (length > PAYLOAD_MAX) {
+            throw new ProtocolException("a frame of " + length + " bytes");
+        }
+        await(HEAD_BYTES + length);
+        int type = in.getInt() & 0xFF;
+        int flags = in.get() & 0xFF;
+        int stream = in.getInt() & Integer.MAX_VALUE;
+        ByteBuffer payload = in.slice(in.position(), length);
+        in.position(in.position() + length);
+        if ((type == DATA || type == HEADERS) && (flags & PADDED) != 0) {
+            payload.limit(length - (payload.get() & 0xFF));
+        }
+        if (type == HEADERS && (flags & PRIORITY) != 0) {
+            payload.position(payload.position() + PRIORITY_BYTES);
+        }
+        return new Frame(type, flags, stream, payload);
+    }
+
+    private void await(int bytes) throws IOException {
+        while (in.remaining() < bytes) {
+            in.compact().flip();
+            in.limit(in.limit() + wire.read(in.array(), in.limit(), in.capacity() - in.limit()));
+        }
+    }
+
+    static byte[] rest(ByteBuffer buffer) {
+        byte[] bytes = new byte[buffer.remaining()];
+        buffer.get(bytes);
+        return bytes;
+    }
+}

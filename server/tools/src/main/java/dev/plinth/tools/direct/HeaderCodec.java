@@ -1,0 +1,49 @@
+package dev.plinth.tools.direct;
+
+import static java.nio.charset.StandardCharsets.US_ASCII;
+
+import io.netty.buffer.Unpooled;
+import io.netty.handler.codec.http2.DefaultHttp2HeadersDecoder;
+import io.netty.handler.codec.http2.Http2Exception;
+import java.io.ByteArrayOutputStream;
+import java.net.ProtocolException;
+import java.util.HashMap;
+import java.util.Map;
+
+/** The header blocks of one connection. */
+final class HeaderCodec {
+    private static final int MORE = 0x7F;
+
+    private final DefaultHttp2HeadersDecoder decoder = new DefaultHttp2HeadersDecoder(false);
+
+    /** Writes each header as two plain strings, which needs no tables. */
+    static byte[] encode(Map<String, String> headers) {
+        ByteArrayOutputStream block = new ByteArrayOutputStream();
+        for (Map.Entry<String, String> header : headers.entrySet()) {
+            block.write(0);
+            write(block, header.getKey());
+            write(block, header.getValue());
+        }
+        return block.toByteArray();
+    }
+
+    private static void write(ByteArrayOutputStream block, String text) {
+        block.write(Math.min(text.length(), MORE));
+        for (int rest = text.length() - MORE; rest >= 0; rest = rest > MORE ? rest >> 7 : -1) {
+            block.write(rest > MORE ? rest | 0x80 : rest);
+        }
+        block.writeBytes(text.getBytes(US_ASCII));
+    }
+
+    Map<String, String> decode(byte[] block) throws ProtocolException {
+        Map<String, String> headers = new HashMap<>();
+        try {
+            for (var header : decoder.decodeHeaders(1, Unpooled.wrappedBuffer(block))) {
+                headers.put(header.getKey().toString(), header.getValue().toString());
+            }
+        } catch (Http2Exception e) {
+            throw new ProtocolException(e.getMessage());
+        }
+        return headers;
+    }
+}

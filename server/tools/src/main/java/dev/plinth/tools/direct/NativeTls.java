@@ -1,0 +1,281 @@
+package dev.plinth.tools.direct;
+
+import static java.nio.charset.StandardCharsets.US_ASCII;
+
+import dev.plinth.server.handshake.TlsEngine;
+import dev.plinth.server.handshake.Verifier;
+import dev.plinth.server.pem.PemKeys;
+import dev.plinth.server.x509.Identity;
+import io.netty.internal.tcnative.Buffer;
+import io.netty.internal.tcnative.CertificateVerifier;
+import io.netty.internal.tcnative.Library;
+import io.netty.internal.tcnative.SSL;
+import io.netty.internal.tcnative.SSLContext;
+import java.io.EOFException;
+import java.io.IOException;
+import java.lang.ref.Reference;
+import java.nio.ByteBuffer;
+import java.security.cert.CertificateException;
+import java.security.cert.X509Certificate;
+import java.security.interfaces.ECKey;
+import java.util.function.IntSupplier;
+import javax.net.ssl.SSLException;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * The client's side of a TLS connection, by BoringSSL. It uses the library's Java binding, because
+ * Netty's engine around it takes longer to start than all the rest of a command. One thread at a
+ * time.
+ */
+public final class NativeTls implements Wire {
+    private static final boolean IS_AVAILABLE = load();
+
+    /** More than a record. */
+    private static final int BUFFER_BYTES = 32 << 10;
+
+    /** As in Netty, the verifier sees only so many of the server's certificates. */
+    private static final int CHAIN_LENGTH_MAX = 10;
+
+    private final Wire below;
+    private final ByteBuffer received = ByteBuffer.allocateDirect(BUFFER_BYTES).limit(0);
+    private final ByteBuffer toSend = ByteBuffer.allocateDirect(BUFFER_BYTES);
+    private final ByteBuffer plain = ByteBuffer.allocateDirect(BUFFER_BYTES);
+    private final byte[] copy = new byte[BUFFER_BYTES];
+    private final Session session;
+
+    private NativeTls(Wire below, Session session) {
+        this.below = below;
+        this.session = session;
+    }
+
+    @SuppressWarnings("restricted") // the launcher gives ctl native access
+    private static boolean load() {
+        if (Boolean.getBoolean("io.netty.handler.ssl.noOpenSsl")) {
+            return false;
+        }
+        try {
+            boolean isArm = System.getProperty("os.arch").equals("aarch64");
+            System.loadLibrary("netty_tcnative_linux_" + (isArm ? "aarch_64" : "x86_64"));
+            return Library.initialize("provided", null);
+        } catch (Exception | LinkageError _) {
+            // Netty also finds the library in its jar.
+            return TlsEngine.obstacle(null) == null;
+        }
+    }
+
+    static boolean isAvailable() {
+        return IS_AVAILABLE;
+    }
+
+    /**
+     * Whether a key is on an elliptic curve, and BoringSSL finds that it belongs to the
+     * certificate. The JDK's check of that takes a new process a fifth of a second.
+     */
+    public static boolean accepts(Identity identity) {
+        if (!IS_AVAILABLE || !(identity.key() instanceof ECKey)) {
+            return false;
+        }
+        try {
+            Session.open(identity, null, "").close();
+            return true;
+        } catch (SSLException _) {
+            return false;
+        }
+    }
+
+    /**
+     * Makes a handshake for HTTP/2. If it fails, the caller closes {@code below}.
+     *
+     * @param verifier null to accept any server
+     * @param isName whether the host is a name and not an address
+     */
+    static NativeTls connect(
+            Wire below,
+            @Nullable Identity identity,
+            @Nullable Verifier verifier,
+            String host,
+            boolean isName)
+            throws IOException {
+        Session session = Session.open(identity, verifier, host);
+        try {
+            // Like Netty, name only hosts that have a domain.
+            if (isName && host.contains(".")) {
+                SSL.setTlsExtHostName(session.ssl, host);
+            }
+            NativeTls tls = new NativeTls(below, session);
+            var _ = tls.run(() -> SSL.doHandshake(session.ssl));
+            if (!session.isVerified || !"h2".equals(SSL.getAlpnSelected(session.ssl))) {
+                throw new SSLException("no verified server with HTTP/2");
+            }
+            return tls;
+        } catch (IOException | RuntimeException e) {
+            session.close();
+            throw e;
+        }
+    }
+
+    @Override
+    public int read(byte[] into, int offset, int length) throws IOException {
+        int wanted = Math.min(length, BUFFER_BYTES);
+        int count = run(() -> SSL.readFromSSL(session.ssl, Buffer.address(plain), wanted));
+        plain.get(0, into, offset, count);
+        return count;
+    }
+
+    @Override
+    public void write(byte[] bytes, int offset, int length) throws IOException {
+        for (int done = 0; done < length; ) {
+            int part = Math.min(length - done, BUFFER_BYTES);
+            plain.put(0, bytes, offset + done, part);
+            done += run(() -> SSL.writeToSSL(session.ssl, Buffer.address(plain), part));
+        }
+    }
+
+    /** Repeats an operation, and moves the bytes that it waits for, until it has a result. */
+    private int run(IntSupplier operation) throws IOException {
+        while (true) {
+            long unread = Buffer.address(received) + received.position();
+            SSL.bioSetByteBuffer(session.bio, unread, received.remaining(), false);
+            int result = operation.getAsInt();
+            int error = result > 0 ? SSL.SSL_ERROR_NONE : SSL.getError(session.ssl, result);
+            // The errors belong to the system's thread, which a virtual one may leave when it
+            // waits.
+            SSL.clearError();
+            received.position(received.limit() - SSL.bioLengthByteBuffer(session.bio));
+            while (SSL.bioLengthNonApplication(session.bio) > 0) {
+                SSL.bioSetByteBuffer(session.bio, Buffer.address(toSend), BUFFER_BYTES, true);
+                int count = SSL.bioFlushByteBuffer(session.bio);
+                toSend.get(0, copy, 0, count);
+                below.write(copy, 0, count);
+            }
+            if (result > 0) {
+                return result;
+            } else if (error == SSL.SSL_ERROR_WANT_READ) {
+                int count = below.read(copy, 0, BUFFER_BYTES);
+                received.clear().put(copy, 0, count).flip();
+            } else if (error == SSL.SSL_ERROR_ZERO_RETURN) {
+                throw new EOFException();
+            } else if (error != SSL.SSL_ERROR_WANT_WRITE) {
+                throw new SSLException("TLS error " + error);
+            }
+        }
+    }
+
+    @Override
+    public void close() {
+        session.close();
+        below.close();
+    }
+
+    /** The native objects of a connection, and the check of the server's certificate. */
+    private static final class Session extends CertificateVerifier {
+        private final @Nullable Verifier verifier;
+        private final String host;
+        private long context;
+        private long ssl;
+        private long bio;
+        private boolean isVerified;
+
+        private Session(@Nullable Verifier verifier, String host) {
+            this.verifier = verifier;
+            this.host = host;
+        }
+
+        static Session open(@Nullable Identity identity, @Nullable Verifier verifier, String host)
+                throws SSLException {
+            Session session = new Session(verifier, host);
+            try {
+                session.configure();
+                if (identity != null) {
+                    session.show(identity);
+                }
+                return session;
+            } catch (Exception e) {
+                SSL.clearError();
+                session.close();
+                throw new SSLException(e);
+            }
+        }
+
+        /** Offers a part of what Netty offers. These suites exist only since TLS 1.2. */
+        private void configure() throws Exception {
+            context = SSLContext.make(SSL.SSL_PROTOCOL_ALL, SSL.SSL_MODE_CLIENT);
+            if (!SSLContext.setCipherSuite(context, "ECDHE+AESGCM", false)
+                    || !SSLContext.setCurvesList(
+                            context, "X25519MLKEM768", "X25519", "P-256", "P-384", "P-521")) {
+                throw new SSLException("unknown algorithms");
+            }
+            SSLContext.setAlpnProtos(
+                    context, new String[] {"h2"}, SSL.SSL_SELECTOR_FAILURE_NO_ADVERTISE);
+            SSLContext.setVerify(context, SSL.SSL_CVERIFY_REQUIRED, CHAIN_LENGTH_MAX);
+            SSLContext.setCertVerifyCallback(context, this);
+            ssl = SSL.newSSL(context, false);
+            bio = SSL.bioNewByteBuffer(ssl, BUFFER_BYTES);
+        }
+
+        private void show(Identity identity) throws Exception {
+            StringBuilder certificates = new StringBuilder();
+            for (X509Certificate one : identity.chain()) {
+                certificates.append(PemKeys.text("CERTIFICATE", one.getEncoded()));
+            }
+            long chainText = memory(certificates.toString());
+            long keyText = memory(PemKeys.text("PRIVATE KEY", identity.key().getEncoded()));
+            long chain = 0;
+            long key = 0;
+            try {
+                chain = SSL.parseX509Chain(chainText);
+                key = SSL.parsePrivateKey(keyText, null);
+                SSL.setKeyMaterial(ssl, chain, key);
+            } finally {
+                SSL.freeBIO(chainText);
+                SSL.freeBIO(keyText);
+                if (chain != 0) {
+                    SSL.freeX509Chain(chain);
+                }
+                if (key != 0) {
+                    SSL.freePrivateKey(key);
+                }
+            }
+        }
+
+        private static long memory(String text) throws Exception {
+            ByteBuffer bytes = ByteBuffer.allocateDirect(text.length());
+            long memory = SSL.newMemBIO();
+            bytes.put(text.getBytes(US_ASCII));
+            try {
+                var _ = SSL.bioWrite(memory, Buffer.address(bytes), text.length());
+                return memory;
+            } finally {
+                Reference.reachabilityFence(bytes);
+            }
+        }
+
+        @Override
+        public int verify(long connection, byte[][] shown, String method) {
+            try {
+                if (verifier != null) {
+                    X509Certificate[] chain = new X509Certificate[shown.length];
+                    for (int i = 0; i < chain.length; i++) {
+                        chain[i] = PemKeys.certificate(shown[i]);
+                    }
+                    verifier.verifyServer(chain, host);
+                }
+                isVerified = true;
+                return X509_V_OK;
+            } catch (CertificateException | RuntimeException _) {
+                return X509_V_ERR_CERT_REJECTED;
+            }
+        }
+
+        void close() {
+            if (ssl != 0) {
+                SSL.freeSSL(ssl);
+                ssl = 0;
+            }
+            if (context != 0) {
+                var _ = SSLContext.free(context);
+                context = 0;
+            }
+        }
+    }
+}

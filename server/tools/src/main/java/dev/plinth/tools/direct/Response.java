@@ -1,0 +1,112 @@
+package dev.plinth.tools.direct;
+
+import static java.nio.charset.StandardCharsets.UTF_8;
+
+import io.grpc.Status;
+import java.net.ProtocolException;
+import java.net.URLDecoder;
+import java.nio.ByteBuffer;
+import java.util.Map;
+import org.jspecify.annotations.Nullable;
+
+/** Collects the response to a call. Its failures have the codes and texts of gRPC for Java. */
+final class Response {
+    private final int bytesMax;
+    private final ByteBuffer prefix = ByteBuffer.allocate(1 + Integer.BYTES);
+    private @Nullable ByteBuffer message;
+    private @Nullable Status status;
+    private boolean isOfServer;
+    private boolean hasHead;
+
+    Response(int bytesMax) {
+        this.bytesMax = bytesMax;
+    }
+
+    /** Null until the call has ended. */
+    @Nullable Status status() {
+        return status;
+    }
+
+    /** Whether the status is one that the server has sent. */
+    boolean isOfServer() {
+        return isOfServer;
+    }
+
+    /** Null unless the whole message has arrived. */
+    byte @Nullable [] message() {
+        return message == null || message.hasRemaining() ? null : message.array();
+    }
+
+    void fail(Status failure, String text) {
+        status = failure.withDescription(text);
+    }
+
+    void headers(Map<String, String> headers, boolean isLast) {
+        String code = headers.get("grpc-status");
+        String http = headers.getOrDefault(":status", "");
+        String type = headers.get("content-type");
+        if (isLast && code != null) {
+            status =
+                    Status.fromCodeValue(Integer.parseInt(code))
+                            .withDescription(unescape(headers.get("grpc-message")));
+            isOfServer = true;
+        } else if (!hasHead && http.startsWith("1")) {
+            // An interim response, after which the real one comes.
+            return;
+        } else if (!hasHead && (type == null || !type.startsWith("application/grpc"))) {
+            fail(ofHttp(http), "HTTP status code " + http + "\ninvalid content-type: " + type);
+        } else if (isLast) {
+            fail(Status.UNKNOWN, "missing GRPC status in response");
+        }
+        hasHead = true;
+    }
+
+    /** For responses of a proxy that does not speak gRPC. */
+    private static Status ofHttp(String code) {
+        return switch (code) {
+            case "400", "431" -> Status.INTERNAL;
+            case "401" -> Status.UNAUTHENTICATED;
+            case "403" -> Status.PERMISSION_DENIED;
+            case "404" -> Status.UNIMPLEMENTED;
+            case "429", "502", "503", "504" -> Status.UNAVAILABLE;
+            default -> Status.UNKNOWN;
+        };
+    }
+
+    /** A plus is no blank here, and a lone % stays as it is. */
+    private static @Nullable String unescape(@Nullable String text) {
+        return text == null || text.indexOf('%') < 0
+                ? text
+                : URLDecoder.decode(
+                        text.replaceAll("%(?!\\p{XDigit}{2})", "%25").replace("+", "%2B"), UTF_8);
+    }
+
+    void data(ByteBuffer data, boolean isLast) throws ProtocolException {
+        move(data, prefix);
+        if (message == null && !prefix.hasRemaining()) {
+            int size = prefix.getInt(1);
+            if (size < 0 || size > bytesMax) {
+                fail(
+                        Status.RESOURCE_EXHAUSTED,
+                        "gRPC message exceeds maximum size " + bytesMax + ": " + size);
+                return;
+            }
+            message = ByteBuffer.allocate(size);
+        }
+        if (message != null) {
+            move(data, message);
+        }
+        if (!hasHead || prefix.get(0) != 0 || data.hasRemaining()) {
+            throw new ProtocolException("not one uncompressed message");
+        }
+        if (isLast) {
+            fail(Status.INTERNAL, "Received unexpected EOS on DATA frame from server");
+        }
+    }
+
+    private static void move(ByteBuffer from, ByteBuffer to) {
+        int count = Math.min(from.remaining(), to.remaining());
+        to.put(from.slice(from.position(), count));
+        from.position(from.position() + count);
+    }
+}
