@@ -479,7 +479,7 @@
               <goal>select-jdk-toolchain</goal>
             </goals>
             <configuration>
-              <version>[25,26)</version>
+              <version>[25,)</version>
             </configuration>
           </execution>
         </executions>

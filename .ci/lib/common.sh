@@ -20,7 +20,7 @@ require_machine() {
   elif ! command -v apt-get >/dev/null; then
     problem="needs Debian, from which it takes etcd and other programs"
   elif ! ./plinth --print-java-home >/dev/null; then
-    problem="needs a JDK 25"
+    problem="needs a JDK 25 or later"
   elif ! command -v micromamba >/dev/null && ! { [ -x "$bin/kube-apiserver" ] && [ -x "$bin/actionlint" ]; }; then
     problem="needs micromamba on PATH, to download kube-apiserver and actionlint from conda-forge"
   fi

@@ -1,4 +1,4 @@
-# shellcheck shell=sh disable=SC2154  # the launcher sets dist, scripts and system_root
+# shellcheck shell=sh disable=SC2154  # the launcher sets dist, java_version, scripts and system_root
 # The part of the launcher that chooses the JVM's flags.
 
 # The user's options, in the order in which the JVM reads them, with the contents of the files that they name.
@@ -65,9 +65,10 @@ defaults() {
   done
 }
 
-# Lists sizes and times of all jars. This list is stored with each AOT cache, and a cache is not used after the jars
-# have changed. The JVM does not check the jars on the class path, and would run the old classes from the cache.
+# Lists Java's version, and sizes and times of all jars. Each AOT cache is stored with this list, and is not used after
+# a change. The JVM does not check the jars on the class path, and would run the old classes from the cache.
 libraries() {
+  echo "Java $java_version"
   (cd "$dist/lib" && stat -L -c '%n %s %Y' classpath/* modules/* tools/*)
 }
 

@@ -1,4 +1,4 @@
-# shellcheck shell=sh disable=SC2154  # the launcher sets dist, home and java
+# shellcheck shell=sh disable=SC2154  # the launcher sets dist, home, java and tolerance
 # The part of the launcher that makes AOT caches and class archives. The launcher reads it for "plinth train", and for
 # two internal commands of the build.
 
@@ -30,16 +30,16 @@ train() {
   cache=$folder/server.aot
   libraries >"$folder/libraries"
   # shellcheck disable=SC2046,SC2086  # split the flags into words
-  "$java" $(server_flags) $any_processor "-XX:AOTCacheOutput=$cache" ${PLINTH_JAVA_OPTS:-} $(path_flags) \
+  "$java" $tolerance $(server_flags) $any_processor "-XX:AOTCacheOutput=$cache" ${PLINTH_JAVA_OPTS:-} $(path_flags) \
     --class-path "$(server_path)" $server_training "$folder/data" "$(load_path)" $load >"$folder/log" 2>&1 || {
     tail -n 20 "$folder/log" >&2
     fail "the training run of the server failed; the server works, but starts more slowly"
   }
   install_cache server
   # shellcheck disable=SC2046,SC2086  # split the flags into words
-  "$java" $(ctl_flags) $any_processor "-XX:AOTCacheOutput=$cache" ${PLINTH_JAVA_OPTS:-} --class-path "$(ctl_path)" \
-    dev.plinth.tools.ctl.TrainingRun "$folder/ctl" "$folder/data/client.crt" "$folder/data/client.key" \
-    >"$folder/log" 2>&1 || {
+  "$java" $tolerance $(ctl_flags) $any_processor "-XX:AOTCacheOutput=$cache" ${PLINTH_JAVA_OPTS:-} \
+    --class-path "$(ctl_path)" dev.plinth.tools.ctl.TrainingRun "$folder/ctl" "$folder/data/client.crt" \
+    "$folder/data/client.key" "$folder/data/peer.crt" "$folder/data/peer.key" >"$folder/log" 2>&1 || {
     tail -n 20 "$folder/log" >&2
     fail "the training run of ctl failed; ctl works, but starts more slowly"
   }
@@ -57,12 +57,13 @@ install_cache() {
 record_classes() {
   forget_settings
   # shellcheck disable=SC2046,SC2086  # split the flags into words
-  "$java" -Xshare:off "-XX:DumpLoadedClassList=$1/server.recorded" $(server_flags) $(path_flags) \
+  "$java" $tolerance -Xshare:off "-XX:DumpLoadedClassList=$1/server.recorded" $(server_flags) $(path_flags) \
     --class-path "$(server_path)" $server_training "$1/data" "$(load_path)" $load >"$1/log" 2>&1 ||
     fail "the training run of the server failed; see $1/log"
   # shellcheck disable=SC2046,SC2086  # split the flags into words
-  "$java" -Xshare:off "-XX:DumpLoadedClassList=$1/ctl.recorded" $(ctl_flags) --class-path "$(ctl_path)" \
-    dev.plinth.tools.ctl.TrainingRun "$1/ctl" "$1/data/client.crt" "$1/data/client.key" >"$1/log" 2>&1 ||
+  "$java" $tolerance -Xshare:off "-XX:DumpLoadedClassList=$1/ctl.recorded" $(ctl_flags) --class-path "$(ctl_path)" \
+    dev.plinth.tools.ctl.TrainingRun "$1/ctl" "$1/data/client.crt" "$1/data/client.key" \
+    "$1/data/peer.crt" "$1/data/peer.key" >"$1/log" 2>&1 ||
     fail "the training run of ctl failed; see $1/log"
 }
 
@@ -91,13 +92,13 @@ archive_classes() {
   fi
   if [ "${2:-server}" = server ]; then
     # shellcheck disable=SC2086  # split the flags into words
-    "$java" $dump "-XX:SharedClassListFile=$lists/server.classlist" "-XX:SharedArchiveFile=$dist/lib/server.jsa" \
-      -XX:+UseSerialGC -XX:+UseCompactObjectHeaders --sun-misc-unsafe-memory-access=allow $modules \
-      --class-path "$(server_path)"
+    "$java" $tolerance $dump "-XX:SharedClassListFile=$lists/server.classlist" \
+      "-XX:SharedArchiveFile=$dist/lib/server.jsa" -XX:+UseSerialGC -XX:+UseCompactObjectHeaders \
+      --sun-misc-unsafe-memory-access=allow $modules --class-path "$(server_path)"
   fi
   if [ "${2:-ctl}" = ctl ]; then
     # shellcheck disable=SC2046,SC2086  # split the flags into words
-    "$java" $dump "-XX:SharedClassListFile=$lists/ctl.classlist" "-XX:SharedArchiveFile=$dist/lib/ctl.jsa" \
+    "$java" $tolerance $dump "-XX:SharedClassListFile=$lists/ctl.classlist" "-XX:SharedArchiveFile=$dist/lib/ctl.jsa" \
       $(ctl_flags) --class-path "$(ctl_path)"
   fi
 }

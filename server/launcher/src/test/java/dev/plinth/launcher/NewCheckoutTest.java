@@ -55,6 +55,7 @@ class NewCheckoutTest {
             for word; do
               case "$word" in
                 -XX:AOTCacheOutput=*) env >"${word#*=}" ;;
+                -XX:+IgnoreUnrecognizedVMOptions) echo "skips unknown flags" ;;
                 -XX:AOTCache=*) echo "uses the cache" ;;
               esac
             done
@@ -211,6 +212,13 @@ class NewCheckoutTest {
         Files.writeString(lib("classpath/some.jar"), "changed");
         Process next = start();
         assertThat(rest(next.inputReader(), next)).containsExactly("started");
+    }
+
+    @Test
+    void aLaterJavaRunsWithoutTheCacheOfAnother() throws IOException, InterruptedException {
+        buildAndTrain(Map.of());
+        Files.writeString(checkout.resolve("jdk/release"), "A=\"b\"\nJAVA_VERSION=\"28-ea\"");
+        assertThat(run("version", Map.of())).containsExactly("skips unknown flags", "started");
     }
 
     /** Container engines link equal files, and report other owners, modes and block counts. */
