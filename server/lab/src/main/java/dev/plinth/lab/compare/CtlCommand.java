@@ -1,16 +1,14 @@
 package dev.plinth.lab.compare;
 
 import dev.plinth.lab.conditions.Conditions;
-import dev.plinth.lab.conditions.LoopbackCertificate;
+import dev.plinth.lab.conditions.CtlProgram;
 import dev.plinth.lab.tables.ComparisonTable.Figure;
 import dev.plinth.tools.cli.Command;
 import dev.plinth.tools.cli.CommandFailure;
 import dev.plinth.tools.cli.Flag;
 import dev.plinth.tools.cli.ParsedFlags;
 import dev.plinth.tools.text.Console;
-import java.io.File;
 import java.io.IOException;
-import java.nio.charset.StandardCharsets;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.LinkedHashMap;
@@ -91,31 +89,13 @@ final class CtlCommand extends PeerMeasurement {
     /** Runs a client, which must print {@code expected}, and returns its milliseconds. */
     private static double time(String client, PeerCluster peer, String expected, String... request)
             throws IOException, InterruptedException {
-        List<String> words = new ArrayList<>(List.of(client.strip().split("\\s+")));
-        words.add("--endpoints=" + peer.clientUrls().getFirst());
-        LoopbackCertificate tls = peer.certificate();
-        if (tls != null) {
-            words.add("--cacert=" + tls.certificate());
-            words.add("--cert=" + tls.certificate());
-            words.add("--key=" + tls.key());
-        }
-        words.addAll(List.of(request));
-        ProcessBuilder builder =
-                new ProcessBuilder(words)
-                        .redirectInput(new File("/dev/null"))
-                        .redirectErrorStream(true);
-        // They are meant for the user's own cluster.
-        builder.environment().keySet().removeIf(name -> name.startsWith("ETCDCTL_"));
         long start = System.nanoTime();
-        Process process = builder.start();
-        String output = new String(process.getInputStream().readAllBytes(), StandardCharsets.UTF_8);
-        int exitCode = process.waitFor();
+        String output = new CtlProgram(client).run(peer.clientUrls(), peer.certificate(), request);
         double millis = (System.nanoTime() - start) / 1e6;
-        if (exitCode != 0 || !output.contains(expected)) {
+        if (!output.contains(expected)) {
             throw new IOException(
-                    "\"%s\" did not print \"%s\"; its exit code is %s, and its output: %s"
-                            .formatted(
-                                    String.join(" ", words), expected, exitCode, output.strip()));
+                    "%s %s did not print \"%s\", but \"%s\""
+                            .formatted(client, request[0], expected, output.strip()));
         }
         return millis;
     }

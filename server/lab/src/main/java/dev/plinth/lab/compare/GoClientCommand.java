@@ -2,6 +2,7 @@ package dev.plinth.lab.compare;
 
 import dev.plinth.lab.compare.GoLoad.Case;
 import dev.plinth.lab.conditions.Conditions;
+import dev.plinth.lab.conditions.CtlProgram;
 import dev.plinth.lab.tables.ComparisonTable;
 import dev.plinth.lab.tables.ComparisonTable.Figure;
 import dev.plinth.lab.tables.RatioFiles;
@@ -34,6 +35,11 @@ final class GoClientCommand extends PeerMeasurement {
     /** What kubeadm sets. */
     private static final int SNAPSHOT_COUNT = 10_000;
 
+    /** The shortest and the longest time that {@code ctl doctor} looks back. */
+    private static final int SINCE_SECONDS_MIN = 10;
+
+    private static final int SINCE_SECONDS_MAX = 600;
+
     private final Conditions conditions;
     private final Contest contest;
     private final GoLoad load;
@@ -45,6 +51,7 @@ final class GoClientCommand extends PeerMeasurement {
     private final int warmUpSeconds;
     private final boolean isRestarted;
     private final boolean isAfterRestart;
+    private final @Nullable CtlProgram doctor;
     private final RatioFiles ratioFiles;
     private final Ratios ratios = new Ratios();
 
@@ -91,6 +98,7 @@ final class GoClientCommand extends PeerMeasurement {
         if (isRestarted && isAfterRestart) {
             throw new CommandFailure("--restarted and --after-restart exclude each other");
         }
+        doctor = flags.isGiven("slow-calls") ? new CtlProgram(flags.text("slow-calls")) : null;
         ratioFiles = new RatioFiles(flags);
     }
 
@@ -138,6 +146,11 @@ final class GoClientCommand extends PeerMeasurement {
                                 Flag.bool(
                                         "after-restart",
                                         "Restart the cluster before each round of --case, and do not warm it up"),
+                                Flag.text(
+                                        "slow-calls",
+                                        "",
+                                        "Plinth's client, such as './plinth ctl'. After each round of --case, it prints the"
+                                                + " causes of the last peer's slowest calls"),
                                 RatioFiles.RECORD,
                                 RatioFiles.AGAINST);
         return runs(command, console, GoClientCommand::new);
@@ -214,10 +227,7 @@ final class GoClientCommand extends PeerMeasurement {
                         null,
                         peer -> afterRestart(peer, each))
                 : new Measurement<>(
-                        what,
-                        GoLoad.Round.FIGURES,
-                        each,
-                        peer -> load.measure(peer, each, seconds));
+                        what, GoLoad.Round.FIGURES, each, peer -> round(peer, each, seconds));
     }
 
     private void measureTogether(List<Measurement<?>> measurements)
@@ -283,8 +293,29 @@ final class GoClientCommand extends PeerMeasurement {
     private GoLoad.Round afterRestart(PeerCluster peer, Case with)
             throws IOException, InterruptedException {
         peer.startAgain();
-        GoLoad.Round round = load.measure(peer, with, seconds);
+        GoLoad.Round round = round(peer, with, SINCE_SECONDS_MAX);
         peer.stop();
+        return round;
+    }
+
+    /**
+     * @param sinceSeconds how far the members may look back without finding the calls of other
+     *     loads
+     */
+    private GoLoad.Round round(PeerCluster peer, Case with, int sinceSeconds)
+            throws IOException, InterruptedException {
+        GoLoad.Round round = load.measure(peer, with, seconds);
+        if (doctor != null && peer.name().equals(contest.names().getLast())) {
+            int since = Math.clamp(sinceSeconds, SINCE_SECONDS_MIN, SINCE_SECONDS_MAX);
+            String[] request = {"doctor", "--slow-calls", "--since=" + since + "s"};
+            try {
+                String causes = doctor.run(peer.clientUrls(), peer.certificate(), request);
+                print("slow calls, " + with.title + "\n" + causes);
+            } catch (IOException e) {
+                // The figures have taken minutes, and are right without the causes.
+                progress("--slow-calls: " + e.getMessage());
+            }
+        }
         return round;
     }
 
