@@ -52,14 +52,17 @@ record PutCounts(
     private static final byte UNMARKED = 'v';
 
     /** Members pack and flush a value many entries after its put. */
-    private static final int SETTLING_PUTS = 150;
+    private static final int SETTLING_PUTS = 90;
+
+    /** A new cluster packs the first MiB of its log, which it does not do with later entries. */
+    private static final int WARM_UP_PUTS = 300;
 
     /** After the last put, members are not idle until all have applied it. */
     private static final Duration AFTERMATH = Duration.ofMillis(100);
 
     /**
      * Counts one thing after the other, so that no counter sees the work of another. Copies come
-     * first, because they need no warm-up, and because the last ones are made long after their put.
+     * first, because the last ones are made long after their put.
      *
      * @param peer was started with the option of {@code counters}
      */
@@ -71,6 +74,7 @@ record PutCounts(
         // Fails at once for a server without the agent.
         var _ = counters.copiedBytes(leader);
         try (PlinthClient client = connect(peer, leading)) {
+            var _ = put(client, WARM_UP_PUTS, UNMARKED);
             var _ = put(client, puts, CopyCounter.MARK);
             var _ = put(client, SETTLING_PUTS, UNMARKED);
 
