@@ -15,8 +15,9 @@ public final class Generation {
     Generation(ReadTransaction transaction) {
         this.transaction = transaction;
         try {
+            Bucket root = transaction.root();
             for (SchemaBucket bucket : SchemaBucket.values()) {
-                Bucket found = transaction.bucket(bucket.nameBytes());
+                Bucket found = root.bucket(bucket.nameBytes());
                 if (found == null) {
                     throw new StoreCorruptedException(
                             "bucket " + bucket.bucketName() + " is missing");

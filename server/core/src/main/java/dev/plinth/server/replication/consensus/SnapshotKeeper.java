@@ -230,9 +230,11 @@ public final class SnapshotKeeper {
         }
         packedAt = confirmedIndex;
         long old = confirmedIndex;
+        if (tiers.hasFiles()) {
+            old = Math.clamp(storage.beforeNewest(tailBytes), old - TAIL_ENTRIES, old);
+        }
         if (tiers.canReplaceMemory(tailBytes)) {
-            old = Math.max(storage.beforeNewest(tailBytes), confirmedIndex - TAIL_ENTRIES);
-            old = Math.min(Math.max(old, isMarkOld ? markIndex : 0), confirmedIndex);
+            old = Math.max(old, isMarkOld ? Math.min(markIndex, confirmedIndex) : 0);
             leaveToFiles(Math.min(old, sentToAll()), appliedIndex);
         }
         if (isMarkOld) {

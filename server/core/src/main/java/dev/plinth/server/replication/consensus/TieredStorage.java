@@ -75,6 +75,10 @@ public final class TieredStorage implements RaftStorage {
         files = newFiles;
     }
 
+    synchronized boolean hasFiles() {
+        return files != null;
+    }
+
     /**
      * Whether the files can take the place of the entries in memory. They cannot for those from
      * before the start. A new cluster has none, but keeps a short log for members that join.
