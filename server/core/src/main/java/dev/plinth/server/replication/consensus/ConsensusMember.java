@@ -77,6 +77,10 @@ public final class ConsensusMember implements LocalMember {
 
     private final Identity identity;
     private final Membership membership;
+
+    /** Each call looks this member up. */
+    private final Long boxedId;
+
     private final Timeouts timeouts;
     private final AppliedIndex applied;
     private final WaitRegistry waiters;
@@ -100,6 +104,7 @@ public final class ConsensusMember implements LocalMember {
             Departure departure) {
         this.identity = identity;
         this.membership = identity.membership();
+        this.boxedId = membership.localId();
         this.timeouts = timeouts;
         this.applied = requests.applied();
         this.waiters = requests.proposals();
@@ -139,7 +144,7 @@ public final class ConsensusMember implements LocalMember {
 
     @Override
     public boolean isLearner() {
-        ClusterMember self = membership.view().members().get(memberId());
+        ClusterMember self = membership.view().members().get(boxedId);
         return self != null && self.isLearner();
     }
 
