@@ -3,21 +3,20 @@ package dev.plinth.jmh.server;
 import com.google.protobuf.ByteString;
 import dev.plinth.api.etcdserverpb.KVGrpc;
 import dev.plinth.api.etcdserverpb.PutRequest;
-import dev.plinth.api.etcdserverpb.PutResponse;
 import dev.plinth.mvcc.usage.PrefixLevels;
 import dev.plinth.server.clients.activity.CallObservers;
 import dev.plinth.server.clients.activity.EndedCall;
 import dev.plinth.server.clients.activity.Origin;
 import dev.plinth.server.insight.TrafficRecorder;
+import dev.plinth.server.rpc.Call;
+import dev.plinth.server.rpc.EncodableMessage;
+import dev.plinth.server.rpc.Headers;
 import dev.plinth.server.shared.observe.Log;
 import dev.plinth.server.shared.observe.SinkLoggerFinder;
 import dev.plinth.walio.io.Clock;
-import io.grpc.Attributes;
-import io.grpc.Metadata;
-import io.grpc.MethodDescriptor;
-import io.grpc.ServerCall;
 import io.grpc.Status;
 import java.util.Arrays;
+import java.util.concurrent.Executor;
 import java.util.concurrent.ThreadLocalRandom;
 import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
@@ -51,8 +50,8 @@ public class TopBenchmark {
 
     private final CallObservers observers =
             new CallObservers(_ -> "", new Log(SinkLoggerFinder.processSink(), ""));
-    private final Metadata headers = new Metadata();
-    private final Call call = new Call();
+    private final Origin origin = new Origin("10.0.0.1", 1, "client");
+    private final Call call = new Put();
     private final PutRequest[] puts = new PutRequest[KEYS];
     private @Nullable TrafficRecorder recorder;
     private long now;
@@ -83,7 +82,7 @@ public class TopBenchmark {
         callsLeft--;
         now += 1_000_000_000L / callsPerSecond;
         EndedCall.Result result = new EndedCall.Result(Status.OK, now, 30, null);
-        observers.ended(new EndedCall(call, headers, "", puts[callsLeft % KEYS], now, result));
+        observers.ended(new EndedCall(call, origin, "", puts[callsLeft % KEYS], now, result));
     }
 
     private void nextInterval() {
@@ -112,38 +111,39 @@ public class TopBenchmark {
         callsLeft = 2 * callsPerSecond;
     }
 
-    /** A call of which only the origin and the method are asked. */
-    private static final class Call extends ServerCall<PutRequest, PutResponse> {
-        private final Attributes attributes =
-                Attributes.newBuilder()
-                        .set(Origin.KEY, new Origin("10.0.0.1", 1, "client"))
-                        .build();
-
-        @Override
-        public Attributes getAttributes() {
-            return attributes;
+    /** A call of which only the method is asked. */
+    private static final class Put extends Call {
+        Put() {
+            super(KVGrpc.getPutMethod(), Headers.NONE, "client");
         }
 
         @Override
-        public MethodDescriptor<PutRequest, PutResponse> getMethodDescriptor() {
-            return KVGrpc.getPutMethod();
+        public Executor loop() {
+            return Runnable::run;
         }
 
         @Override
         public void request(int messages) {}
 
         @Override
-        public void sendHeaders(Metadata headers) {}
+        public void sendMessage(EncodableMessage message) {}
 
         @Override
-        public void sendMessage(PutResponse message) {}
+        public void close(Status status) {}
 
         @Override
-        public void close(Status status, Metadata trailers) {}
+        public boolean isReady() {
+            return true;
+        }
 
         @Override
         public boolean isCancelled() {
             return false;
+        }
+
+        @Override
+        public long nanosLeft() {
+            return Long.MAX_VALUE;
         }
     }
 }

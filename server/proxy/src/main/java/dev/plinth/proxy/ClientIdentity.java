@@ -1,5 +1,6 @@
 package dev.plinth.proxy;
 
+import dev.plinth.server.rpc.Headers;
 import io.grpc.CallOptions;
 import io.grpc.Channel;
 import io.grpc.ClientCall;
@@ -12,6 +13,7 @@ import io.grpc.MethodDescriptor;
 import io.grpc.ServerCall;
 import io.grpc.ServerCallHandler;
 import io.grpc.ServerInterceptor;
+import java.util.List;
 import java.util.Objects;
 
 /**
@@ -28,6 +30,18 @@ record ClientIdentity(String token, boolean requiresLeader) {
             Metadata.Key.of("token", Metadata.ASCII_STRING_MARSHALLER);
     private static final Metadata.Key<String> HAS_LEADER =
             Metadata.Key.of("hasleader", Metadata.ASCII_STRING_MARSHALLER);
+
+    /** The headers that {@link Incoming} reads. */
+    static Metadata metadata(Headers headers) {
+        Metadata metadata = new Metadata();
+        for (Metadata.Key<String> key : List.of(TOKEN, HAS_LEADER)) {
+            String value = headers.get(key.name());
+            if (value != null) {
+                metadata.put(key, value);
+            }
+        }
+        return metadata;
+    }
 
     /** The caller of the call that is being handled. */
     static ClientIdentity current() {

@@ -9,7 +9,6 @@ import dev.plinth.client.engine.EventLoops;
 import dev.plinth.client.engine.TlsFiles;
 import dev.plinth.server.boot.discovery.SrvClients;
 import dev.plinth.server.boot.process.PortCheck;
-import dev.plinth.server.clients.api.CallExecutors;
 import dev.plinth.server.clients.api.CallMetrics;
 import dev.plinth.server.clients.budget.MemoryBudget;
 import dev.plinth.server.clients.http.GeneratedPages;
@@ -18,6 +17,7 @@ import dev.plinth.server.clients.listener.ClientListener;
 import dev.plinth.server.clients.listener.ListenerOptions;
 import dev.plinth.server.clients.listener.SocketLoops;
 import dev.plinth.server.outbound.Endpoint;
+import dev.plinth.server.rpc.MethodTable;
 import dev.plinth.server.shared.config.ListenUrl;
 import dev.plinth.server.shared.observe.Metrics;
 import dev.plinth.server.shared.observe.ProcessMetrics;
@@ -138,7 +138,11 @@ record GrpcProxyCommand(ProxyContext context) {
         if (flags.isOn("experimental-enable-grpc-logging")) {
             services = services.stream().map(new MessageLog(context.log())::observe).toList();
         }
-        calls.announce(services);
+        MethodTable methods =
+                new MethodTable(
+                        StubCall.methods(services),
+                        calls::of,
+                        Math.max(REQUEST_BYTES_MAX, sendBytesMax));
         MemberMetricsReader members =
                 new MemberMetricsReader(
                         parts.cluster(), RandomGenerator.getDefault().nextInt(Integer.MAX_VALUE));
@@ -152,10 +156,8 @@ record GrpcProxyCommand(ProxyContext context) {
                                         ? new InetSocketAddress(listen.port())
                                         : address,
                                 parts.transport(),
-                                options(flags, calls),
-                                services,
-                                new CallExecutors(parts.background(), parts.background()),
-                                Math.max(REQUEST_BYTES_MAX, sendBytesMax),
+                                options(flags),
+                                methods,
                                 parts.tls().clients(),
                                 pages);
                 HttpListener _ = metricsListener(flags, parts, pages)) {
@@ -178,13 +180,12 @@ record GrpcProxyCommand(ProxyContext context) {
                         .execute(what);
     }
 
-    private static ListenerOptions options(ParsedFlags flags, CallMetrics calls) {
+    private static ListenerOptions options(ParsedFlags flags) {
         return new ListenerOptions(
                 GrpcProxyFlags.limit(flags, "max-concurrent-streams", Integer.MAX_VALUE),
                 flags.nanos("grpc-keepalive-min-time"),
                 flags.nanos("grpc-keepalive-interval"),
                 flags.nanos("grpc-keepalive-timeout"),
-                List.of(calls),
                 MemoryBudget.unbounded(),
                 false,
                 null);

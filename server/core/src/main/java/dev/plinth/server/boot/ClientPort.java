@@ -2,13 +2,10 @@ package dev.plinth.server.boot;
 
 import com.google.protobuf.StringValue;
 import dev.plinth.server.boot.process.PortCheck;
-import dev.plinth.server.clients.api.CallExecutors;
 import dev.plinth.server.clients.api.CallMetrics;
-import dev.plinth.server.clients.api.InProcessServices;
 import dev.plinth.server.clients.api.Services;
 import dev.plinth.server.clients.budget.MemoryBudget;
 import dev.plinth.server.clients.call.UnaryHandler;
-import dev.plinth.server.clients.concurrency.ConcurrencyServices;
 import dev.plinth.server.clients.context.ServiceContext;
 import dev.plinth.server.clients.gateway.HttpGateway;
 import dev.plinth.server.clients.gateway.HttpOptions;
@@ -18,12 +15,15 @@ import dev.plinth.server.clients.listener.ConnectionLimit;
 import dev.plinth.server.clients.listener.ListenerOptions;
 import dev.plinth.server.clients.listener.PlainHttp;
 import dev.plinth.server.clients.listener.SocketLoops;
+import dev.plinth.server.clients.local.LocalServices;
 import dev.plinth.server.clients.status.DebugEndpoints;
 import dev.plinth.server.clients.status.DiskWatchdog;
 import dev.plinth.server.clients.status.MetricsHttp;
 import dev.plinth.server.clients.status.Site;
 import dev.plinth.server.clients.status.StatusEndpoints;
 import dev.plinth.server.clients.status.WebConsole;
+import dev.plinth.server.rpc.Meter;
+import dev.plinth.server.rpc.MethodTable;
 import dev.plinth.server.shared.config.ClientPortConfig;
 import dev.plinth.server.shared.config.FeatureGates.Gate;
 import dev.plinth.server.shared.config.ListenUrl;
@@ -36,8 +36,6 @@ import dev.plinth.server.shared.observe.ProcessMetrics;
 import dev.plinth.server.shared.observe.Tracing;
 import dev.plinth.server.shared.tls.ListenerSecurity;
 import io.grpc.MethodDescriptor;
-import io.grpc.ServerServiceDefinition;
-import io.grpc.ServerStreamTracer;
 import java.io.IOException;
 import java.time.InstantSource;
 import java.util.ArrayList;
@@ -48,6 +46,7 @@ import java.util.Map;
 import java.util.concurrent.Executor;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
+import java.util.function.Function;
 import java.util.random.RandomGenerator;
 import org.jspecify.annotations.Nullable;
 
@@ -71,7 +70,7 @@ final class ClientPort implements AutoCloseable {
     private final @Nullable ConnectionLimit connections;
     private final List<ClientListener> listeners = new ArrayList<>();
     private final List<AutoCloseable> httpListeners = new ArrayList<>();
-    private @Nullable InProcessServices internal;
+
     private volatile @Nullable AutoCloseable tracing;
     private final Map<MethodDescriptor<StringValue, StringValue>, UnaryHandler.Method<StringValue>>
             insightCalls = new LinkedHashMap<>();
@@ -192,26 +191,17 @@ final class ClientPort implements AutoCloseable {
                         metrics,
                         config.clients().hasExtensiveMetrics(),
                         context.measurements().clock());
-        List<ServerStreamTracer.Factory> tracers = tracers(calls, context);
-        CallExecutors executors = new CallExecutors(background, context.threads().computations());
-        InProcessServices inProcess =
-                inProcess(
-                        services,
-                        executors,
-                        tracers.stream()
-                                .map(each -> each == calls ? calls.inProcess() : each)
-                                .toList());
-        internal = inProcess;
-        // Locks and elections call the other services through this channel, like a client.
-        List<ServerServiceDefinition> locksAndElections =
-                services.guarded(ConcurrencyServices.definitions(inProcess.channel(), background));
-        inProcess.add(locksAndElections);
-        List<ServerServiceDefinition> all = new ArrayList<>(services.definitions());
-        all.addAll(locksAndElections);
-        calls.announce(all);
+        Function<MethodDescriptor<?, ?>, Meter> spans = spans(context);
+        MethodTable methods =
+                new MethodTable(
+                        services.methods(spans),
+                        config.tracing() == null
+                                ? calls::of
+                                : method -> Meter.both(calls.of(method), spans.apply(method)),
+                        messageBytesMax);
         HttpGateway gateway =
                 new HttpGateway(
-                        calls.ofGateway(inProcess.channel()),
+                        new LocalServices(methods, context.threads().timer()),
                         new StatusEndpoints(context.state(), metrics, watchdog, log),
                         httpOptions(messageBytesMax, context.memory()),
                         context.state().auth()::isEnabled,
@@ -225,10 +215,8 @@ final class ClientPort implements AutoCloseable {
                         ClientListener.start(
                                 PortCheck.address(url, transport),
                                 transport,
-                                options(tracers, context.memory()),
-                                all,
-                                executors,
-                                messageBytesMax,
+                                options(context.memory()),
+                                methods,
                                 security.of(url),
                                 isSplit ? null : gateway));
             } catch (IOException e) {
@@ -247,12 +235,12 @@ final class ClientPort implements AutoCloseable {
         }
     }
 
-    /** Metrics are always on. Tracing is optional; without it, none of its classes are loaded. */
-    private List<ServerStreamTracer.Factory> tracers(CallMetrics calls, ServiceContext context)
+    /** Tracing is optional; without it, none of its classes are loaded. */
+    private Function<MethodDescriptor<?, ?>, Meter> spans(ServiceContext context)
             throws StartException {
         TracingConfig settings = config.tracing();
         if (settings == null) {
-            return List.of(calls);
+            return _ -> Meter.NONE;
         }
         try {
             Tracing spans = Tracing.open(settings, context.measurements().clock());
@@ -267,7 +255,7 @@ final class ClientPort implements AutoCloseable {
                     settings.instanceId(),
                     "sampling-rate",
                     settings.sampledOfAMillion());
-            return List.of(calls, spans.calls());
+            return spans::of;
         } catch (IllegalArgumentException e) {
             throw new StartException(
                     "--distributed-tracing-address=%s: %s"
@@ -328,16 +316,6 @@ final class ClientPort implements AutoCloseable {
         }
     }
 
-    private static InProcessServices inProcess(
-            Services services, CallExecutors executors, List<ServerStreamTracer.Factory> tracers)
-            throws StartException {
-        try {
-            return InProcessServices.start(services, executors, tracers);
-        } catch (IOException e) {
-            throw new StartException("in-process services: " + e.getMessage(), e);
-        }
-    }
-
     private HttpOptions httpOptions(int messageBytesMax, MemoryBudget memory) {
         ClientPortConfig clients = config.clients();
         return new HttpOptions(
@@ -355,14 +333,13 @@ final class ClientPort implements AutoCloseable {
         return most == 0 ? Integer.MAX_VALUE : (int) Math.min(most, Integer.MAX_VALUE);
     }
 
-    private ListenerOptions options(List<ServerStreamTracer.Factory> tracers, MemoryBudget memory) {
+    private ListenerOptions options(MemoryBudget memory) {
         ClientPortConfig clients = config.clients();
         return new ListenerOptions(
                 streamsMax(),
                 clients.pingGapNanosMin(),
                 clients.pingIntervalNanos(),
                 clients.pingTimeoutNanos(),
-                tracers,
                 memory,
                 clients.usesCertificates(),
                 connections);
@@ -372,12 +349,11 @@ final class ClientPort implements AutoCloseable {
     public void close() {
         List<ClientListener> open;
         List<AutoCloseable> openHttp;
-        InProcessServices inProcess;
+
         synchronized (this) {
             isClosed = true;
             open = List.copyOf(listeners);
             openHttp = List.copyOf(httpListeners);
-            inProcess = internal;
         }
         for (AutoCloseable listener : openHttp) {
             try {
@@ -396,9 +372,7 @@ final class ClientPort implements AutoCloseable {
                 listener.close();
             }
         }
-        if (inProcess != null) {
-            inProcess.close();
-        }
+
         AutoCloseable spans = tracing;
         if (spans != null) {
             closeTracing(spans);

@@ -3,17 +3,13 @@ package dev.plinth.server.rpc;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import dev.plinth.server.clients.api.CallExecutors;
 import dev.plinth.server.clients.budget.MemoryBudget;
 import dev.plinth.server.clients.listener.ClientListener;
 import dev.plinth.server.clients.listener.ListenerOptions;
 import dev.plinth.server.clients.listener.SocketLoops;
 import io.grpc.CallOptions;
 import io.grpc.ManagedChannel;
-import io.grpc.Metadata;
 import io.grpc.MethodDescriptor.MethodType;
-import io.grpc.ServerServiceDefinition;
-import io.grpc.ServerStreamTracer;
 import io.grpc.Status;
 import io.grpc.StatusException;
 import io.grpc.netty.NettyChannelBuilder;
@@ -46,11 +42,6 @@ final class LoopbackTest {
     private static final int CLIENTS = 16;
     private static final int CALLS = 40;
 
-    /** A listener chooses the thread by the method's name. This one stays on the event loop. */
-    private static final String ON_LOOP = "etcdserverpb.Watch/Watch";
-
-    private static final String ON_POOL = "Echo/BIDI_STREAMING";
-
     private final ExecutorService pool = Executors.newCachedThreadPool();
     private final SocketLoops loops = SocketLoops.open(2);
     private final AtomicInteger started = new AtomicInteger();
@@ -59,29 +50,21 @@ final class LoopbackTest {
     private final ManagedChannel channel;
 
     LoopbackTest() throws IOException {
-        ServerServiceDefinition echo = Methods.echo("Echo");
+
         ListenerOptions options =
-                new ListenerOptions(
-                        1000,
-                        0,
-                        0,
-                        0,
-                        List.of(new Counter()),
-                        MemoryBudget.unbounded(),
-                        false,
-                        null);
+                new ListenerOptions(1000, 0, 0, 0, MemoryBudget.unbounded(), false, null);
+
         listener =
                 ClientListener.start(
                         new InetSocketAddress(HOST, 0),
                         loops,
                         options,
-                        List.of(
-                                echo,
-                                ServerServiceDefinition.builder("etcdserverpb.Watch")
-                                        .addMethod(Methods.stream(ON_LOOP), Methods.echoStream())
-                                        .build()),
-                        new CallExecutors(pool, pool),
-                        2 << 20,
+                        new MethodTable(
+                                List.of(
+                                        Methods.echo(MethodType.UNARY),
+                                        Methods.echo(MethodType.BIDI_STREAMING)),
+                                _ -> new Counter(),
+                                2 << 20),
                         null,
                         null);
         channel =
@@ -94,16 +77,16 @@ final class LoopbackTest {
                         .build();
     }
 
-    private final class Counter extends ServerStreamTracer.Factory {
+    private final class Counter implements Meter {
         @Override
-        public ServerStreamTracer newServerStreamTracer(String method, Metadata headers) {
+        public Meter started(Headers headers) {
             started.incrementAndGet();
-            return new ServerStreamTracer() {
-                @Override
-                public void streamClosed(Status status) {
-                    ended.release();
-                }
-            };
+            return this;
+        }
+
+        @Override
+        public void ended(Status status) {
+            ended.release();
         }
     }
 
@@ -127,10 +110,12 @@ final class LoopbackTest {
     }
 
     /** Starts a stream, and waits until the server has answered on it. */
-    private BlockingClientCall<byte[], byte[]> stream(String method) throws Exception {
+    private BlockingClientCall<byte[], byte[]> stream() throws Exception {
         BlockingClientCall<byte[], byte[]> call =
                 ClientCalls.blockingBidiStreamingCall(
-                        channel, Methods.stream(method), CallOptions.DEFAULT);
+                        channel,
+                        Methods.of("Echo", MethodType.BIDI_STREAMING),
+                        CallOptions.DEFAULT);
         call.write(new byte[0]);
         assertThat(call.read()).isEmpty();
         return call;
@@ -142,7 +127,7 @@ final class LoopbackTest {
             assertThat(ask(message)).isEqualTo(message);
             return;
         }
-        BlockingClientCall<byte[], byte[]> call = stream(random.nextBoolean() ? ON_LOOP : ON_POOL);
+        BlockingClientCall<byte[], byte[]> call = stream();
         List<byte[]> messages = List.of(message(random), message(random), message(random));
         for (byte[] message : messages) {
             call.write(message);
@@ -179,7 +164,7 @@ final class LoopbackTest {
 
     @Test
     void currentCallsGoOnAfterAcceptNoMore() throws Exception {
-        BlockingClientCall<byte[], byte[]> call = stream(ON_POOL);
+        BlockingClientCall<byte[], byte[]> call = stream();
         listener.acceptNoMore();
         listener.acceptNoMore();
         call.write(new byte[1]);
@@ -191,7 +176,7 @@ final class LoopbackTest {
 
     @Test
     void callsOfAClosedListenerAreUnavailableAndNotCancelled() throws Exception {
-        BlockingClientCall<byte[], byte[]> call = stream(ON_LOOP);
+        BlockingClientCall<byte[], byte[]> call = stream();
         listener.closeAfter(0);
         assertThatThrownBy(call::read)
                 .isInstanceOf(StatusException.class)
@@ -207,7 +192,7 @@ final class LoopbackTest {
 
     @Test
     void listenerMayBeClosedAfterItsEventLoops() throws Exception {
-        stream(ON_LOOP);
+        stream();
         channel.shutdownNow().awaitTermination(10, TimeUnit.SECONDS);
         loops.close();
         listener.acceptNoMore();

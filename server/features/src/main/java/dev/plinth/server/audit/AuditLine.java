@@ -59,7 +59,7 @@ final class AuditLine {
 
     /** The line for a call, with its end; null if the call is not logged. */
     @Nullable String of(EndedCall call) {
-        String method = String.valueOf(call.call().getMethodDescriptor().getBareMethodName());
+        String method = String.valueOf(call.call().method().getBareMethodName());
         Status status = call.result().status();
         if (status.isOk() && READING.contains(method)) {
             return null;

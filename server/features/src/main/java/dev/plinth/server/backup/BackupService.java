@@ -50,7 +50,7 @@ final class BackupService {
             call.fail(Status.UNAVAILABLE.withDescription(e.getMessage()));
         } catch (RuntimeException | Error fault) {
             // No one else would end the call.
-            call.failUnexpectedly(fault);
+            call.failWith(fault);
         }
     }
 

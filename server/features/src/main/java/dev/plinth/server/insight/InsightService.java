@@ -130,7 +130,7 @@ final class InsightService {
             call.fail(EtcdError.STOPPED.status());
         } catch (RuntimeException | Error fault) {
             // No one else would end the call.
-            call.failUnexpectedly(fault);
+            call.failWith(fault);
         }
     }
 

@@ -10,7 +10,6 @@ import com.google.protobuf.MessageLite;
 import dev.plinth.api.etcdserverpb.Compare;
 import dev.plinth.api.etcdserverpb.KVGrpc;
 import dev.plinth.api.etcdserverpb.PutRequest;
-import dev.plinth.api.etcdserverpb.PutResponse;
 import dev.plinth.api.etcdserverpb.RequestOp;
 import dev.plinth.api.etcdserverpb.StatusRequest;
 import dev.plinth.api.etcdserverpb.TxnRequest;
@@ -20,12 +19,9 @@ import dev.plinth.server.clients.activity.CallObservers;
 import dev.plinth.server.clients.activity.EndedCall;
 import dev.plinth.server.clients.activity.KeptRequest;
 import dev.plinth.server.clients.activity.Origin;
+import dev.plinth.server.clients.call.FakeCall;
 import dev.plinth.server.testing.QuietLog;
 import dev.plinth.server.testing.TestClock;
-import io.grpc.Attributes;
-import io.grpc.Metadata;
-import io.grpc.MethodDescriptor;
-import io.grpc.ServerCall;
 import io.grpc.Status;
 import java.util.Random;
 import org.junit.jupiter.api.Test;
@@ -37,42 +33,6 @@ class TrafficRecorderTest {
     private final CallObservers observers = new CallObservers(_ -> "", QuietLog.create());
     private final Random random = new Random(1);
     private long now;
-
-    /** A call of which only the origin matters. */
-    private static final class Call extends ServerCall<PutRequest, PutResponse> {
-        private final Attributes attributes;
-
-        Call(Origin origin) {
-            this.attributes = Attributes.newBuilder().set(Origin.KEY, origin).build();
-        }
-
-        @Override
-        public Attributes getAttributes() {
-            return attributes;
-        }
-
-        @Override
-        public MethodDescriptor<PutRequest, PutResponse> getMethodDescriptor() {
-            return KVGrpc.getPutMethod();
-        }
-
-        @Override
-        public void request(int messages) {}
-
-        @Override
-        public void sendHeaders(Metadata headers) {}
-
-        @Override
-        public void sendMessage(PutResponse message) {}
-
-        @Override
-        public void close(Status status, Metadata trailers) {}
-
-        @Override
-        public boolean isCancelled() {
-            return false;
-        }
-    }
 
     private TrafficRecorder recorder(String prefix, int depth) {
         return new TrafficRecorder(
@@ -91,8 +51,8 @@ class TrafficRecorderTest {
     private EndedCall call(
             Origin origin, String user, MessageLite request, Status status, long sentBytes) {
         return new EndedCall(
-                new Call(origin),
-                new Metadata(),
+                new FakeCall(KVGrpc.getPutMethod()),
+                origin,
                 user,
                 request,
                 now - 5,
@@ -169,13 +129,11 @@ class TrafficRecorderTest {
                         return 100;
                     }
                 };
-        Call call = new Call(SHOP);
-        Metadata headers = new Metadata();
+        FakeCall call = new FakeCall(KVGrpc.getPutMethod());
         // 100,000 calls a second, for two seconds.
         for (int i = 0; i < 200_000; i++, now += 10_000) {
             recorder.ended(
-                    new EndedCall(
-                            call, headers, "", kept, now - 5, EndedCall.Result.of(Status.OK)));
+                    new EndedCall(call, SHOP, "", kept, now - 5, EndedCall.Result.of(Status.OK)));
             if (i % 20_000 == 0) {
                 recorder.ended(call(BANK, "", put("/large/1"), Status.OK, 1 << 20));
             }

@@ -27,7 +27,8 @@ import org.jspecify.annotations.Nullable;
  *  +------------+----------+-----------+------------+---------+
  * </pre>
  *
- * <p>A frame is read where it is. Only one that arrives in several reads is copied.
+ * <p>A frame is read where it is. If it arrives in several reads, data is passed on in parts, and
+ * other frames are copied.
  */
 final class Http2FrameReader {
     /** Receives the frames. Buffers are valid only during the call. */
@@ -41,6 +42,12 @@ final class Http2FrameReader {
          */
         void data(int streamId, ByteBuf bytes, int windowBytes, boolean endsStream)
                 throws Http2Exception;
+
+        /**
+         * Whether data is welcome on this stream. Otherwise, a frame is refused only once, as a
+         * whole.
+         */
+        boolean awaitsData(int streamId);
 
         void reset(int streamId) throws Http2Exception;
 
@@ -76,6 +83,11 @@ final class Http2FrameReader {
     /** The start of a frame whose end has not arrived yet. */
     private @Nullable ByteBuf partial;
 
+    // The frame of data that is being passed on in parts.
+    private int missingDataBytes;
+    private int dataStream;
+    private boolean dataEndsStream;
+
     /** The start of a header block that more frames continue. */
     private @Nullable ByteBuf block;
 
@@ -96,27 +108,63 @@ final class Http2FrameReader {
         while (prefaceBytes < PREFACE.length && in.isReadable()) {
             check(in.readByte() == PREFACE[prefaceBytes++], "wrong connection preface");
         }
-        ByteBuf begun = partial;
-        if (begun != null) {
-            while (missingBytes(begun) > 0) {
-                if (!in.isReadable()) {
-                    return;
-                }
-                begun.writeBytes(in, Math.min(missingBytes(begun), in.readableBytes()));
+        while (in.isReadable()) {
+            if (missingDataBytes > 0) {
+                dataPart(in);
+            } else if (partial != null) {
+                complete(partial, in);
+            } else if (missingBytes(in) <= 0) {
+                frame(in);
+            } else if (!beginsData(in)) {
+                partial = allocator.ioBuffer(in.readableBytes() + missingBytes(in)).writeBytes(in);
             }
+        }
+    }
+
+    private void complete(ByteBuf begun, ByteBuf in) throws Http2Exception {
+        begun.writeBytes(in, Math.min(missingBytes(begun), in.readableBytes()));
+        boolean isWhole = missingBytes(begun) == 0;
+        if (isWhole || (begun.readableBytes() == FRAME_HEADER_LENGTH && beginsData(begun))) {
             partial = null;
             try {
-                frame(begun);
+                if (isWhole) {
+                    frame(begun);
+                }
             } finally {
                 begun.release();
             }
         }
-        while (missingBytes(in) <= 0) {
-            frame(in);
+    }
+
+    /** Reads the header of an incomplete frame, if its payload can be passed on in parts. */
+    private boolean beginsData(ByteBuf in) {
+        if (in.readableBytes() < FRAME_HEADER_LENGTH || block != null) {
+            return false;
         }
-        if (in.isReadable()) {
-            partial = allocator.ioBuffer(in.readableBytes() + missingBytes(in)).writeBytes(in);
+        int start = in.readerIndex();
+        int lengthAndType = in.getInt(start);
+        int flags = in.getByte(start + 4);
+        int streamId = in.getInt(start + 5) & Integer.MAX_VALUE;
+        if ((byte) lengthAndType != Http2FrameTypes.DATA
+                || (flags & Http2Flags.PADDED) != 0
+                || !listener.awaitsData(streamId)) {
+            return false;
         }
+        missingDataBytes = lengthAndType >>> Byte.SIZE;
+        dataStream = streamId;
+        dataEndsStream = (flags & Http2Flags.END_STREAM) != 0;
+        in.skipBytes(FRAME_HEADER_LENGTH);
+        return true;
+    }
+
+    private void dataPart(ByteBuf in) throws Http2Exception {
+        int limit = in.writerIndex();
+        int length = Math.min(missingDataBytes, in.readableBytes());
+        int end = in.readerIndex() + length;
+        missingDataBytes -= length;
+        listener.data(
+                dataStream, in.writerIndex(end), length, dataEndsStream && missingDataBytes == 0);
+        in.setIndex(end, limit);
     }
 
     /** How many bytes the next frame lacks, or its header as long as that is incomplete. */

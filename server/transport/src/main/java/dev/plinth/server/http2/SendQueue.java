@@ -1,19 +1,20 @@
 package dev.plinth.server.http2;
 
 import static io.netty.handler.codec.http2.Http2CodecUtil.DEFAULT_MAX_FRAME_SIZE;
+import static java.util.Objects.requireNonNull;
 
 import io.netty.buffer.ByteBuf;
 import org.jspecify.annotations.Nullable;
 
 /**
  * The parts of a response that are not framed yet. Any thread adds to it, and the event loop takes
- * from it, under this object's lock.
+ * from it, under this object's lock. It is a part of its stream, which saves each call an object.
  *
  * <p>Short messages are encoded into arrays, and share one when they wait together. Long ones are
  * in Netty's pooled memory, so that clients that do not read cannot fill the heap. Bytes that many
  * streams share stay where they are until they are framed.
  */
-final class SendQueue {
+abstract sealed class SendQueue permits ServerStream {
     /** The queue is ready for more while it holds less than this. */
     static final int READY_BYTES = 32 << 10;
 
@@ -78,6 +79,11 @@ final class SendQueue {
     private @Nullable Part first;
     private @Nullable Part last;
 
+    // A whole short response, in the place of parts.
+    private @Nullable HeaderBlock wholeHeaders;
+    private byte @Nullable [] wholeBody;
+    private @Nullable HeaderBlock wholeTrailers;
+
     /** Whether the last part has been added. Later ones are dropped. */
     private boolean isComplete;
 
@@ -100,7 +106,8 @@ final class SendQueue {
         readyBytes = otherStreams < ROOMY_STREAMS_MAX ? READY_BYTES : CROWDED_READY_BYTES;
     }
 
-    boolean isReady() {
+    /** Whether only little of the response waits to be sent. */
+    public final boolean isReady() {
         return bytes < readyBytes;
     }
 
@@ -109,6 +116,33 @@ final class SendQueue {
             append(new Headers(block));
             isComplete = isLast;
         }
+    }
+
+    /** Adds the rest of the response. Returns the same as {@link #announce}. */
+    synchronized boolean addRest(@Nullable HeaderBlock headers, byte[] body, HeaderBlock trailers) {
+        if (isComplete) {
+            return false;
+        }
+        isComplete = true;
+        count(body.length);
+        if (first == null && headers != null) {
+            wholeHeaders = headers;
+            wholeBody = body;
+            wholeTrailers = trailers;
+        } else {
+            appendRest(headers, body, trailers);
+        }
+        boolean wasAnnounced = isAnnounced;
+        isAnnounced = true;
+        return !wasAnnounced;
+    }
+
+    private void appendRest(@Nullable HeaderBlock headers, byte[] body, HeaderBlock trailers) {
+        if (headers != null) {
+            append(new Headers(headers));
+        }
+        append(new Bytes(body, 0));
+        append(new Headers(trailers));
     }
 
     synchronized void addEnd() {
@@ -186,6 +220,18 @@ final class SendQueue {
     /** Writes parts as frames, with at most {@code bytesMax} of data. */
     synchronized Rest drain(Http2FrameWriter out, int streamId, int bytesMax) {
         int left = bytesMax;
+        byte[] body = wholeBody;
+        if (body != null) {
+            wholeBody = null;
+            if (body.length <= left) {
+                out.headers(streamId, requireNonNull(wholeHeaders), false);
+                out.data(streamId, body, 0, body.length);
+                out.headers(streamId, requireNonNull(wholeTrailers), true);
+                left -= body.length;
+            } else {
+                appendRest(wholeHeaders, body, requireNonNull(wholeTrailers));
+            }
+        }
         Part part = first;
         for (; part != null; part = part.next) {
             // If framing fails, the earlier parts must not be released a second time.
@@ -249,6 +295,7 @@ final class SendQueue {
         }
         first = null;
         last = null;
+        wholeBody = null;
         bytes = 0;
     }
 }

@@ -4,7 +4,6 @@ import static io.netty.handler.codec.http2.Http2CodecUtil.DEFAULT_WINDOW_SIZE;
 
 import io.netty.channel.Channel;
 import java.util.ArrayList;
-import java.util.Collection;
 import java.util.List;
 import java.util.concurrent.RejectedExecutionException;
 import java.util.concurrent.TimeUnit;
@@ -32,9 +31,11 @@ final class Sender implements Runnable {
     /** Streams whose turn came while the connection's window was closed. They go first. */
     private final StreamList starved = new StreamList();
 
-    // Guarded by this object's lock.
+    /** The streams that other threads have reported. Guarded by this object's lock. */
     private List<ServerStream> woken = new ArrayList<>();
-    private boolean isDue;
+
+    /** Whether {@link #run} will come. Written with the lock held. */
+    private volatile boolean isDue;
 
     private List<ServerStream> spare = new ArrayList<>();
     private long window = DEFAULT_WINDOW_SIZE;
@@ -59,6 +60,13 @@ final class Sender implements Runnable {
 
     /** Reports that a stream has something to send. Any thread. */
     void wake(ServerStream stream) {
+        if (channel.eventLoop().inEventLoop()) {
+            if (!stream.isClosed) {
+                turns.add(stream);
+                writable();
+            }
+            return;
+        }
         synchronized (this) {
             woken.add(stream);
             if (!becomeDue()) {
@@ -70,7 +78,7 @@ final class Sender implements Runnable {
 
     /** Makes sure that frames which were written outside of {@link #run} are sent. */
     void flushSoon() {
-        if (becomeDue()) {
+        if (!isDue && becomeDue()) {
             schedule();
         }
     }
@@ -123,10 +131,10 @@ final class Sender implements Runnable {
     }
 
     /** Moves the windows of all streams. Returns false if one has become too large. */
-    boolean setInitialWindow(int size, Collection<ServerStream> streams) {
+    boolean setInitialWindow(int size, StreamTable streams) {
         boolean grows = size > initialStreamWindow;
         initialStreamWindow = size;
-        return !grows || streams.stream().allMatch(stream -> openWindow(stream, 0));
+        return !grows || streams.all().stream().allMatch(stream -> openWindow(stream, 0));
     }
 
     private long window(ServerStream stream) {
@@ -139,7 +147,7 @@ final class Sender implements Runnable {
         if (stream.list != null) {
             stream.list.remove(stream);
         }
-        stream.unsent.discard();
+        stream.discard();
     }
 
     @Override
@@ -192,10 +200,10 @@ final class Sender implements Runnable {
     /** Returns how much data the stream has sent. */
     private int takeTurn(ServerStream stream) {
         turnsTaken++;
-        SendQueue unsent = stream.unsent;
+
         int allowed = Math.clamp(Math.min(window, window(stream)), 0, ServerStream.CHUNK_BYTES_MAX);
-        SendQueue.Rest rest = unsent.drain(out, stream.id, allowed);
-        int sent = unsent.drainedBytes;
+        SendQueue.Rest rest = stream.drain(out, stream.id, allowed);
+        int sent = stream.drainedBytes;
         window -= sent;
         stream.sendCredit -= sent;
         if (rest == SendQueue.Rest.ENDED) {
@@ -208,7 +216,7 @@ final class Sender implements Runnable {
                 (window > 0 ? turns : starved).add(stream);
             }
         }
-        if (unsent.hasBecomeReady && !stream.isClosed && stream.listener != null) {
+        if (stream.hasBecomeReady && !stream.isClosed && stream.listener != null) {
             stream.listener.ready();
         }
         return sent;

@@ -16,9 +16,6 @@ import io.netty.handler.codec.http2.Http2Error;
 import io.netty.handler.codec.http2.Http2Exception;
 import io.netty.util.concurrent.AbstractScheduledEventExecutor;
 import io.netty.util.concurrent.Ticker;
-import java.util.HashMap;
-import java.util.List;
-import java.util.Map;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.LongSupplier;
@@ -57,7 +54,7 @@ final class ServerConnection implements Http2FrameReader.Listener {
     private final FloodGuard floodGuard;
     private final KeepAlive keepAlive;
     private final RequestHead head = new RequestHead();
-    private final Map<Integer, ServerStream> streams = new HashMap<>();
+    private final StreamTable streams = new StreamTable();
     private final ReceiveWindow window = new ReceiveWindow(ReceiveWindow.CONNECTION_BYTES);
     private State state = State.OPEN;
 
@@ -159,7 +156,7 @@ final class ServerConnection implements Http2FrameReader.Listener {
         acceptedStream = streamId;
         extraHeaderBytes += extraBytes;
         ServerStream stream = new ServerStream(this, streamId, extraBytes, streams.size());
-        streams.put(streamId, stream);
+        streams.add(stream);
         if (streams.size() == streamsMax) {
             onStreamsMax.run();
         }
@@ -191,6 +188,12 @@ final class ServerConnection implements Http2FrameReader.Listener {
     }
 
     @Override
+    public boolean awaitsData(int streamId) {
+        ServerStream stream = streams.get(streamId);
+        return stream != null && !stream.hasRequestEnded;
+    }
+
+    @Override
     public void data(int streamId, ByteBuf bytes, int windowBytes, boolean endsStream)
             throws Http2Exception {
         ServerStream stream = find(streamId);
@@ -213,7 +216,7 @@ final class ServerConnection implements Http2FrameReader.Listener {
         stream.heldBytes += windowBytes;
         if (stream.hasRequestEnded) {
             refuse(streamId, Http2Error.STREAM_CLOSED, FloodGuard.VIOLATION_WEIGHT);
-        } else if (!stream.receiveWindow.take(windowBytes)) {
+        } else if (!stream.take(windowBytes, endsStream)) {
             refuse(streamId, FLOW_CONTROL_ERROR, FloodGuard.VIOLATION_WEIGHT);
         } else {
             int paddingBytes = windowBytes - bytes.readableBytes();
@@ -266,14 +269,14 @@ final class ServerConnection implements Http2FrameReader.Listener {
         }
         stream.heldBytes -= bytes;
         if (!stream.hasRequestEnded) {
-            grant(stream.id, stream.receiveWindow.free(bytes));
+            grant(stream.id, stream.receiveWindow().free(bytes));
         }
         free(stream, bytes);
     }
 
     void expect(ServerStream stream, int bytes) {
         if (!stream.isClosed && !stream.hasRequestEnded) {
-            grant(stream.id, stream.receiveWindow.expect(bytes));
+            grant(stream.id, stream.receiveWindow().expect(bytes));
         }
     }
 
@@ -332,7 +335,7 @@ final class ServerConnection implements Http2FrameReader.Listener {
             out.giveUpTable();
         }
         if (initialWindow >= 0) {
-            checkWindow(sender.setInitialWindow(initialWindow, streams.values()));
+            checkWindow(sender.setInitialWindow(initialWindow, streams));
         }
         out.settingsResponse();
     }
@@ -392,7 +395,7 @@ final class ServerConnection implements Http2FrameReader.Listener {
         if (stream.hasRequestEnded && stream.hasResponseEnded) {
             recent.finish(stream.id);
         }
-        streams.remove(stream.id);
+        streams.remove(stream);
         extraHeaderBytes -= stream.extraHeaderBytes;
         sender.forget(stream);
         free(stream, stream.heldBytes);
@@ -454,7 +457,7 @@ final class ServerConnection implements Http2FrameReader.Listener {
     /** Closes all streams without a word to the client, and releases all memory. */
     void end() {
         state = State.ENDED;
-        List.copyOf(streams.values()).forEach(this::close);
+        streams.all().forEach(this::close);
         keepAlive.stop();
         in.release();
         out.flush();

@@ -14,7 +14,7 @@ import org.jspecify.annotations.Nullable;
  * <p>Any thread may write the response, and never waits for the client. Nothing is sent before
  * {@link #flush}. Whatever is written after the end of the response, or of the stream, is dropped.
  */
-public final class ServerStream {
+public final class ServerStream extends SendQueue {
     /** So much data makes a frame that fills a TLS record. */
     public static final int CHUNK_BYTES_MAX = Http2FrameWriter.RECORD_BYTES - FRAME_HEADER_LENGTH;
 
@@ -30,7 +30,6 @@ public final class ServerStream {
     /** By how much the request's headers are longer than usual. */
     final int extraHeaderBytes;
 
-    final SendQueue unsent;
     private final ServerConnection connection;
 
     // The remaining fields belong to the event loop.
@@ -38,7 +37,8 @@ public final class ServerStream {
     /** Null until the request's handler has returned it. */
     @Nullable StreamListener listener;
 
-    final ReceiveWindow receiveWindow;
+    /** Null as long as the request needs none. Most end with their first frame. */
+    private @Nullable ReceiveWindow receiveWindow;
 
     /** Bytes of the body that the listener has received but not consumed. */
     int heldBytes;
@@ -59,17 +59,32 @@ public final class ServerStream {
     /** Whether the client may go on with its request after the end of the response. */
     boolean readsAfterResponse;
 
+    /** The next one in its bucket of a {@link StreamTable}. */
+    @Nullable ServerStream sameBucket;
+
     // The stream's place in a StreamList.
     @Nullable StreamList list;
     @Nullable ServerStream previous;
     @Nullable ServerStream next;
 
     ServerStream(ServerConnection connection, int id, int extraHeaderBytes, int otherStreams) {
-        this.unsent = new SendQueue(otherStreams);
-        this.receiveWindow = new ReceiveWindow(connection.streamWindowBytes);
+        super(otherStreams);
         this.connection = connection;
         this.id = id;
         this.extraHeaderBytes = extraHeaderBytes;
+    }
+
+    ReceiveWindow receiveWindow() {
+        if (receiveWindow == null) {
+            receiveWindow = new ReceiveWindow(connection.streamWindowBytes);
+        }
+        return receiveWindow;
+    }
+
+    /** Counts received bytes. Returns false if the client was not allowed to send them. */
+    boolean take(int bytes, boolean isLast) {
+        // No window starts smaller than a frame.
+        return (isLast && receiveWindow == null) || receiveWindow().take(bytes);
     }
 
     public int id() {
@@ -86,17 +101,17 @@ public final class ServerStream {
      * @param isLast whether the response ends with them
      */
     public void writeHeaders(HeaderBlock block, boolean isLast) {
-        unsent.addHeaders(block, isLast);
+        addHeaders(block, isLast);
     }
 
     /** Writes a short part of the body, of {@code length} bytes. It is encoded at once. */
     public <T> void write(T item, int length, Encoder<T> encoder) {
-        unsent.add(item, length, encoder);
+        add(item, length, encoder);
     }
 
     /** Writes a part of the body. The stream releases the buffer. */
     public void write(ByteBuf bytes) {
-        unsent.add(bytes, /* isWholeFrame= */ false);
+        add(bytes, /* isWholeFrame= */ false);
     }
 
     /**
@@ -113,29 +128,36 @@ public final class ServerStream {
 
     /** Writes a buffer from {@link #newChunk}, and releases it. A full one is not copied. */
     public void writeChunk(ByteBuf chunk) {
-        unsent.add(chunk, chunk.readableBytes() == CHUNK_BYTES_MAX);
+        add(chunk, chunk.readableBytes() == CHUNK_BYTES_MAX);
     }
 
     /** Writes an array from an offset to its end. It is not copied, so it must never change. */
     public void writeShared(byte[] bytes, int offset) {
-        unsent.addShared(bytes, offset);
+        addShared(bytes, offset);
     }
 
     /** Ends a response that has no trailers. */
     public void writeEnd() {
-        unsent.addEnd();
+        addEnd();
     }
 
-    /** Sends what has been written, as soon as the client accepts it. */
-    public void flush() {
-        if (unsent.announce()) {
+    /**
+     * Writes the rest of the response, and flushes.
+     *
+     * @param headers null if they have been written
+     * @param body must never change
+     */
+    public void finish(@Nullable HeaderBlock headers, byte[] body, HeaderBlock trailers) {
+        if (addRest(headers, body, trailers)) {
             connection.sender().wake(this);
         }
     }
 
-    /** Whether only little of the response waits to be sent. */
-    public boolean isReady() {
-        return unsent.isReady();
+    /** Sends what has been written, as soon as the client accepts it. */
+    public void flush() {
+        if (announce()) {
+            connection.sender().wake(this);
+        }
     }
 
     /**
@@ -156,7 +178,7 @@ public final class ServerStream {
      * event loop.
      */
     public void holdRequest() {
-        receiveWindow.hold();
+        receiveWindow().hold();
     }
 
     /**

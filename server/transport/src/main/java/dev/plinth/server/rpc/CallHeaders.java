@@ -1,47 +1,30 @@
 package dev.plinth.server.rpc;
 
-import static java.nio.charset.StandardCharsets.ISO_8859_1;
 import static java.nio.charset.StandardCharsets.UTF_8;
 
 import dev.plinth.server.http2.HeaderBlock;
-import dev.plinth.server.http2.RequestHead;
-import io.grpc.InternalMetadata;
-import io.grpc.Metadata;
 import io.grpc.Status;
 import io.netty.util.AsciiString;
-import java.util.ArrayList;
 import java.util.Base64;
 import java.util.HexFormat;
-import java.util.List;
-import java.util.Set;
 import java.util.concurrent.TimeUnit;
 
-/** Converts between HTTP/2's headers and gRPC's metadata, status and timeout. */
+/** Reads and writes the headers that gRPC defines. */
 final class CallHeaders {
     static final String CONTENT_TYPE = "application/grpc";
 
-    private static final HeaderBlock PLAIN_HEADERS =
+    static final AsciiString TIMEOUT = AsciiString.cached("grpc-timeout");
+
+    static final HeaderBlock PLAIN_HEADERS =
             HeaderBlock.headers(200).buildWithFrequent("content-type", CONTENT_TYPE);
-    private static final HeaderBlock PLAIN_SUCCESS =
+    static final HeaderBlock PLAIN_SUCCESS =
             HeaderBlock.trailers().buildWithFrequent("grpc-status", "0");
 
-    /** The transport sets these. A proxy would otherwise pass on those of its own server. */
-    private static final Set<String> RESERVED =
-            Set.of(
-                    "content-type",
-                    "te",
-                    "user-agent",
-                    "content-length",
-                    "grpc-status",
-                    "grpc-message",
-                    "grpc-encoding",
-                    "grpc-accept-encoding");
-
-    private static final AsciiString BINARY = AsciiString.cached(Metadata.BINARY_HEADER_SUFFIX);
+    private static final AsciiString BINARY = AsciiString.cached("-bin");
     private static final int TIMEOUT_DIGITS_MAX = 8;
 
     /**
-     * Most binary values in one header, where a proxy has joined them by commas. Each one takes
+     * Most binary values in one header, where a proxy has joined them by commas. Checking one takes
      * some twenty bytes of the heap for a single comma.
      */
     static final int JOINED_VALUES_MAX = 8;
@@ -49,41 +32,22 @@ final class CallHeaders {
     private CallHeaders() {}
 
     /**
-     * The metadata of a request. It shares the arrays of the headers.
+     * No service reads binary headers, but etcd refuses a malformed one.
      *
-     * @throws IllegalArgumentException if a binary header is not in base64
+     * @throws IllegalArgumentException if the header is binary, and not in base64
      */
-    static Metadata metadata(RequestHead head) {
-        List<byte[]> texts = new ArrayList<>(2 * head.size());
-        for (int i = 0; i < head.size(); i++) {
-            AsciiString name = head.name(i);
-            if (name.isEmpty() || name.byteAt(0) == ':') {
-                continue;
-            }
-            if (name.byteAt(name.length() - 1) == 'n' && name.endsWith(BINARY)) {
-                addBinary(name, head.value(i), texts);
-            } else {
-                texts.add(bytes(name));
-                texts.add(bytes(head.value(i)));
-            }
+    static void checkBinary(AsciiString name, AsciiString values) {
+        if (!name.endsWith(BINARY)) {
+            return;
         }
-        return InternalMetadata.newMetadata(texts.toArray(new byte[0][]));
-    }
-
-    private static void addBinary(AsciiString name, AsciiString values, List<byte[]> texts) {
         // With more values, the last part keeps its commas and is not base64.
         for (String value : values.toString().split(",", JOINED_VALUES_MAX)) {
-            texts.add(bytes(name));
             try {
-                texts.add(Base64.getDecoder().decode(value.strip()));
+                var _ = Base64.getDecoder().decode(value.strip());
             } catch (IllegalArgumentException e) {
                 throw new IllegalArgumentException("malformed binary metadata in " + name, e);
             }
         }
-    }
-
-    private static byte[] bytes(AsciiString text) {
-        return text.isEntireArrayUsed() ? text.array() : text.toByteArray();
     }
 
     /**
@@ -122,25 +86,18 @@ final class CallHeaders {
         return new IllegalArgumentException("malformed grpc-timeout");
     }
 
-    static HeaderBlock headers(Metadata metadata, boolean isGzip) {
-        if (isGzip) {
-            return with(start(200).add("grpc-encoding", "gzip"), metadata);
-        }
-        return InternalMetadata.headerCount(metadata) == 0
-                ? PLAIN_HEADERS
-                : with(start(200), metadata);
+    static HeaderBlock headers(boolean isGzip) {
+        return isGzip ? start(200).add("grpc-encoding", "gzip").build() : PLAIN_HEADERS;
     }
 
     /** The end of a response whose headers have been sent. */
-    static HeaderBlock trailers(Status status, Metadata metadata) {
-        return status.isOk() && InternalMetadata.headerCount(metadata) == 0
-                ? PLAIN_SUCCESS
-                : with(with(HeaderBlock.trailers(), status), metadata);
+    static HeaderBlock trailers(Status status) {
+        return status.isOk() ? PLAIN_SUCCESS : with(HeaderBlock.trailers(), status).build();
     }
 
     /** A whole response without messages. */
-    static HeaderBlock trailersOnly(int httpStatus, Status status, Metadata metadata) {
-        return with(with(start(httpStatus), status), metadata);
+    static HeaderBlock trailersOnly(int httpStatus, Status status) {
+        return with(start(httpStatus), status).build();
     }
 
     private static HeaderBlock.Builder start(int httpStatus) {
@@ -151,19 +108,6 @@ final class CallHeaders {
         block.add("grpc-status", Integer.toString(status.getCode().value()));
         String description = status.getDescription();
         return description == null ? block : block.add("grpc-message", escaped(description));
-    }
-
-    private static HeaderBlock with(HeaderBlock.Builder block, Metadata metadata) {
-        byte[][] texts = InternalMetadata.serialize(metadata);
-        for (int i = 0; texts != null && i < texts.length; i += 2) {
-            String name = new String(texts[i], ISO_8859_1);
-            if (name.endsWith(Metadata.BINARY_HEADER_SUFFIX)) {
-                block.add(name, Base64.getEncoder().withoutPadding().encodeToString(texts[i + 1]));
-            } else if (!RESERVED.contains(name) && !name.startsWith(":")) {
-                block.add(name, new AsciiString(texts[i + 1], false));
-            }
-        }
-        return block.build();
     }
 
     /** Replaces the bytes that a header cannot hold, and the percent sign, by {@code %XX}. */

@@ -4,7 +4,7 @@ import java.io.IOException;
 import java.io.OutputStream;
 import org.jspecify.annotations.Nullable;
 
-/** A response that encodes itself. A call sends it without the method's marshaller. */
+/** A response that encodes itself. */
 public interface EncodableMessage {
     int size();
 

@@ -4,8 +4,6 @@ import dev.plinth.server.http2.RequestHandler;
 import dev.plinth.server.http2.RequestHead;
 import dev.plinth.server.http2.ServerStream;
 import dev.plinth.server.http2.StreamListener;
-import io.grpc.Attributes;
-import io.grpc.Metadata;
 import io.grpc.Status;
 import io.netty.handler.codec.http2.Http2Exception;
 import io.netty.util.AsciiString;
@@ -17,7 +15,7 @@ public final class GrpcRequests implements RequestHandler {
     private static final AsciiString PATH = AsciiString.cached(":path");
     private static final AsciiString CONTENT_TYPE = AsciiString.cached("content-type");
     private static final AsciiString ENCODING = AsciiString.cached("grpc-encoding");
-    private static final AsciiString TIMEOUT = AsciiString.cached("grpc-timeout");
+
     private static final AsciiString POST = AsciiString.cached("POST");
     private static final AsciiString GRPC = AsciiString.cached(CallHeaders.CONTENT_TYPE);
 
@@ -26,21 +24,24 @@ public final class GrpcRequests implements RequestHandler {
     private static final int METHOD_NOT_ALLOWED = 405;
     private static final int UNSUPPORTED_MEDIA_TYPE = 415;
 
+    /** Longer headers are not kept for the next call. */
+    private static final int SHARED_HEADER_BYTES_MAX = 4 << 10;
+
     private final MethodTable methods;
-    private final Attributes attributes;
+    private final Object client;
     private final @Nullable RequestHandler others;
-    private final AbandonedCalls abandoned = new AbandonedCalls();
+    private Headers latest = Headers.NONE;
+    private @Nullable Deadlines deadlines;
 
     /**
      * Creates the handler for a connection.
      *
-     * @param attributes what the calls may know about their connection
+     * @param client see {@link Call#client}
      * @param others takes the requests whose content type is not gRPC's; null to refuse them
      */
-    public GrpcRequests(
-            MethodTable methods, Attributes attributes, @Nullable RequestHandler others) {
+    public GrpcRequests(MethodTable methods, Object client, @Nullable RequestHandler others) {
         this.methods = methods;
-        this.attributes = attributes;
+        this.client = client;
         this.others = others;
     }
 
@@ -60,13 +61,11 @@ public final class GrpcRequests implements RequestHandler {
             return refuse(stream, METHOD_NOT_ALLOWED, Status.INTERNAL, text);
         }
         AsciiString path = value(head, PATH);
-        MethodTable.Method<?, ?> method = methods.find(path);
+        MethodTable.Entry method = methods.find(path);
         if (method == null) {
             return refuse(stream, OK, Status.UNIMPLEMENTED, methods.whyUnknown(path.toString()));
         }
-        if (method.executor() != null && abandoned.isFull()) {
-            return refuse(stream, OK, Status.RESOURCE_EXHAUSTED, "etcdserver: too many requests");
-        }
+
         AsciiString encoding = value(head, ENCODING);
         boolean isGzip = !encoding.isEmpty() && encoding.contentEquals("gzip");
         if (!encoding.isEmpty() && !isGzip && !encoding.contentEquals("identity")) {
@@ -75,16 +74,32 @@ public final class GrpcRequests implements RequestHandler {
             return refuse(stream, OK, Status.UNIMPLEMENTED, text);
         }
         long timeoutNanos;
-        Metadata headers;
+        Headers headers;
         try {
-            AsciiString timeout = head.get(TIMEOUT);
+            AsciiString timeout = head.get(CallHeaders.TIMEOUT);
             timeoutNanos = timeout == null ? -1 : CallHeaders.timeoutNanos(timeout);
-            headers = CallHeaders.metadata(head);
+            headers = headers(head);
         } catch (IllegalArgumentException e) {
             return refuse(stream, BAD_REQUEST, Status.INTERNAL, String.valueOf(e.getMessage()));
         }
-        return new GrpcCall<>(method, stream, attributes, headers, isGzip)
-                .start(timeoutNanos, abandoned, head.bytes());
+        GrpcCall call = new GrpcCall(method, headers, client, stream, isGzip);
+        if (timeoutNanos >= 0) {
+            if (deadlines == null) {
+                deadlines = new Deadlines(stream.channel());
+            }
+            call.expireAfter(timeoutNanos, deadlines);
+        }
+        call.start();
+        return call;
+    }
+
+    private Headers headers(RequestHead head) {
+        if (latest.areThoseOf(head)) {
+            return latest;
+        }
+        Headers headers = Headers.of(head);
+        latest = head.bytes() <= SHARED_HEADER_BYTES_MAX ? headers : Headers.NONE;
+        return headers;
     }
 
     private static AsciiString value(RequestHead head, AsciiString name) {
@@ -104,8 +119,7 @@ public final class GrpcRequests implements RequestHandler {
     private static StreamListener refuse(
             ServerStream stream, int httpStatus, Status status, String text) {
         stream.writeHeaders(
-                CallHeaders.trailersOnly(httpStatus, status.withDescription(text), new Metadata()),
-                true);
+                CallHeaders.trailersOnly(httpStatus, status.withDescription(text)), true);
         stream.flush();
         return StreamListener.discarding(stream);
     }

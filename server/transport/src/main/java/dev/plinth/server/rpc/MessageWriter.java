@@ -1,14 +1,9 @@
 package dev.plinth.server.rpc;
 
 import dev.plinth.server.http2.ServerStream;
-import io.grpc.Drainable;
-import io.grpc.KnownLength;
 import io.netty.buffer.ByteBuf;
-import java.io.ByteArrayInputStream;
 import java.io.IOException;
-import java.io.InputStream;
 import java.io.OutputStream;
-import java.io.UncheckedIOException;
 import java.nio.ByteBuffer;
 import java.nio.channels.WritableByteChannel;
 import java.util.Arrays;
@@ -24,14 +19,21 @@ final class MessageWriter {
     private MessageWriter() {}
 
     static void writeShort(EncodableMessage message, ServerStream stream) {
-        stream.write(message, MessageReader.PREFIX_BYTES + message.size(), SHORT);
+        stream.write(message, IncomingCall.PREFIX_BYTES + message.size(), SHORT);
+    }
+
+    /** A short message with its prefix. */
+    static byte[] encode(EncodableMessage message) {
+        byte[] bytes = new byte[IncomingCall.PREFIX_BYTES + message.size()];
+        SHORT.encode(message, bytes, 0, bytes.length);
+        return bytes;
     }
 
     private static final class ShortEncoder implements ServerStream.Encoder<EncodableMessage> {
         @Override
         public void encode(EncodableMessage message, byte[] target, int offset, int length) {
-            writePrefix(message, length - MessageReader.PREFIX_BYTES, target, offset);
-            message.writeTo(target, offset + MessageReader.PREFIX_BYTES);
+            writePrefix(message, length - IncomingCall.PREFIX_BYTES, target, offset);
+            message.writeTo(target, offset + IncomingCall.PREFIX_BYTES);
         }
     }
 
@@ -45,7 +47,7 @@ final class MessageWriter {
 
     /** Sends each full chunk at once, so the message may wait for the client in between. */
     static void writeLong(EncodableMessage message, ServerStream stream) throws IOException {
-        byte[] prefix = new byte[MessageReader.PREFIX_BYTES];
+        byte[] prefix = new byte[IncomingCall.PREFIX_BYTES];
         writePrefix(message, message.size(), prefix, 0);
         long bytes = (long) prefix.length + message.size();
         try (Chunks out = new Chunks(stream, bytes, message.sharedEnd())) {
@@ -145,48 +147,6 @@ final class MessageWriter {
             if (filling != null) {
                 filling.release();
                 filling = null;
-            }
-        }
-    }
-
-    /** A message as a marshaller has returned it. Releasing it closes the stream. */
-    record Marshalled(InputStream bytes, int size) implements EncodableMessage {
-        static Marshalled of(InputStream bytes) throws IOException {
-            if (bytes instanceof KnownLength) {
-                return new Marshalled(bytes, bytes.available());
-            }
-            try (bytes) {
-                byte[] all = bytes.readAllBytes();
-                return new Marshalled(new ByteArrayInputStream(all), all.length);
-            }
-        }
-
-        @Override
-        public void writeTo(byte[] target, int offset) {
-            try {
-                if (bytes.readNBytes(target, offset, size) != size) {
-                    throw new IOException("a message is shorter than it has declared");
-                }
-            } catch (IOException e) {
-                throw new UncheckedIOException(e);
-            }
-        }
-
-        @Override
-        public void writeTo(OutputStream target) throws IOException {
-            if (bytes instanceof Drainable drainable) {
-                drainable.drainTo(target);
-            } else {
-                bytes.transferTo(target);
-            }
-        }
-
-        @Override
-        public void release() {
-            try {
-                bytes.close();
-            } catch (IOException e) {
-                throw new UncheckedIOException(e);
             }
         }
     }

@@ -5,21 +5,21 @@ import static dev.plinth.server.rpc.Methods.framed;
 import static dev.plinth.server.rpc.Methods.headers;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.grpc.Metadata;
 import io.grpc.Status;
 import java.time.Duration;
+import java.util.List;
 import org.junit.jupiter.api.Test;
 
-/** How calls go and end, on the event loop and on an executor. */
+/** How calls go and end. */
 final class GrpcCallTest extends OpenCalls {
     private static final String SUCCESS = "HEADERS 1 grpc-status=0 END";
 
     @Test
     void unaryResponseIsSentAsAWholeWhenTheCallCloses() {
-        Call call = start(UNARY);
+        Begun call = start(UNARY);
         call.server.request(2);
         client.data(1, framed("ask"), true).exchange();
-        call.begin(ascii("answer"));
+        call.send(ascii("answer"));
         assertThat(client.exchange()).isEmpty();
         call.close(Status.OK);
         assertThat(client.exchange()).containsExactly(HEAD, "DATA 1 11", SUCCESS);
@@ -31,11 +31,11 @@ final class GrpcCallTest extends OpenCalls {
 
     @Test
     void streamSendsAtOnceAndPacksMessagesThatWait() {
-        Call call = start(STREAM);
-        call.server.sendHeaders(new Metadata());
+        Begun call = start(STREAM);
+        call.server.sendHeaders();
         assertThat(client.exchange()).containsExactly(HEAD);
         for (int i = 0; i < 1000; i++) {
-            call.server.sendMessage(ascii("12345"));
+            call.send(ascii("12345"));
         }
         assertThat(client.exchange()).hasSizeLessThan(20);
         assertThat(client.body(1)).hasSize(10_000).endsWith(framed("12345"));
@@ -44,8 +44,8 @@ final class GrpcCallTest extends OpenCalls {
     @Test
     void handlerIsToldWhenASlowClientTakesMore() {
         client.initialWindow(0);
-        Call call = start(STREAM);
-        call.begin(new byte[40_000]);
+        Begun call = start(STREAM);
+        call.send(new byte[40_000]);
         client.exchange();
         assertThat(call.server.isReady()).isFalse();
         assertThat(call.events).containsExactly("ready");
@@ -63,26 +63,26 @@ final class GrpcCallTest extends OpenCalls {
 
     @Test
     void closedCallSendsAndReceivesNothingMore() {
-        Call call = start(STREAM);
+        Begun call = start(STREAM);
         call.server.request(2);
         call.afterMessage = () -> call.close(Status.ABORTED.withDescription("first"));
         assertThat(client.data(1, framed("a"), false).data(1, framed("b"), true).exchange())
                 .containsExactly(trailersOnly(Status.Code.ABORTED, "first"));
-        call.begin(ascii("late"));
+        call.send(ascii("late"));
         call.close(Status.OK);
         assertThat(client.exchange()).isEmpty();
         assertThat(call.events).containsExactly("ready", "message a", "complete");
     }
 
     @Test
-    void clientCancelsACallAndItsContext() {
-        Call call = start(UNARY);
-        assertThat(call.context.isCancelled()).isFalse();
+    void clientCancelsACall() {
+        Begun call = start(UNARY);
+
         client.reset(1).exchange();
-        call.begin(new byte[100_000]);
+        call.send(new byte[100_000]);
         assertThat(client.exchange()).isEmpty();
         assertThat(call.server.isCancelled()).isTrue();
-        assertThat(call.context.isCancelled()).isTrue();
+
         assertThat(call.events).containsExactly("cancel");
         assertThat(traced).endsWith("end CANCELLED");
     }
@@ -90,8 +90,8 @@ final class GrpcCallTest extends OpenCalls {
     @Test
     void callWhoseResponseNeverLeavesCountsAsCancelled() {
         client.initialWindow(0);
-        Call call = start(UNARY);
-        call.begin(ascii("a"));
+        Begun call = start(UNARY);
+        call.send(ascii("a"));
         call.close(Status.OK);
         client.exchange();
         client.disconnect();
@@ -101,10 +101,8 @@ final class GrpcCallTest extends OpenCalls {
 
     @Test
     void deadlineResetsTheStream() {
-        Call call = start(headers(UNARY).add("grpc-timeout", "1H"));
-        assertThat(GrpcCall.deadlineOf(call.server))
-                .isNotNull()
-                .isEqualTo(call.context.getDeadline());
+        Begun call = start(headers(UNARY).add("grpc-timeout", "1H"));
+        assertThat(call.server.nanosLeft()).isEqualTo(Duration.ofHours(1).toNanos());
         assertThat(client.after(Duration.ofHours(1).minusNanos(1))).isEmpty();
         assertThat(client.after(Duration.ofNanos(1))).containsExactly("RESET 1 CANCEL");
         assertThat(call.events).containsExactly("cancel");
@@ -113,14 +111,14 @@ final class GrpcCallTest extends OpenCalls {
 
     @Test
     void longestTimeoutDoesNotOverflow() {
-        Call call = start(headers(UNARY).add("grpc-timeout", "99999999H"));
+        Begun call = start(headers(UNARY).add("grpc-timeout", "99999999H"));
         assertThat(client.after(Duration.ofDays(365))).isEmpty();
-        assertThat(call.context.isCancelled()).isFalse();
+        assertThat(call.server.isCancelled()).isFalse();
     }
 
     @Test
     void failingHandlerEndsOnlyItsCall() {
-        Call call = start(UNARY);
+        Begun call = start(UNARY);
         call.server.request(1);
         call.afterMessage =
                 () -> {
@@ -134,56 +132,25 @@ final class GrpcCallTest extends OpenCalls {
     }
 
     @Test
-    void executorGetsTheEventsInOrderAndInOneTask() {
-        Call call = start(POOLED);
-        call.server.request(2);
-        client.data(1, framed("a"), false).data(1, framed(""), true).exchange(3);
-        assertThat(call.events).containsExactly("ready");
-        assertThat(pool).hasSize(1);
-        runPool();
-        assertThat(call.events).containsExactly("ready", "message a", "message ", "half close");
-    }
-
-    @Test
-    void cancellationOvertakesTheEventsThatWaitForTheExecutor() {
-        Call call = start(POOLED);
-        call.server.request(1);
-        client.data(1, framed("a"), true).reset(1).exchange();
-        assertThat(call.context.isCancelled()).isTrue();
-        runPool();
-        assertThat(call.events).containsExactly("ready", "cancel");
-    }
-
-    @Test
-    void stoppedExecutorRefusesNewCalls() {
-        isPoolStopped = true;
-        assertThat(client.headers(1, headers(POOLED), true).exchange())
-                .containsExactly(trailersOnly(Status.Code.UNAVAILABLE, "the server is stopping"));
-    }
-
-    @Test
-    void handlerLearnsOfTheEndEvenIfItsExecutorHasStopped() {
-        Call call = start(POOLED);
-        call.server.request(1);
-        isPoolStopped = true;
-        client.data(1, framed("a"), false).exchange();
-        assertThat(call.events).containsExactly("ready", "cancel");
-    }
-
-    @Test
-    void cancelledCallsThatWaitForTheExecutorAreBounded() {
-        int stream = 3;
-        int callsMax = AbandonedCalls.BYTES_MAX / AbandonedCalls.CALL_BYTES;
-        for (; stream < 2 * callsMax; stream += 2) {
-            client.headers(stream, headers(POOLED), false).reset(stream);
+    void callsOfAConnectionEndEachAtItsOwnDeadline() {
+        List<String> timeouts = List.of("3H", "1H", "4H", "2H");
+        for (int i = 0; i < timeouts.size(); i++) {
+            client.headers(2 * i + 1, headers(UNARY).add("grpc-timeout", timeouts.get(i)), true);
         }
-        client.exchange();
-        assertThat(client.headers(stream, headers(POOLED), true).exchange())
-                .singleElement()
-                .asString()
-                .endsWith("grpc-status=8 grpc-message=etcdserver: too many requests END");
-        assertThat(client.headers(stream + 2, headers(UNARY), true).exchange()).isEmpty();
-        runPool();
-        assertThat(client.headers(stream + 4, headers(POOLED), true).exchange()).isEmpty();
+        client.reset(1).exchange();
+        Duration hour = Duration.ofHours(1);
+        assertThat(client.after(hour)).containsExactly("RESET 3 CANCEL");
+        assertThat(client.after(hour)).containsExactly("RESET 7 CANCEL");
+        assertThat(client.after(hour)).isEmpty();
+        assertThat(client.after(hour)).containsExactly("RESET 5 CANCEL");
+    }
+
+    @Test
+    void shortResponseWaitsForItsWindow() {
+        client.initialWindow(4);
+        start(UNARY).server.respond(new Methods.Plain(ascii("answer")));
+        assertThat(client.exchange()).containsExactly(HEAD, "DATA 1 4");
+        assertThat(client.window(1, 7).exchange()).startsWith("DATA 1 7", SUCCESS);
+        assertThat(client.body(1)).isEqualTo(framed("answer"));
     }
 }

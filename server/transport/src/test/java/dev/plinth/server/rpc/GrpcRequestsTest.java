@@ -1,11 +1,8 @@
 package dev.plinth.server.rpc;
 
-import static dev.plinth.server.rpc.Methods.binaryKey;
 import static dev.plinth.server.rpc.Methods.headers;
-import static dev.plinth.server.rpc.Methods.textKey;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.grpc.Metadata;
 import io.grpc.Status;
 import io.netty.util.AsciiString;
 import java.time.Duration;
@@ -64,13 +61,16 @@ final class GrpcRequestsTest extends OpenCalls {
     }
 
     @Test
-    void handlerGetsTextAndBinaryMetadata() {
-        Call call =
-                start(headers(UNARY).add("token", "t").add("a-bin", "AQ==, Ag").add("a-bin", ""));
-        assertThat(call.headers.keys()).containsExactlyInAnyOrder("content-type", "token", "a-bin");
-        assertThat(call.headers.get(textKey("token"))).isEqualTo("t");
-        assertThat(call.headers.getAll(binaryKey("a-bin")))
-                .containsExactly(new byte[] {1}, new byte[] {2}, new byte[0]);
+    void callsShareTheirHeadersOnlyIfAllAreTheSame() {
+        client.headers(1, headers(UNARY).add("token", "a").add("grpc-timeout", "1H"), false)
+                .headers(3, headers(STREAM).add("token", "a").add("grpc-timeout", "2H"), false)
+                .headers(5, headers(UNARY).add("token", "b"), false)
+                .headers(7, headers(UNARY), false)
+                .headers(9, headers(UNARY).add("token", "b").add("token", "c"), false)
+                .exchange();
+        assertThat(calls.get(1).server.headers()).isSameAs(calls.get(0).server.headers());
+        assertThat(calls.stream().map(call -> String.valueOf(call.server.headers().get("token"))))
+                .containsExactly("a", "a", "b", "null", "c");
     }
 
     @Test
@@ -82,20 +82,6 @@ final class GrpcRequestsTest extends OpenCalls {
                 .contains("malformed binary metadata");
         client.headers(3, headers(UNARY).add("a-bin", commas.substring(1)), true).exchange();
         assertThat(calls).hasSize(1);
-    }
-
-    @Test
-    void metadataOfAResponseCannotReplaceWhatTheTransportSets() {
-        Metadata own = new Metadata();
-        own.put(textKey("grpc-status"), "5");
-        own.put(textKey("content-type"), "text/html");
-        own.put(textKey("a"), "b");
-        own.put(binaryKey("c-bin"), new byte[] {-1});
-        Call call = start(STREAM);
-        call.server.sendHeaders(own);
-        call.server.close(Status.OK, own);
-        assertThat(client.exchange())
-                .startsWith(HEAD + " a=b c-bin=/w", "HEADERS 1 grpc-status=0 a=b c-bin=/w END");
     }
 
     @Test

@@ -22,14 +22,7 @@ final class HostileFramesTest extends OpenCalls {
             Integer.getInteger("plinth.frames.connections", Sizes.of(200, 500));
     private static final int STEPS = 60;
     private static final List<String> METHODS =
-            List.of(
-                    UNARY,
-                    STREAM,
-                    POOLED,
-                    "Echo/UNARY",
-                    "Echo/BIDI_STREAMING",
-                    "PoolEcho/BIDI_STREAMING",
-                    "Unknown/UNARY");
+            List.of(UNARY, STREAM, "Echo/UNARY", "Echo/BIDI_STREAMING", "Unknown/UNARY");
 
     private Random random = new Random(SEED);
     private int newestStream;
@@ -111,13 +104,18 @@ final class HostileFramesTest extends OpenCalls {
 
     private void workOnServer() {
         if (calls.isEmpty() || random.nextBoolean()) {
-            runPool();
+
             return;
         }
-        Call call = calls.get(random.nextInt(calls.size()));
-        switch (random.nextInt(5)) {
+        Begun call = calls.get(random.nextInt(calls.size()));
+        switch (random.nextInt(8)) {
+            case 5 -> call.memory = List.of(Call.Memory.values()).get(random.nextInt(3));
+            case 6 ->
+                    call.server.memoryChanged(
+                            random.nextBoolean() ? Call.Memory.RESERVED : Call.Memory.UNRESERVED);
+            case 7 -> call.server.respond(new Methods.Plain(bytes(size())));
             case 0 -> call.close(random.nextBoolean() ? Status.OK : Status.ABORTED);
-            case 1, 2 -> call.begin(bytes(size()));
+            case 1, 2 -> call.send(bytes(size()));
             default -> call.server.request(1);
         }
     }

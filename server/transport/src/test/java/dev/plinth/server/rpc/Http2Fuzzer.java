@@ -34,12 +34,12 @@ public final class Http2Fuzzer extends OpenCalls {
     }
 
     private void work(int choice) {
-        runPool();
+
         if (!calls.isEmpty()) {
-            Call call = calls.get(choice / 4 % calls.size());
+            Begun call = calls.get(choice / 4 % calls.size());
             switch (choice % 4) {
                 case 0 -> call.server.request(1);
-                case 1 -> call.begin(new byte[choice * choice]);
+                case 1 -> call.send(new byte[choice * choice]);
                 case 2 -> call.close(Status.ABORTED);
                 default -> {}
             }

@@ -54,14 +54,9 @@ final class MessagesTest extends OpenCalls {
         new Random(length).nextBytes(message);
         client.wideWindows()
                 .headers(1, headers("Echo/UNARY"), false)
-                .data(1, framed(0, message), true)
-                .headers(3, headers("PoolEcho/UNARY"), false)
-                .exchange();
-        runPool();
-        client.data(3, framed(0, message), true).exchange();
-        runPool();
-        assertThat(client.exchange()).endsWith("HEADERS 3 grpc-status=0 END");
-        assertThat(client.body(1)).isEqualTo(framed(0, message)).isEqualTo(client.body(3));
+                .data(1, framed(0, message), true);
+        assertThat(client.exchange()).contains("HEADERS 1 grpc-status=0 END");
+        assertThat(client.body(1)).isEqualTo(framed(0, message));
     }
 
     /** A message that writes the start of its array separately, as a buffered encoder does. */
@@ -102,9 +97,9 @@ final class MessagesTest extends OpenCalls {
         byte[] bytes = new byte[40_000];
         new Random(1).nextBytes(bytes);
         client.wideWindows();
-        Call call = start(STREAM);
-        call.begin(new Shared(bytes));
-        call.server.sendMessage(ascii("next"));
+        Begun call = start(STREAM);
+        call.send(new Shared(bytes));
+        call.send(ascii("next"));
         bytes[bytes.length - 1]++;
         ByteArrayOutputStream expected = new ByteArrayOutputStream();
         expected.writeBytes(framed(0, bytes));
@@ -115,7 +110,7 @@ final class MessagesTest extends OpenCalls {
 
     @Test
     void onlyWantedMessagesArePassedOnAndOpenTheWindow() {
-        Call call = start(STREAM);
+        Begun call = start(STREAM);
         client.data(1, framed("a"), false).data(1, framed(0, new byte[300_000]), false);
         assertThat(client.exchange()).isEmpty();
         call.server.request(1);
@@ -128,7 +123,7 @@ final class MessagesTest extends OpenCalls {
 
     @Test
     void endOfTheRequestWaitsBehindItsMessages() {
-        Call call = start(STREAM);
+        Begun call = start(STREAM);
         client.data(1, framed("a"), false).data(1, framed("b"), true).exchange();
         call.afterMessage = () -> call.server.request(1);
         call.server.request(1);
@@ -171,7 +166,7 @@ final class MessagesTest extends OpenCalls {
         "gzip, 01000000026162, grpc: failed to decompress the received message: Not in GZIP format"
     })
     void malformedBodyEndsTheCall(String encoding, String body, String text) {
-        Call call = start(headers(UNARY).add("grpc-encoding", encoding));
+        Begun call = start(headers(UNARY).add("grpc-encoding", encoding));
         call.server.request(2);
         assertThat(client.data(1, HexFormat.of().parseHex(body), true).exchange())
                 .containsExactly(trailersOnly(Status.Code.INTERNAL, text));
@@ -179,10 +174,42 @@ final class MessagesTest extends OpenCalls {
     }
 
     @Test
-    void marshallerMayRefuseAMessage() {
-        start(UNARY).server.request(1);
-        assertThat(client.data(1, framed(Methods.UNREADABLE), true).exchange())
-                .containsExactly(trailersOnly(Status.Code.INTERNAL, Methods.UNREADABLE));
+    void messageWithMemoryGoesStraightIntoItsArray() {
+        Begun call = start(UNARY);
+        call.memory = Call.Memory.RESERVED;
+        call.server.request(1);
+        String text = "0123456789".repeat(4000);
+        byte[] frames = client.data(1, framed(text), true).takeUnsent();
+        // Each frame spans reads, and so does the header of the second one.
+        for (int at = 0, end; at < frames.length; at = end) {
+            end = Math.min(frames.length, at + 8198);
+            client.raw(Arrays.copyOfRange(frames, at, end)).exchange();
+            assertThat(client.heldBytes()).isLessThan(100);
+        }
+        assertThat(call.arrays).hasSize(1);
+        assertThat(call.events).containsExactly("message " + text, "half close");
+    }
+
+    @Test
+    void messageWithoutMemoryTakesOnlyWhatHasArrived() {
+        Begun call = start(UNARY);
+        call.memory = Call.Memory.AWAITED;
+        call.server.request(1);
+        byte[] message = framed("abcdef");
+        client.data(1, Arrays.copyOf(message, 7), false).exchange();
+        assertThat(call.arrays).isEmpty();
+
+        call.server.memoryChanged(Call.Memory.RESERVED);
+        client.exchange();
+        assertThat(call.arrays).hasSize(1);
+
+        call.server.memoryChanged(Call.Memory.UNRESERVED);
+        client.exchange();
+        Arrays.fill(call.arrays.removeFirst(), (byte) 0);
+        client.data(1, Arrays.copyOfRange(message, 7, 9), false).exchange();
+        assertThat(call.arrays).isEmpty();
+        client.data(1, Arrays.copyOfRange(message, 9, 11), true).exchange();
+        assertThat(call.events).containsExactly("message abcdef", "half close");
     }
 
     private static byte[] gzipped(byte[] message) throws IOException {
@@ -195,7 +222,7 @@ final class MessagesTest extends OpenCalls {
 
     @Test
     void eachMessageOfAGzipCallMayBeCompressedOrNot() throws IOException {
-        Call call = start(headers(STREAM).add("grpc-encoding", "gzip"));
+        Begun call = start(headers(STREAM).add("grpc-encoding", "gzip"));
         call.server.request(2);
         client.data(1, gzipped(ascii("a")), false).data(1, framed("b"), false).exchange();
         assertThat(call.events).containsExactly("ready", "message a", "message b");
@@ -207,7 +234,7 @@ final class MessagesTest extends OpenCalls {
         client.wideWindows();
         byte[] message = new byte[length];
         new Random(1).nextBytes(message);
-        start(headers(STREAM).add("grpc-encoding", "gzip")).begin(message);
+        start(headers(STREAM).add("grpc-encoding", "gzip")).send(message);
         assertThat(client.exchange()).startsWith(HEAD + " grpc-encoding=gzip");
         ByteBuffer body = ByteBuffer.wrap(client.body(1));
         assertThat(body.get()).isEqualTo((byte) 1);
@@ -224,7 +251,7 @@ final class MessagesTest extends OpenCalls {
     void longResponseToAGzipCallIsNotHeldBackForCompression() {
         client.wideWindows();
         byte[] message = new byte[(3 << 20) + 1];
-        start(headers(STREAM).add("grpc-encoding", "gzip")).begin(message);
+        start(headers(STREAM).add("grpc-encoding", "gzip")).send(message);
         client.exchange();
         assertThat(Arrays.equals(client.body(1), framed(0, message))).isTrue();
     }
@@ -277,16 +304,16 @@ final class MessagesTest extends OpenCalls {
         client.wideWindows();
         Runnable look = () -> assertThat(client.exchange()).contains("DATA 1 16375");
         LongMessage message = new LongMessage(2 * LongMessage.HALF, look);
-        Call call = start(UNARY);
-        call.begin(message);
+        Begun call = start(UNARY);
+        call.send(message);
         call.close(Status.OK);
         assertThat(client.exchange()).contains("HEADERS 1 grpc-status=0 END");
         assertThat(client.body(1)).isEqualTo(framed(0, new byte[message.size()]));
         assertThat(message.releases).isOne();
     }
 
-    private void assertIsCutOff(Call call, LongMessage message) {
-        call.begin(message);
+    private void assertIsCutOff(Begun call, LongMessage message) {
+        call.send(message);
         assertThat(client.exchange()).endsWith("RESET 1 INTERNAL_ERROR");
         assertThat(call.events).containsExactly("cancel");
         assertThat(message.releases).isOne();
@@ -300,7 +327,7 @@ final class MessagesTest extends OpenCalls {
 
     @Test
     void closingACallWithinAMessageResetsTheStream() {
-        Call call = start(UNARY);
+        Begun call = start(UNARY);
         assertIsCutOff(
                 call, new LongMessage(2 * LongMessage.HALF, () -> call.close(Status.ABORTED)));
     }

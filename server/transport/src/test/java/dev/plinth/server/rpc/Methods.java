@@ -1,28 +1,20 @@
 package dev.plinth.server.rpc;
 
 import dev.plinth.server.http2.TestClient;
-import io.grpc.Metadata;
 import io.grpc.MethodDescriptor;
 import io.grpc.MethodDescriptor.MethodType;
-import io.grpc.ServerCallHandler;
-import io.grpc.ServerServiceDefinition;
 import io.grpc.Status;
-import io.grpc.stub.ServerCallStreamObserver;
-import io.grpc.stub.ServerCalls;
-import io.grpc.stub.StreamObserver;
 import io.netty.handler.codec.http2.Http2Headers;
 import java.io.ByteArrayInputStream;
 import java.io.IOException;
 import java.io.InputStream;
+import java.io.OutputStream;
 import java.io.UncheckedIOException;
 import java.nio.ByteBuffer;
 import java.nio.charset.StandardCharsets;
-import java.util.Arrays;
 
 /** Methods whose messages are plain bytes, and the requests for them. */
 final class Methods {
-    /** The message that the marshaller cannot parse. */
-    static final String UNREADABLE = "unreadable";
 
     private Methods() {}
 
@@ -37,11 +29,7 @@ final class Methods {
         @Override
         public byte[] parse(InputStream stream) {
             try {
-                byte[] message = stream.readAllBytes();
-                if (Arrays.equals(message, ascii(UNREADABLE))) {
-                    throw Status.INTERNAL.withDescription(UNREADABLE).asRuntimeException();
-                }
-                return message;
+                return stream.readAllBytes();
             } catch (IOException e) {
                 throw new UncheckedIOException(e);
             }
@@ -54,56 +42,57 @@ final class Methods {
 
     /** Its name is the service and the type, such as {@code Loop/UNARY}. */
     static MethodDescriptor<byte[], byte[]> of(String service, MethodType type) {
-        return named(service + "/" + type, type);
-    }
 
-    static MethodDescriptor<byte[], byte[]> stream(String fullName) {
-        return named(fullName, MethodType.BIDI_STREAMING);
-    }
-
-    private static MethodDescriptor<byte[], byte[]> named(String fullName, MethodType type) {
         return MethodDescriptor.newBuilder(Bytes.INSTANCE, Bytes.INSTANCE)
                 .setType(type)
-                .setFullMethodName(fullName)
+                .setFullMethodName(service + "/" + type)
                 .build();
     }
 
-    /** A service on grpc-java's stubs that returns each message. */
-    static ServerServiceDefinition echo(String service) {
-        return ServerServiceDefinition.builder(service)
-                .addMethod(
-                        of(service, MethodType.UNARY),
-                        ServerCalls.asyncUnaryCall((request, responses) -> {
-                            Echo echo = new Echo(responses);
-                            echo.onNext(request);
-                            echo.onCompleted();
-                        }))
-                .addMethod(of(service, MethodType.BIDI_STREAMING), echoStream())
-                .build();
+    /** A method that returns each message. */
+    static ServedMethod echo(MethodType type) {
+        return new ServedMethod(of("Echo", type), Echo::new);
     }
 
-    static ServerCallHandler<byte[], byte[]> echoStream() {
-        return ServerCalls.asyncBidiStreamingCall(Echo::new);
-    }
-
-    private record Echo(StreamObserver<byte[]> responses) implements StreamObserver<byte[]> {
+    private record Echo(Call call) implements Call.Listener {
         Echo {
-            // Otherwise, the stub throws if the client has just cancelled the call.
-            ((ServerCallStreamObserver<byte[]>) responses).setOnCancelHandler(() -> {});
+            call.request(1);
         }
 
         @Override
-        public void onNext(byte[] message) {
-            responses.onNext(message);
+        public void message(byte[] array, int offset, int length) {
+            if (call.method().getType() == MethodType.UNARY) {
+                call.respond(new Plain(array));
+            } else {
+                call.sendMessage(new Plain(array));
+                call.request(1);
+            }
         }
 
         @Override
-        public void onError(Throwable cause) {}
+        public void halfClosed() {
+            call.close(Status.OK);
+        }
+    }
+
+    record Plain(byte[] bytes) implements EncodableMessage {
+        @Override
+        public int size() {
+            return bytes.length;
+        }
 
         @Override
-        public void onCompleted() {
-            responses.onCompleted();
+        public void writeTo(byte[] target, int offset) {
+            System.arraycopy(bytes, 0, target, offset, bytes.length);
         }
+
+        @Override
+        public void writeTo(OutputStream target) throws IOException {
+            target.write(bytes);
+        }
+
+        @Override
+        public void release() {}
     }
 
     static Http2Headers headers(String method) {
@@ -113,7 +102,7 @@ final class Methods {
 
     /** A message with gRPC's prefix. */
     static byte[] framed(int format, byte[] message) {
-        return ByteBuffer.allocate(MessageReader.PREFIX_BYTES + message.length)
+        return ByteBuffer.allocate(IncomingCall.PREFIX_BYTES + message.length)
                 .put((byte) format)
                 .putInt(message.length)
                 .put(message)
@@ -122,13 +111,5 @@ final class Methods {
 
     static byte[] framed(String message) {
         return framed(0, ascii(message));
-    }
-
-    static Metadata.Key<byte[]> binaryKey(String name) {
-        return Metadata.Key.of(name, Metadata.BINARY_BYTE_MARSHALLER);
-    }
-
-    static Metadata.Key<String> textKey(String name) {
-        return Metadata.Key.of(name, Metadata.ASCII_STRING_MARSHALLER);
     }
 }

@@ -4,177 +4,146 @@ import static java.nio.charset.StandardCharsets.ISO_8859_1;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.plinth.server.http2.TestClient;
-import io.grpc.Attributes;
-import io.grpc.Context;
-import io.grpc.Metadata;
 import io.grpc.MethodDescriptor.MethodType;
-import io.grpc.ServerCall;
-import io.grpc.ServerCallHandler;
-import io.grpc.ServerInterceptor;
-import io.grpc.ServerServiceDefinition;
-import io.grpc.ServerStreamTracer;
 import io.grpc.Status;
 import io.netty.handler.codec.http2.Http2Headers;
-import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.List;
-import java.util.Queue;
-import java.util.concurrent.Executor;
-import java.util.concurrent.RejectedExecutionException;
+import java.util.function.LongSupplier;
+import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.AfterEach;
 
 /**
- * A connection with gRPC's services. The calls of {@code Loop} and {@code Pool} are only recorded,
- * and the test itself answers them. {@code Echo} and {@code PoolEcho} answer by themselves.
+ * A connection with gRPC's services. The calls of {@code Loop} are only recorded, and the test
+ * itself answers them. {@code Echo} answers by itself.
  */
 abstract class OpenCalls {
     static final String UNARY = "Loop/UNARY";
     static final String STREAM = "Loop/BIDI_STREAMING";
-    static final String POOLED = "Pool/BIDI_STREAMING";
+
     static final int MESSAGE_BYTES_MAX = 2 << 20;
     static final String HEAD = "HEADERS 1 :status=200 content-type=application/grpc";
 
-    final List<Call> calls = new ArrayList<>();
+    final List<Begun> calls = new ArrayList<>();
     final List<String> traced = new ArrayList<>();
 
-    /** The tasks of the services whose names start with {@code Pool}. */
-    final Queue<Runnable> pool = new ArrayDeque<>();
-
-    boolean isPoolStopped;
     TestClient client = connect();
 
     /** What a handler has been told. It asks for no messages by itself. */
-    static final class Call extends ServerCall.Listener<byte[]> {
-        final ServerCall<byte[], Object> server;
-        final Metadata headers;
-        final Context context = Context.current();
+    static final class Begun implements Call.Listener {
+        final Call server;
         final List<String> events = new ArrayList<>();
+        final List<byte[]> arrays = new ArrayList<>();
+        Call.Memory memory = Call.Memory.UNRESERVED;
         Runnable afterMessage = () -> {};
 
-        /** A test may send an {@link EncodableMessage} instead of bytes. */
-        @SuppressWarnings("unchecked")
-        Call(ServerCall<byte[], ?> server, Metadata headers) {
-            this.server = (ServerCall<byte[], Object>) server;
-            this.headers = headers;
+        Begun(Call server) {
+            this.server = server;
         }
 
         @Override
-        public void onMessage(byte[] message) {
-            events.add("message " + new String(message, ISO_8859_1));
+        public Call.Memory announced(int length, @Nullable LongSupplier connectionBytes) {
+            return memory;
+        }
+
+        @Override
+        public byte[] arrayFor(int length) {
+            arrays.add(new byte[offsetFor(length) + length]);
+            return arrays.getLast();
+        }
+
+        @Override
+        public int offsetFor(int length) {
+            return 3;
+        }
+
+        @Override
+        public void message(byte[] array, int offset, int length) {
+            events.add("message " + new String(array, offset, length, ISO_8859_1));
             afterMessage.run();
         }
 
         @Override
-        public void onHalfClose() {
+        public void halfClosed() {
             events.add("half close");
         }
 
         @Override
-        public void onReady() {
+        public void ready() {
             events.add("ready");
         }
 
         @Override
-        public void onComplete() {
-            events.add("complete");
+        public void ended() {
+            events.add(server.isCancelled() ? "cancel" : "complete");
         }
 
-        @Override
-        public void onCancel() {
-            events.add("cancel");
+        void send(byte[] message) {
+            send(new Methods.Plain(message));
         }
 
-        /** Sends the headers and a message. */
-        void begin(Object message) {
-            server.sendHeaders(new Metadata());
+        void send(EncodableMessage message) {
             server.sendMessage(message);
         }
 
         void close(Status status) {
-            server.close(status, new Metadata());
+            server.close(status);
         }
     }
 
-    private final class Tracers extends ServerStreamTracer.Factory {
+    private final class Tracer implements Meter {
         @Override
-        public ServerStreamTracer newServerStreamTracer(String method, Metadata headers) {
+        public Meter started(Headers headers) {
             traced.add("start");
-            return new ServerStreamTracer() {
-                @Override
-                public void inboundUncompressedSize(long bytes) {
-                    traced.add("in " + bytes);
-                }
-
-                @Override
-                public void outboundUncompressedSize(long bytes) {
-                    traced.add("out " + bytes);
-                }
-
-                @Override
-                public void streamClosed(Status status) {
-                    traced.add("end " + status.getCode());
-                }
-            };
+            return this;
         }
-    }
 
-    private static final class Passing implements ServerInterceptor {
         @Override
-        public <Q, R> ServerCall.Listener<Q> interceptCall(
-                ServerCall<Q, R> call, Metadata headers, ServerCallHandler<Q, R> next) {
-            return next.startCall(call, headers);
+        public void received(int bytes) {
+            traced.add("in " + bytes);
+        }
+
+        @Override
+        public void sent(int bytes) {
+            traced.add("out " + bytes);
+        }
+
+        @Override
+        public void ended(Status status) {
+            traced.add("end " + status.getCode());
         }
     }
 
     final TestClient connect() {
-        Executor executor =
-                task -> {
-                    if (isPoolStopped) {
-                        throw new RejectedExecutionException();
-                    }
-                    pool.add(task);
-                };
         MethodTable methods =
                 new MethodTable(
                         List.of(
-                                recording("Loop"),
-                                recording("Pool"),
-                                Methods.echo("Echo"),
-                                Methods.echo("PoolEcho")),
-                        name -> name.startsWith("Pool") ? executor : null,
-                        new Passing(),
-                        List.of(new Tracers()),
+                                recording(MethodType.UNARY),
+                                recording(MethodType.BIDI_STREAMING),
+                                Methods.echo(MethodType.UNARY),
+                                Methods.echo(MethodType.BIDI_STREAMING)),
+                        _ -> new Tracer(),
                         MESSAGE_BYTES_MAX);
-        return TestClient.greeted(
-                TestClient.LENIENT, new GrpcRequests(methods, Attributes.EMPTY, null));
+        return TestClient.greeted(TestClient.LENIENT, new GrpcRequests(methods, "client", null));
     }
 
-    private ServerServiceDefinition recording(String service) {
-        ServerCallHandler<byte[], byte[]> handler =
-                (call, headers) -> {
-                    calls.add(new Call(call, headers));
+    private ServedMethod recording(MethodType type) {
+        return new ServedMethod(
+                Methods.of("Loop", type),
+                call -> {
+                    calls.add(new Begun(call));
                     return calls.getLast();
-                };
-        return ServerServiceDefinition.builder(service)
-                .addMethod(Methods.of(service, MethodType.UNARY), handler)
-                .addMethod(Methods.of(service, MethodType.BIDI_STREAMING), handler)
-                .build();
-    }
-
-    final void runPool() {
-        while (!pool.isEmpty()) {
-            pool.remove().run();
-        }
+                });
     }
 
     /** Starts a call on stream 1. */
-    Call start(String method) {
+    Begun start(String method) {
         return start(Methods.headers(method));
     }
 
-    Call start(Http2Headers headers) {
+    Begun start(Http2Headers headers) {
         client.headers(1, headers, false).exchange();
-        runPool();
+
         return calls.getLast();
     }
 
@@ -202,13 +171,12 @@ abstract class OpenCalls {
     @AfterEach
     final void everyCallEndsOnceAndLast() {
         client.disconnect();
-        runPool();
+
         client.close();
-        for (Call call : calls) {
+        for (Begun call : calls) {
             assertThat(call.events)
                     .filteredOn(event -> event.equals("complete") || event.equals("cancel"))
                     .containsExactly(call.events.getLast());
-            assertThat(call.context.isCancelled()).isTrue();
         }
         assertThat(traced)
                 .filteredOn(event -> event.startsWith("end"))

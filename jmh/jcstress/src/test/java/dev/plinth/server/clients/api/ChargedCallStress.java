@@ -1,8 +1,8 @@
 package dev.plinth.server.clients.api;
 
+import dev.plinth.server.clients.budget.ArrivingRequest;
 import dev.plinth.server.clients.budget.MemoryBudget;
 import dev.plinth.server.clients.budget.MemoryBudget.Use;
-import dev.plinth.server.clients.budget.ReceivedBytes;
 import dev.plinth.server.clients.call.SlowCalls;
 import dev.plinth.server.clients.call.UnaryCall;
 import dev.plinth.server.shared.observe.Metrics;
@@ -31,23 +31,14 @@ public class ChargedCallStress {
     private static final int BYTES = 5000;
 
     private final MemoryBudget memory = new MemoryBudget(1 << 20);
-    private final ServerStreamTracer received =
-            new ReceivedBytes(memory).newServerStreamTracer("etcdserverpb.KV/Put", new Metadata());
+    private final ArrivingRequest received = new ArrivingRequest(memory, null);
+private final UnaryCall call = new RecordedCall().unary(memory);
 
-    @SuppressWarnings("NullAway") // These actors never reach the member or the log.
-    private final UnaryCall call =
-            new UnaryCall(
-                    new RecordedCall(),
-                    new Metadata(),
-                    null,
-                    new SlowCalls(new SystemClock(), Long.MAX_VALUE, new Metrics(), null),
-                    memory);
-
-    /** The call's work. */
+/** The call's work. */
     @Actor
     public void work() {
-        received.inboundWireSize(BYTES);
-        received.inboundWireSize(BYTES);
+        received.received(BYTES);
+        received.received(BYTES);
         var _ = call.reserve(BYTES, () -> {});
         var _ = call.reserve(2 * BYTES, () -> {});
         call.keepOnly(BYTES);
@@ -56,7 +47,7 @@ public class ChargedCallStress {
     /** The end of the call. */
     @Actor
     public void end() {
-        received.streamClosed(Status.CANCELLED);
+        received.end();
         call.ended();
     }
 

@@ -29,14 +29,7 @@ import org.openjdk.jcstress.infra.results.II_Result;
 public class UnaryCallStress {
     private final RecordedCall recorded = new RecordedCall();
 
-    @SuppressWarnings("NullAway") // These actors never reach the member or the log.
-    private final UnaryCall call =
-            new UnaryCall(
-                    recorded,
-                    new Metadata(),
-                    null,
-                    new SlowCalls(new SystemClock(), Long.MAX_VALUE, new Metrics(), null),
-                    MemoryBudget.unbounded());
+    private final UnaryCall call = recorded.unary(MemoryBudget.unbounded());
 
     /** The response. */
     @Actor

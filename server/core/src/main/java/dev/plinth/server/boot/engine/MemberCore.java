@@ -229,7 +229,7 @@ public record MemberCore(
                                 requests.warningUnaryNanos(),
                                 around.metrics(),
                                 around.log()),
-                        new CallObservers(headers -> Callers.userOf(auth, headers), around.log()),
+                        new CallObservers(call -> Callers.userOf(auth, call), around.log()),
                         around.log()),
                 passwords,
                 random);

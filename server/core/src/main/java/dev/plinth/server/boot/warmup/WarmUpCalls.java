@@ -8,7 +8,6 @@ import dev.plinth.api.etcdserverpb.PutRequest;
 import dev.plinth.api.etcdserverpb.RangeRequest;
 import dev.plinth.api.etcdserverpb.RequestOp;
 import dev.plinth.api.etcdserverpb.TxnRequest;
-import dev.plinth.server.clients.api.CallExecutors;
 import dev.plinth.server.clients.api.CallMetrics;
 import dev.plinth.server.clients.api.Services;
 import dev.plinth.server.clients.call.Measurements;
@@ -16,9 +15,9 @@ import dev.plinth.server.clients.context.ServiceContext;
 import dev.plinth.server.clients.listener.ClientListener;
 import dev.plinth.server.clients.listener.ListenerOptions;
 import dev.plinth.server.clients.listener.SocketLoops;
-import io.grpc.Metadata;
+import dev.plinth.server.rpc.Meter;
+import dev.plinth.server.rpc.MethodTable;
 import io.grpc.MethodDescriptor;
-import io.grpc.ServerStreamTracer;
 import io.grpc.Status;
 import io.netty.bootstrap.Bootstrap;
 import io.netty.buffer.ByteBuf;
@@ -109,6 +108,7 @@ public final class WarmUpCalls {
     private ClientListener listen(ServiceContext context, LocalAddress address, SocketLoops loops)
             throws IOException {
         Measurements measurements = context.measurements();
+        CallMetrics metrics = new CallMetrics(measurements.metrics(), false, measurements.clock());
         ListenerOptions usual = ListenerOptions.DEFAULT;
         return ClientListener.start(
                 address,
@@ -118,16 +118,13 @@ public final class WarmUpCalls {
                         usual.keepAliveMinTimeNanos(),
                         usual.keepAliveIntervalNanos(),
                         usual.keepAliveTimeoutNanos(),
-                        List.of(
-                                new CallMetrics(
-                                        measurements.metrics(), false, measurements.clock()),
-                                new Ends()),
                         context.memory(),
                         false,
                         null),
-                new Services(context, false).definitions(),
-                new CallExecutors(context.threads().background(), context.threads().computations()),
-                MESSAGE_BYTES_MAX,
+                new MethodTable(
+                        new Services(context, false).methods(_ -> Meter.NONE),
+                        method -> Meter.both(metrics.of(method), new Ends()),
+                        MESSAGE_BYTES_MAX),
                 null,
                 null);
     }
@@ -160,15 +157,10 @@ public final class WarmUpCalls {
     }
 
     /** Tells how each call has ended, so that nobody has to decode the responses. */
-    private final class Ends extends ServerStreamTracer.Factory {
+    private final class Ends implements Meter {
         @Override
-        public ServerStreamTracer newServerStreamTracer(String method, Metadata headers) {
-            return new ServerStreamTracer() {
-                @Override
-                public void streamClosed(Status status) {
-                    ends.add(status);
-                }
-            };
+        public void ended(Status status) {
+            ends.add(status);
         }
     }
 

@@ -1,7 +1,7 @@
 package dev.plinth.server.clients.activity;
 
+import dev.plinth.server.rpc.Call;
 import dev.plinth.server.shared.observe.Log;
-import io.grpc.Metadata;
 import java.util.List;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
@@ -20,15 +20,15 @@ public final class CallObservers {
         void forEachWatcher(Consumer<ActiveWatcher> visitor);
     }
 
-    private final Function<Metadata, String> users;
+    private final Function<Call, String> users;
     private final Log log;
     private final Set<WatcherSource> streams = ConcurrentHashMap.newKeySet();
     private volatile List<CallObserver> observers = List.of();
 
     /**
-     * @param users finds the user in the headers of a call; empty if there is none
+     * @param users finds the user of a call; empty if there is none
      */
-    public CallObservers(Function<Metadata, String> users, Log log) {
+    public CallObservers(Function<Call, String> users, Log log) {
         this.log = log;
         this.users = users;
     }
@@ -68,7 +68,7 @@ public final class CallObservers {
 
     /** The user who made a call, also if it was refused before anybody asked. Empty for none. */
     public String userOf(EndedCall call) {
-        return call.identified() == null ? users.apply(call.headers()) : call.identified();
+        return call.identified() == null ? users.apply(call.call()) : call.identified();
     }
 
     /** Includes a stream in {@link #forEachWatcher}. */

@@ -1,8 +1,7 @@
 package dev.plinth.server.clients.activity;
 
 import com.google.protobuf.MessageLite;
-import io.grpc.Metadata;
-import io.grpc.ServerCall;
+import dev.plinth.server.rpc.Call;
 import io.grpc.Status;
 import org.jspecify.annotations.Nullable;
 
@@ -11,15 +10,15 @@ import org.jspecify.annotations.Nullable;
  * call. Creating this costs nothing but the object; the methods do the work.
  *
  * @param call the call, or its stream
- * @param headers its headers, with secrets
+ * @param origin where it comes from
  * @param identified the user, if the call has got as far as finding it out
  * @param asked a message or a {@link KeptRequest}; null if no valid request has arrived
  * @param startNanos when the call arrived, in monotonic time
  * @param result how it ended
  */
 public record EndedCall(
-        ServerCall<?, ?> call,
-        Metadata headers,
+        Call call,
+        Origin origin,
         @Nullable String identified,
         @Nullable Object asked,
         long startNanos,
@@ -40,11 +39,7 @@ public record EndedCall(
 
     /** The method with its service, such as {@code etcdserverpb.KV/Put}. */
     public String method() {
-        return call.getMethodDescriptor().getFullMethodName();
-    }
-
-    public Origin origin() {
-        return Origin.of(call, headers);
+        return call.method().getFullMethodName();
     }
 
     /** The request, with values and secrets; null if no valid one has arrived. */

@@ -135,7 +135,7 @@ final class AuthService {
                     call.refuse(refused);
                 } catch (RuntimeException | Error fault) {
                     // On these threads, no one else would end the call.
-                    call.failUnexpectedly(fault);
+                    call.failWith(fault);
                 }
             });
         } catch (RejectedExecutionException _) {

@@ -1,30 +1,19 @@
 package dev.plinth.server.clients.api;
 
-import com.google.protobuf.MessageLite;
+import static java.nio.charset.StandardCharsets.ISO_8859_1;
+import static java.nio.charset.StandardCharsets.US_ASCII;
+
 import dev.plinth.server.clients.encoding.ErrorMapping;
+import dev.plinth.server.rpc.Headers;
+import dev.plinth.server.rpc.Meter;
 import dev.plinth.server.shared.observe.Buckets;
 import dev.plinth.server.shared.observe.Counter;
 import dev.plinth.server.shared.observe.Histogram;
 import dev.plinth.server.shared.observe.Labeled;
 import dev.plinth.server.shared.observe.Metrics;
 import dev.plinth.walio.io.Clock;
-import io.grpc.CallOptions;
-import io.grpc.Channel;
-import io.grpc.ClientCall;
-import io.grpc.ClientInterceptor;
-import io.grpc.ClientInterceptors;
-import io.grpc.ForwardingClientCall.SimpleForwardingClientCall;
-import io.grpc.ForwardingClientCallListener.SimpleForwardingClientCallListener;
-import io.grpc.Metadata;
 import io.grpc.MethodDescriptor;
-import io.grpc.ServerMethodDefinition;
-import io.grpc.ServerServiceDefinition;
-import io.grpc.ServerStreamTracer;
 import io.grpc.Status;
-import java.io.IOException;
-import java.io.InputStream;
-import java.io.UncheckedIOException;
-import java.util.List;
 import java.util.Locale;
 import java.util.Map;
 import java.util.concurrent.ConcurrentHashMap;
@@ -33,16 +22,12 @@ import org.jspecify.annotations.Nullable;
 /**
  * Counts calls, their messages, sizes and results, under the same names as etcd. Any thread.
  *
- * <p>A call costs one object, one lookup of the method, and some additions. The counters for each
- * combination of labels are looked up only once per method.
+ * <p>A call costs some additions. The counters for each combination of labels are looked up only
+ * once per method.
  */
-public final class CallMetrics extends ServerStreamTracer.Factory {
-    private static final Metadata.Key<String> OF_GATEWAY =
-            Metadata.Key.of("plinth-json", Metadata.ASCII_STRING_MARSHALLER);
+public final class CallMetrics {
     private static final Buckets CALL_SECONDS =
             Buckets.of(0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1, 2.5, 5, 10);
-    private static final Metadata.Key<String> CLIENT_VERSION =
-            Metadata.Key.of("client-api-version", Metadata.ASCII_STRING_MARSHALLER);
 
     /**
      * Each client version becomes a label value, so a limit prevents clients from creating too
@@ -53,7 +38,7 @@ public final class CallMetrics extends ServerStreamTracer.Factory {
     private static final String UNKNOWN = "unknown";
 
     private final Clock clock;
-    private final Map<String, Method> methods = new ConcurrentHashMap<>();
+
     private final Map<String, Counter> unaryClients = new ConcurrentHashMap<>();
     private final Map<String, Counter> streamClients = new ConcurrentHashMap<>();
     private final Labeled<Counter> started;
@@ -128,91 +113,9 @@ public final class CallMetrics extends ServerStreamTracer.Factory {
                         "The total number of bytes sent to grpc clients.");
     }
 
-    /** Creates the metrics for all methods before their first call. */
-    public void announce(List<ServerServiceDefinition> services) {
-        for (ServerServiceDefinition service : services) {
-            for (ServerMethodDefinition<?, ?> method : service.getMethods()) {
-                MethodDescriptor<?, ?> descriptor = method.getMethodDescriptor();
-                methods.put(descriptor.getFullMethodName(), new Method(descriptor));
-            }
-        }
-    }
-
-    @Override
-    public ServerStreamTracer newServerStreamTracer(String fullMethodName, Metadata headers) {
-        Method method = methods.get(fullMethodName);
-        if (method == null) {
-            // This is not one of our methods, so the caller will get Unimplemented.
-            return new ServerStreamTracer() {};
-        }
-        client(method, headers.get(CLIENT_VERSION)).increment();
-        return new Call(method, clock.monotonicNanos());
-    }
-
-    /**
-     * Counts the calls within the process that came through {@link #ofGateway}. Those that locks
-     * and elections make are no calls of clients.
-     */
-    public ServerStreamTracer.Factory inProcess() {
-        return new ServerStreamTracer.Factory() {
-            @Override
-            public ServerStreamTracer newServerStreamTracer(String method, Metadata headers) {
-                return headers.containsKey(OF_GATEWAY)
-                        ? CallMetrics.this.newServerStreamTracer(method, headers)
-                        : new ServerStreamTracer() {};
-            }
-        };
-    }
-
-    /** Marks the JSON gateway's calls, and counts their bytes, which no transport sees. */
-    public Channel ofGateway(Channel services) {
-        return ClientInterceptors.intercept(
-                services,
-                new ClientInterceptor() {
-                    @Override
-                    public <Q, R> ClientCall<Q, R> interceptCall(
-                            MethodDescriptor<Q, R> method, CallOptions options, Channel next) {
-                        return new GatewayBytes<>(next.newCall(method, options));
-                    }
-                });
-    }
-
-    private final class GatewayBytes<Q, R> extends SimpleForwardingClientCall<Q, R> {
-        GatewayBytes(ClientCall<Q, R> call) {
-            super(call);
-        }
-
-        @Override
-        public void start(Listener<R> listener, Metadata headers) {
-            headers.put(OF_GATEWAY, "");
-            super.start(
-                    new SimpleForwardingClientCallListener<>(listener) {
-                        @Override
-                        public void onMessage(R message) {
-                            sentBytes.add(size(message));
-                            super.onMessage(message);
-                        }
-                    },
-                    headers);
-        }
-
-        @Override
-        public void sendMessage(Q message) {
-            receivedBytes.add(size(message));
-            super.sendMessage(message);
-        }
-
-        private static int size(@Nullable Object message) {
-            try {
-                return switch (message) {
-                    case MessageLite decoded -> decoded.getSerializedSize();
-                    case InputStream encoded -> encoded.available();
-                    case null, default -> 0;
-                };
-            } catch (IOException e) {
-                throw new UncheckedIOException(e);
-            }
-        }
+    /** The meter of a method. Its metrics exist from now on. */
+    public Meter of(MethodDescriptor<?, ?> method) {
+        return new Method(method);
     }
 
     private Counter client(Method method, @Nullable String version) {
@@ -224,11 +127,15 @@ public final class CallMetrics extends ServerStreamTracer.Factory {
         }
         String kind = method.isUnary ? "unary" : "stream";
         return unaryClients.size() + streamClients.size() < CLIENT_VERSIONS_MAX
-                ? clients.computeIfAbsent(named, _ -> clientRequests.with(kind, named))
+                ? clients.computeIfAbsent(
+                        named,
+                        _ ->
+                                clientRequests.with(
+                                        kind, new String(named.getBytes(ISO_8859_1), US_ASCII)))
                 : clientRequests.with(kind, UNKNOWN);
     }
 
-    private final class Method {
+    private final class Method implements Meter {
         final boolean isUnary;
         final Counter startedCalls;
         final Counter receivedMessages;
@@ -260,8 +167,37 @@ public final class CallMetrics extends ServerStreamTracer.Factory {
                     };
         }
 
-        void ended(Status.Code code) {
-            outcomes[code.value()].increment();
+        @Override
+        public Meter started(Headers headers) {
+            client(this, headers.get("client-api-version")).increment();
+            startedCalls.increment();
+            return seconds == null
+                    ? this
+                    : Meter.both(this, new Timer(seconds, clock, clock.monotonicNanos()));
+        }
+
+        @Override
+        public void announced() {
+            receivedMessages.increment();
+        }
+
+        @Override
+        public void received(int bytes) {
+            receivedBytes.add(bytes);
+        }
+
+        @Override
+        public void sent(int bytes) {
+            sentMessages.increment();
+            sentBytes.add(bytes);
+        }
+
+        @Override
+        public void ended(Status status) {
+            outcomes[outcome(status).value()].increment();
+            if (streamApi != null && isStreamFailure(status)) {
+                streamFailures.with("receive", streamApi).increment();
+            }
         }
     }
 
@@ -313,47 +249,10 @@ public final class CallMetrics extends ServerStreamTracer.Factory {
         };
     }
 
-    private final class Call extends ServerStreamTracer {
-        private final Method method;
-        private final long startNanos;
-
-        Call(Method method, long startNanos) {
-            this.method = method;
-            this.startNanos = startNanos;
-            method.startedCalls.increment();
-        }
-
+    private record Timer(Histogram seconds, Clock clock, long startNanos) implements Meter {
         @Override
-        public void inboundMessage(int number) {
-            method.receivedMessages.increment();
-        }
-
-        @Override
-        public void outboundMessage(int number) {
-            method.sentMessages.increment();
-        }
-
-        @Override
-        public void inboundUncompressedSize(long bytes) {
-            receivedBytes.add(bytes);
-        }
-
-        @Override
-        public void outboundUncompressedSize(long bytes) {
-            sentBytes.add(bytes);
-        }
-
-        @Override
-        public void streamClosed(Status status) {
-            method.ended(outcome(status));
-            long nanos = clock.monotonicNanos() - startNanos;
-            Histogram all = method.seconds;
-            if (all != null) {
-                all.observeNanos(nanos);
-            }
-            if (method.streamApi != null && isStreamFailure(status)) {
-                streamFailures.with("receive", method.streamApi).increment();
-            }
+        public void ended(Status status) {
+            seconds.observeNanos(clock.monotonicNanos() - startNanos);
         }
     }
 }

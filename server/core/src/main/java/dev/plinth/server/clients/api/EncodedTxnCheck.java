@@ -4,7 +4,7 @@ import com.google.protobuf.CodedInputStream;
 import com.google.protobuf.WireFormat;
 import dev.plinth.api.etcdserverpb.RequestOp;
 import dev.plinth.api.etcdserverpb.TxnRequest;
-import dev.plinth.server.clients.encoding.RequestMarshaller;
+import dev.plinth.server.clients.encoding.RequestDecoder;
 import dev.plinth.server.error.EtcdError;
 import dev.plinth.server.state.apply.RequestValidator;
 import dev.plinth.server.state.result.RefusedException;
@@ -19,7 +19,7 @@ import java.io.IOException;
  * <p>The limit is the same as in {@link RequestValidator}, which checks all requests after
  * decoding.
  */
-final class EncodedTxnCheck implements RequestMarshaller.EarlyCheck {
+final class EncodedTxnCheck {
     /** Smaller requests are not checked here, because their objects need little memory. */
     static final int SMALL_BYTES = 64 << 10;
 
@@ -35,10 +35,13 @@ final class EncodedTxnCheck implements RequestMarshaller.EarlyCheck {
         this.operationsMax = operationsMax;
     }
 
-    @Override
-    public void check(byte[] array, int offset, int length) throws RefusedException, IOException {
-        if (length > SMALL_BYTES && exceeds(array, offset, length, operationsMax, 0)) {
-            throw RefusedException.of(EtcdError.TOO_MANY_OPERATIONS);
+    void check(byte[] array, int offset, int length) throws RefusedException {
+        try {
+            if (length > SMALL_BYTES && exceeds(array, offset, length, operationsMax, 0)) {
+                throw RefusedException.of(EtcdError.TOO_MANY_OPERATIONS);
+            }
+        } catch (IOException e) {
+            throw RequestDecoder.malformed(e);
         }
     }
 

@@ -1,29 +1,32 @@
 package dev.plinth.server.clients.api;
 
+import dev.plinth.api.etcdserverpb.LeaseGrpc;
 import dev.plinth.api.etcdserverpb.LeaseKeepAliveRequest;
 import dev.plinth.api.etcdserverpb.LeaseKeepAliveResponse;
 import dev.plinth.mvcc.KeyValueStore;
 import dev.plinth.server.clients.activity.CallObservers;
 import dev.plinth.server.clients.activity.EndedCall;
+import dev.plinth.server.clients.budget.MemoryBudget;
 import dev.plinth.server.clients.call.CallGuard;
 import dev.plinth.server.clients.call.Callers;
+import dev.plinth.server.clients.call.Client;
+import dev.plinth.server.clients.call.Receiver;
 import dev.plinth.server.clients.context.ServiceContext;
 import dev.plinth.server.clients.encoding.EncodedResponse;
 import dev.plinth.server.clients.encoding.ErrorMapping;
-import dev.plinth.server.clients.encoding.ReceivedMessage;
+import dev.plinth.server.clients.encoding.RequestDecoder;
 import dev.plinth.server.error.EtcdError;
 import dev.plinth.server.replication.member.LeaseCalls;
 import dev.plinth.server.replication.member.LocalMember;
+import dev.plinth.server.rpc.Call;
 import dev.plinth.server.shared.observe.Counter;
 import dev.plinth.server.state.auth.AuthStore;
 import dev.plinth.server.state.auth.RequestRights;
 import dev.plinth.server.state.result.RefusedException;
 import dev.plinth.server.state.result.ResponseBody;
 import dev.plinth.walio.io.Clock;
-import io.grpc.Metadata;
-import io.grpc.ServerCall;
-import io.grpc.ServerCallHandler;
 import io.grpc.Status;
+import io.grpc.StatusRuntimeException;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -33,12 +36,14 @@ import org.jspecify.annotations.Nullable;
  * previous one is answered and the client has received its responses, so flow control slows down a
  * client that sends too many.
  */
-final class LeaseKeepAliveStream
-        implements ServerCallHandler<ReceivedMessage<LeaseKeepAliveRequest>, EncodedResponse> {
+final class LeaseKeepAliveStream implements Call.Handler {
+    private static final RequestDecoder<LeaseKeepAliveRequest> REQUESTS =
+            RequestDecoder.of(LeaseGrpc.getLeaseKeepAliveMethod());
+
     private final LocalMember member;
     private final KeyValueStore store;
     private final LeaseCalls leases;
-    private final CallGuard guard;
+
     private final LeaderWatch leaderWatch;
     private final Callers callers;
     private final Counter renewals;
@@ -46,10 +51,11 @@ final class LeaseKeepAliveStream
     private final RequestRights rights;
     private final CallObservers observers;
     private final Clock clock;
+    private final MemoryBudget memory;
 
-    LeaseKeepAliveStream(
-            ServiceContext context, CallGuard guard, LeaderWatch leaderWatch, Callers callers) {
+    LeaseKeepAliveStream(ServiceContext context, LeaderWatch leaderWatch, Callers callers) {
         this.callers = callers;
+        this.memory = context.memory();
         this.renewals =
                 context.measurements()
                         .metrics()
@@ -61,32 +67,25 @@ final class LeaseKeepAliveStream
         this.member = context.state().member();
         this.store = context.state().store();
         this.leases = context.cluster().leases();
-        this.guard = guard;
+
         this.leaderWatch = leaderWatch;
         this.observers = context.measurements().observers();
         this.clock = context.measurements().clock();
     }
 
     @Override
-    public ServerCall.Listener<ReceivedMessage<LeaseKeepAliveRequest>> startCall(
-            ServerCall<ReceivedMessage<LeaseKeepAliveRequest>, EncodedResponse> call,
-            Metadata headers) {
-        if (!guard.admits(call, headers)) {
-            return new ServerCall.Listener<>() {};
-        }
-        Receiver receiver = new Receiver(call, headers);
-        if (CallGuard.wantsLeader(headers)) {
+    public Call.Listener start(Call call) {
+        Stream receiver = new Stream(call);
+        if (CallGuard.wantsLeader(call.headers())) {
             receiver.leave = leaderWatch.join(() -> receiver.close(EtcdError.NO_LEADER.status()));
         }
-        call.sendHeaders(new Metadata());
+        call.sendHeaders();
         call.request(1);
         return receiver;
     }
 
-    private final class Receiver
-            extends ServerCall.Listener<ReceivedMessage<LeaseKeepAliveRequest>> {
-        private final ServerCall<ReceivedMessage<LeaseKeepAliveRequest>, EncodedResponse> call;
-        private final Metadata headers;
+    private final class Stream extends Receiver {
+
         private Runnable leave = () -> {};
         private boolean busy;
 
@@ -104,18 +103,17 @@ final class LeaseKeepAliveStream
         private boolean halfClosed;
         private boolean closed;
 
-        Receiver(
-                ServerCall<ReceivedMessage<LeaseKeepAliveRequest>, EncodedResponse> call,
-                Metadata headers) {
-            this.call = call;
-            this.headers = headers;
+        Stream(Call call) {
+            super(call, memory);
         }
 
         @Override
-        public void onMessage(ReceivedMessage<LeaseKeepAliveRequest> message) {
-            LeaseKeepAliveRequest request = message.request();
-            if (request == null) {
-                close(message.status());
+        protected void received(byte[] array, int offset, int length) {
+            LeaseKeepAliveRequest request;
+            try {
+                request = REQUESTS.decode(array, offset, length);
+            } catch (StatusRuntimeException malformed) {
+                close(malformed.getStatus());
                 return;
             }
             synchronized (this) {
@@ -127,7 +125,7 @@ final class LeaseKeepAliveStream
             }
             long revision = store.currentRevision();
             callers.identify(
-                    headers,
+                    call,
                     caller -> {
                         user = caller.user();
                         auth.checkUser(caller);
@@ -181,7 +179,9 @@ final class LeaseKeepAliveStream
         }
 
         private void report(EndedCall.Result result) {
-            observers.ended(new EndedCall(call, headers, user, observed, observedNanos, result));
+            observers.ended(
+                    new EndedCall(
+                            call, Client.of(call).origin(), user, observed, observedNanos, result));
             observed = null;
         }
 
@@ -193,12 +193,12 @@ final class LeaseKeepAliveStream
         }
 
         @Override
-        public synchronized void onReady() {
+        public synchronized void ready() {
             readNextRequest();
         }
 
         @Override
-        public synchronized void onHalfClose() {
+        public synchronized void halfClosed() {
             halfClosed = true;
             if (!busy) {
                 close(Status.OK);
@@ -208,7 +208,7 @@ final class LeaseKeepAliveStream
         private synchronized void close(Status status) {
             if (!closed) {
                 closed = true;
-                call.close(status, new Metadata());
+                call.close(status);
                 leave.run();
                 if (observed != null) {
                     report(EndedCall.Result.of(status));
@@ -217,15 +217,10 @@ final class LeaseKeepAliveStream
         }
 
         @Override
-        public synchronized void onCancel() {
+        public synchronized void ended() {
+            super.ended();
             closed = true;
             leave.run();
-        }
-
-        /** Comes after the end of the call, which gRPC may also have closed by itself. */
-        @Override
-        public void onComplete() {
-            onCancel();
         }
     }
 }

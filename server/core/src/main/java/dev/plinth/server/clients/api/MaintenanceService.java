@@ -38,7 +38,6 @@ import dev.plinth.server.state.auth.AuthStore;
 import dev.plinth.server.state.result.RefusedException;
 import dev.plinth.server.state.result.ResponseBody;
 import dev.plinth.walio.io.Clock;
-import io.grpc.Context;
 import io.grpc.Status;
 import java.util.Objects;
 import java.util.concurrent.CompletableFuture;
@@ -47,8 +46,8 @@ import java.util.concurrent.Executor;
 import java.util.function.Supplier;
 
 /**
- * Operations on a single member: status, alarms, hashes, defragmentation. {@link CallExecutors}
- * runs none of them on an event loop, so they may block.
+ * Operations on a single member: status, alarms, hashes, defragmentation. None of them runs on an
+ * event loop, so they may block.
  */
 final class MaintenanceService {
     private static final String TRANSFER_TOOK_TOO_LONG =
@@ -276,13 +275,10 @@ final class MaintenanceService {
 
     private void transfer(long target, UnaryCall call) {
         CompletableFuture<Void> done = cluster.transferLeadership(target).toCompletableFuture();
-        Context context = Context.current();
-        Context.CancellationListener givenUp =
-                _ -> done.completeExceptionally(RefusedException.unmapped(TRANSFER_TOOK_TOO_LONG));
-        context.addListener(givenUp, Runnable::run);
+        call.whenEnded(() ->
+                done.completeExceptionally(RefusedException.unmapped(TRANSFER_TOOK_TOO_LONG)));
         var _ =
                 done.whenComplete((_, failure) -> {
-                    context.removeListener(givenUp);
                     if (failure == null) {
                         call.respond(EncodedResponse.withoutHeader(ResponseBody.EMPTY));
                     } else {

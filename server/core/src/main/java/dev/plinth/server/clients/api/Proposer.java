@@ -13,6 +13,7 @@ import dev.plinth.server.state.result.ApplyResult;
 import dev.plinth.server.state.result.RefusedException;
 import dev.plinth.server.state.result.ResponseBody;
 import java.util.function.Consumer;
+import org.jspecify.annotations.Nullable;
 
 /** Proposes requests and returns their results to the callers. */
 final class Proposer {
@@ -55,17 +56,6 @@ final class Proposer {
     }
 
     /**
-     * Proposes a request whose bytes are already in the entry, and responds to the call with the
-     * result.
-     */
-    void write(EntryWriter entry, Caller caller, UnaryCall call) throws RefusedException {
-        long id = member.nextRequestId();
-        entry.finish(id, caller.user(), caller.authRevision());
-        propose(id, entry.array(), entry.length(), new Response(call));
-        call.proposed();
-    }
-
-    /**
      * Proposes a request and responds to the call with the result.
      *
      * @param field the request's field number in {@code InternalRaftRequest}, the message that a
@@ -87,28 +77,42 @@ final class Proposer {
                         .setAuthRevision(caller.authRevision())
                         .build();
         byte[] entry = EntryWriter.encode(field, request, header);
-        propose(id, entry, entry.length, outcome);
+        charge(entry, entry.length);
+        member.propose(new Pending(id, entry, outcome));
     }
 
-    private void propose(long id, byte[] entry, int length, Outcome outcome)
-            throws RefusedException {
+    /** Charges an entry. Call {@link #release} when its proposal is applied or has failed. */
+    void charge(byte[] entry, int length) throws RefusedException {
         if (length > requestBytesMax) {
             throw RefusedException.of(EtcdError.REQUEST_TOO_LARGE);
         }
         memory.chargeWrite(entry.length + PROPOSAL_BYTES);
-        member.propose(new Pending(id, entry, length, outcome, memory, failures));
+    }
+
+    /**
+     * @param failure why there is no result from the log; null if there is one
+     */
+    void release(byte[] entry, @Nullable RefusedException failure) {
+        memory.releaseWrite(entry.length + PROPOSAL_BYTES);
+        if (failure != null) {
+            failures.accept(failure);
+        }
+    }
+
+    static void respond(UnaryCall call, ApplyResult result) {
+        switch (result) {
+            case ApplyResult.Done(var revision, var body) -> call.respond(revision, body);
+            case ApplyResult.Compacted(var revision, _) ->
+                    call.respond(revision, ResponseBody.EMPTY);
+            case ApplyResult.Refused(var reason) -> call.refuse(reason);
+        }
     }
 
     /** Responds to a call with the result of its request. */
     record Response(UnaryCall call) implements Outcome {
         @Override
         public void applied(ApplyResult result) {
-            switch (result) {
-                case ApplyResult.Done(var revision, var body) -> call.respond(revision, body);
-                case ApplyResult.Compacted(var revision, _) ->
-                        call.respond(revision, ResponseBody.EMPTY);
-                case ApplyResult.Refused(var reason) -> call.refuse(reason);
-            }
+            respond(call, result);
         }
 
         @Override
@@ -122,22 +126,12 @@ final class Proposer {
         }
     }
 
-    private static final class Pending extends EntryProposal {
+    private final class Pending extends EntryProposal {
         private final Outcome outcome;
-        private final MemoryBudget memory;
-        private final Consumer<RefusedException> failures;
 
-        Pending(
-                long requestId,
-                byte[] entry,
-                int entryLength,
-                Outcome outcome,
-                MemoryBudget memory,
-                Consumer<RefusedException> failures) {
-            super(requestId, entry, entryLength);
+        Pending(long requestId, byte[] entry, Outcome outcome) {
+            super(requestId, entry);
             this.outcome = outcome;
-            this.memory = memory;
-            this.failures = failures;
         }
 
         @Override
@@ -145,20 +139,15 @@ final class Proposer {
             return outcome.isAwaited();
         }
 
-        private void release() {
-            memory.releaseWrite(entry().length + PROPOSAL_BYTES);
-        }
-
         @Override
         public void applied(ApplyResult result) {
-            release();
+            release(entry(), null);
             outcome.applied(result);
         }
 
         @Override
         public void failed(RefusedException reason) {
-            release();
-            failures.accept(reason);
+            release(entry(), reason);
             outcome.failed(reason);
         }
     }

@@ -5,7 +5,6 @@ import dev.plinth.api.etcdserverpb.TxnRequest;
 import dev.plinth.mvcc.KeyValueStore;
 import dev.plinth.mvcc.ReadView;
 import dev.plinth.server.clients.call.MemberState;
-import dev.plinth.server.clients.call.UnaryCall;
 import dev.plinth.server.replication.member.LocalMember;
 import dev.plinth.server.state.apply.TxnExecutor;
 import dev.plinth.server.state.auth.AuthStore;
@@ -42,24 +41,13 @@ final class RangeGate {
         this.executor = executor;
     }
 
-    /** Continues with a transaction that contains writes, unless it would be rejected. */
-    void pass(TxnRequest request, Caller caller, UnaryCall call, NamespaceGate.Proposal proposal)
-            throws RefusedException {
-        if (!hasCheckedRange(request) || !canBeOldMembers() || isAccepted(request, caller)) {
-            proposal.run();
-            return;
-        }
-        member.readBarrier(
-                new CallBarrier(
-                        call,
-                        () -> {
-                            try {
-                                check(request, caller);
-                                proposal.run();
-                            } catch (RefusedException refused) {
-                                call.refuse(refused);
-                            }
-                        }));
+    /** Whether a write has to pass {@link #check}. */
+    boolean appliesTo(KvCall call) {
+        boolean hasCheckedRange =
+                call.isUsual()
+                        ? call.returnsPairs() && auth.isEnabled()
+                        : call.message() instanceof TxnRequest txn && hasCheckedRange(txn);
+        return hasCheckedRange && canBeOldMembers();
     }
 
     private boolean canBeOldMembers() {
@@ -86,16 +74,7 @@ final class RangeGate {
         return false;
     }
 
-    private boolean isAccepted(TxnRequest request, Caller caller) {
-        try {
-            check(request, caller);
-            return true;
-        } catch (RefusedException _) {
-            return false;
-        }
-    }
-
-    private void check(TxnRequest request, Caller caller) throws RefusedException {
+    void check(TxnRequest request, Caller caller) throws RefusedException {
         rights.check(request, caller);
         try (ReadView view = store.read()) {
             executor.check(request, view);

@@ -1,73 +1,44 @@
 package dev.plinth.server.clients.api;
 
 import com.google.protobuf.Message;
-import com.google.protobuf.Parser;
 import com.google.protobuf.StringValue;
 import dev.plinth.api.etcdserverpb.AuthGrpc;
 import dev.plinth.api.etcdserverpb.ClusterGrpc;
-import dev.plinth.api.etcdserverpb.DeleteRangeRequest;
 import dev.plinth.api.etcdserverpb.InternalRaftRequest;
 import dev.plinth.api.etcdserverpb.KVGrpc;
 import dev.plinth.api.etcdserverpb.LeaseGrpc;
 import dev.plinth.api.etcdserverpb.MaintenanceGrpc;
-import dev.plinth.api.etcdserverpb.PutRequest;
-import dev.plinth.api.etcdserverpb.RangeRequest;
-import dev.plinth.api.etcdserverpb.TxnRequest;
 import dev.plinth.api.etcdserverpb.WatchGrpc;
 import dev.plinth.server.clients.call.CallGuard;
 import dev.plinth.server.clients.call.Callers;
+import dev.plinth.server.clients.call.Measurements;
 import dev.plinth.server.clients.call.ServerStreamHandler;
+import dev.plinth.server.clients.call.SimpleHandler;
+import dev.plinth.server.clients.call.UnaryCall;
 import dev.plinth.server.clients.call.UnaryHandler;
+import dev.plinth.server.clients.concurrency.ConcurrencyServices;
 import dev.plinth.server.clients.context.ServiceContext;
-import dev.plinth.server.clients.encoding.EncodedRequest;
-import dev.plinth.server.clients.encoding.EncodedResponse;
-import dev.plinth.server.clients.encoding.ReceivedMessage;
-import dev.plinth.server.clients.encoding.RequestMarshaller;
-import dev.plinth.server.clients.encoding.ResponseMarshaller;
+import dev.plinth.server.clients.encoding.RequestDecoder;
+import dev.plinth.server.clients.local.LocalServices;
+import dev.plinth.server.rpc.Call;
+import dev.plinth.server.rpc.Meter;
+import dev.plinth.server.rpc.MethodTable;
+import dev.plinth.server.rpc.ServedMethod;
 import dev.plinth.server.shared.observe.Counter;
 import dev.plinth.server.shared.observe.Log;
 import io.grpc.MethodDescriptor;
-import io.grpc.ServerCallHandler;
-import io.grpc.ServerInterceptors;
-import io.grpc.ServerServiceDefinition;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
-import java.util.Objects;
-import java.util.Set;
+import java.util.concurrent.Executor;
 import java.util.concurrent.TimeUnit;
-import java.util.stream.Stream;
+import java.util.function.Function;
 
-/**
- * All services of the client port, for one member.
- *
- * <p>Created once. {@link #definitions} returns the same services for sockets or for the in-process
- * transport.
- */
+/** All services of the client port, for one member. Created once. */
 public final class Services {
-    /**
-     * Methods that run on a socket's event loop. They never block, and are short until they pass
-     * their work to another thread.
-     */
-    private static final Set<String> ON_EVENT_LOOP =
-            Set.of(
-                    KVGrpc.getRangeMethod().getFullMethodName(),
-                    KVGrpc.getPutMethod().getFullMethodName(),
-                    KVGrpc.getDeleteRangeMethod().getFullMethodName(),
-                    KVGrpc.getTxnMethod().getFullMethodName(),
-                    LeaseGrpc.getLeaseKeepAliveMethod().getFullMethodName(),
-                    WatchGrpc.getWatchMethod().getFullMethodName());
-
-    /**
-     * These read or write the whole database without a pause. A snapshot is not among them, because
-     * it mostly waits for its receiver.
-     */
-    private static final Set<String> COMPUTING =
-            Set.of(
-                    MaintenanceGrpc.getDefragmentMethod().getFullMethodName(),
-                    MaintenanceGrpc.getHashMethod().getFullMethodName(),
-                    MaintenanceGrpc.getHashKVMethod().getFullMethodName());
-
     private final ServiceContext context;
+    private final UnaryCall.Shared shared;
+    private final Admission admission;
     private final CallGuard guard;
     private final KvService kv;
     private final LeaseService lease;
@@ -78,8 +49,7 @@ public final class Services {
             insightCalls;
     private final Callers callers;
     private final LeaderWatch leaderWatch;
-    private final int messageBytesMax;
-    private final List<ServerServiceDefinition> own;
+    private final List<ServedMethod> own = new ArrayList<>();
     private final ServingState serving;
 
     /**
@@ -126,7 +96,8 @@ public final class Services {
                         context.threads().background(),
                         log);
         this.callers = identities;
-        this.kv = new KvService(context, proposer, space, identities);
+        this.kv = new KvService(context, proposer, identities);
+        this.admission = new Admission(context, guard, space, identities, proposer, kv);
         this.lease = new LeaseService(context, proposer, space, identities);
         this.cluster = new ClusterService(context.state(), context.cluster().members(), identities);
         this.serving = new ServingState(stopsOnDefrag);
@@ -134,8 +105,15 @@ public final class Services {
         this.auth = new AuthService(context.state(), context.passwords(), proposer, identities);
         this.insightCalls = insightCalls;
         this.leaderWatch = new LeaderWatch(context.state().member(), log);
-        this.messageBytesMax = context.limits().messageBytesMax();
-        this.own = bind();
+        this.shared =
+                new UnaryCall.Shared(
+                        context.state().member(),
+                        context.measurements().slowCalls(),
+                        context.measurements().observers(),
+                        context.memory());
+        bindKeys();
+        bindCluster();
+        bindAuth();
         leaderWatch.start(context.threads().timer(), context.limits().electionTimeoutNanos());
         var _ =
                 context.threads()
@@ -147,83 +125,71 @@ public final class Services {
                                 TimeUnit.SECONDS);
     }
 
-    static boolean runsOnEventLoop(String fullMethodName) {
-        return ON_EVENT_LOOP.contains(fullMethodName);
+    /**
+     * All methods, with those of locks and elections.
+     *
+     * @param tracing observes the calls that locks and elections make, which are no calls of
+     *     clients
+     */
+    public List<ServedMethod> methods(Function<MethodDescriptor<?, ?>, Meter> tracing) {
+        Log log = context.measurements().log();
+        LocalServices local =
+                new LocalServices(
+                        new MethodTable(own, tracing, context.limits().messageBytesMax()),
+                        context.threads().timer());
+        List<ServedMethod> all = new ArrayList<>(own);
+        all.addAll(serving.methods(context.memory(), log));
+        for (ServedMethod method :
+                new ConcurrencyServices(
+                                local, context.threads().background(), context.memory(), log)
+                        .methods()) {
+            all.add(new ServedMethod(method.descriptor(), guard.before(method.handler())));
+        }
+        return all;
     }
 
-    /** Whether a method may compute for a long time. */
-    static boolean computesForLong(String fullMethodName) {
-        return COMPUTING.contains(fullMethodName);
+    /** Keys, watches and renewals stay on the event loop, until they pass their work on. */
+    private void bindKeys() {
+        keys(KVGrpc.getRangeMethod(), KvCall.Kind.RANGE);
+        keys(KVGrpc.getPutMethod(), KvCall.Kind.PUT);
+        keys(KVGrpc.getDeleteRangeMethod(), KvCall.Kind.DELETE);
+        keys(KVGrpc.getTxnMethod(), KvCall.Kind.TXN);
+        serverStream(
+                KVGrpc.getRangeStreamMethod(),
+                /* allowedOnLearner= */ false,
+                new RangeStream(context));
+        unary(KVGrpc.getCompactMethod(), kv::compact);
+        add(
+                WatchGrpc.getWatchMethod(),
+                guard.before(new WatchHandler(context, leaderWatch, callers)));
+        add(
+                LeaseGrpc.getLeaseKeepAliveMethod(),
+                guard.before(new LeaseKeepAliveStream(context, leaderWatch, callers)));
+        unary(LeaseGrpc.getLeaseGrantMethod(), lease::grant);
+        unary(LeaseGrpc.getLeaseRevokeMethod(), lease::revoke);
+        unary(LeaseGrpc.getLeaseTimeToLiveMethod(), lease::timeToLive);
+        unary(LeaseGrpc.getLeaseLeasesMethod(), lease::leases);
     }
 
-    /** The services for sockets. These include gRPC's health service, which has no JSON form. */
-    public List<ServerServiceDefinition> definitions() {
-        return Stream.concat(own.stream(), Stream.of(serving.service())).toList();
-    }
-
-    public List<ServerServiceDefinition> inProcessDefinitions() {
-        return own;
-    }
-
-    /** Adds the checks at the start of every call to other services. */
-    public List<ServerServiceDefinition> guarded(List<ServerServiceDefinition> services) {
-        return services.stream()
-                .map(service -> ServerInterceptors.intercept(service, new GuardInterceptor(guard)))
-                .toList();
-    }
-
-    private List<ServerServiceDefinition> bind() {
-        return List.of(
-                new Binder(KVGrpc.SERVICE_NAME)
-                        .unary(KVGrpc.getRangeMethod(), RangeRequest::getSerializable, kv::range)
-                        .serverStream(
-                                KVGrpc.getRangeStreamMethod(),
-                                /* allowedOnLearner= */ false,
-                                new RangeStream(context))
-                        .unary(
-                                KVGrpc.getPutMethod(),
-                                encoding(InternalRaftRequest.PUT_FIELD_NUMBER, PutRequest.parser()),
-                                kv::put)
-                        .unary(
-                                KVGrpc.getDeleteRangeMethod(),
-                                encoding(
-                                        InternalRaftRequest.DELETE_RANGE_FIELD_NUMBER,
-                                        DeleteRangeRequest.parser()),
-                                kv::deleteRange)
-                        .unary(
-                                KVGrpc.getTxnMethod(),
-                                RequestMarshaller.encoding(
-                                        InternalRaftRequest.TXN_FIELD_NUMBER,
-                                        TxnRequest.parser(),
-                                        new EncodedTxnCheck(context.limits().txnOperationsMax()),
-                                        messageBytesMax),
-                                kv::txn)
-                        .unary(KVGrpc.getCompactMethod(), kv::compact)
-                        .build(),
-                new Binder(WatchGrpc.SERVICE_NAME)
-                        .stream(
-                                        WatchGrpc.getWatchMethod(),
-                                        new WatchHandler(context, guard, leaderWatch, callers))
-                                .build(),
-                lease(),
-                new Binder(ClusterGrpc.SERVICE_NAME)
-                        .unary(ClusterGrpc.getMemberListMethod(), cluster::memberList)
-                        .unary(ClusterGrpc.getMemberAddMethod(), cluster::memberAdd)
-                        .unary(ClusterGrpc.getMemberRemoveMethod(), cluster::memberRemove)
-                        .unary(ClusterGrpc.getMemberUpdateMethod(), cluster::memberUpdate)
-                        .unary(ClusterGrpc.getMemberPromoteMethod(), cluster::memberPromote)
-                        .build(),
-                maintenance(),
-                auth(),
-                insight());
-    }
-
-    /** These calls show keys and names. They use the member's own state, so they need no quorum. */
-    private ServerServiceDefinition insight() {
-        Binder binder = new Binder(InsightCalls.SERVICE);
-        insightCalls.forEach((method, handler) ->
-                binder.unary(method, CallGuard.ALSO_ON_LEARNER, forRoot(handler)));
-        return binder.build();
+    private void bindCluster() {
+        unary(ClusterGrpc.getMemberListMethod(), cluster::memberList);
+        unary(ClusterGrpc.getMemberAddMethod(), cluster::memberAdd);
+        unary(ClusterGrpc.getMemberRemoveMethod(), cluster::memberRemove);
+        unary(ClusterGrpc.getMemberUpdateMethod(), cluster::memberUpdate);
+        unary(ClusterGrpc.getMemberPromoteMethod(), cluster::memberPromote);
+        unary(MaintenanceGrpc.getAlarmMethod(), maintenance::alarm);
+        alsoOnLearner(MaintenanceGrpc.getStatusMethod(), maintenance::status);
+        computing(MaintenanceGrpc.getDefragmentMethod(), maintenance::defragment);
+        computing(MaintenanceGrpc.getHashMethod(), maintenance::hash);
+        computing(MaintenanceGrpc.getHashKVMethod(), maintenance::hashKv);
+        unary(MaintenanceGrpc.getMoveLeaderMethod(), maintenance::moveLeader);
+        unary(MaintenanceGrpc.getDowngradeMethod(), maintenance::downgrade);
+        serverStream(
+                MaintenanceGrpc.getSnapshotMethod(),
+                /* allowedOnLearner= */ true,
+                new SnapshotStream(context.state(), context.measurements()));
+        // These show keys and names. They use the member's own state, so they need no quorum.
+        insightCalls.forEach((method, handler) -> alsoOnLearner(method, forRoot(handler)));
     }
 
     private <Q> UnaryHandler.Method<Q> forRoot(UnaryHandler.Method<Q> method) {
@@ -236,84 +202,50 @@ public final class Services {
                         });
     }
 
-    private ServerServiceDefinition lease() {
-        return new Binder(LeaseGrpc.SERVICE_NAME)
-                        .unary(LeaseGrpc.getLeaseGrantMethod(), lease::grant)
-                        .unary(LeaseGrpc.getLeaseRevokeMethod(), lease::revoke)
-                        .stream(
-                                LeaseGrpc.getLeaseKeepAliveMethod(),
-                                new LeaseKeepAliveStream(context, guard, leaderWatch, callers))
-                        .unary(LeaseGrpc.getLeaseTimeToLiveMethod(), lease::timeToLive)
-                        .unary(LeaseGrpc.getLeaseLeasesMethod(), lease::leases)
-                        .build();
-    }
-
-    private ServerServiceDefinition maintenance() {
-        return new Binder(MaintenanceGrpc.SERVICE_NAME)
-                .unary(MaintenanceGrpc.getAlarmMethod(), maintenance::alarm)
-                .unary(
-                        MaintenanceGrpc.getStatusMethod(),
-                        CallGuard.ALSO_ON_LEARNER,
-                        maintenance::status)
-                .unary(MaintenanceGrpc.getDefragmentMethod(), maintenance::defragment)
-                .unary(MaintenanceGrpc.getHashMethod(), maintenance::hash)
-                .unary(MaintenanceGrpc.getHashKVMethod(), maintenance::hashKv)
-                .unary(MaintenanceGrpc.getMoveLeaderMethod(), maintenance::moveLeader)
-                .unary(MaintenanceGrpc.getDowngradeMethod(), maintenance::downgrade)
-                .serverStream(
-                        MaintenanceGrpc.getSnapshotMethod(),
-                        /* allowedOnLearner= */ true,
-                        new SnapshotStream(context.state(), context.measurements()))
-                .build();
-    }
-
-    private ServerServiceDefinition auth() {
-        return new Binder(AuthGrpc.SERVICE_NAME)
-                .unary(AuthGrpc.getAuthenticateMethod(), auth::authenticate)
-                .unary(AuthGrpc.getUserAddMethod(), auth::addUser)
-                .unary(AuthGrpc.getUserChangePasswordMethod(), auth::changePassword)
-                .unary(AuthGrpc.getRoleAddMethod(), auth::addRole)
-                .unary(
-                        AuthGrpc.getAuthEnableMethod(),
-                        administration(InternalRaftRequest.AUTH_ENABLE_FIELD_NUMBER))
-                .unary(
-                        AuthGrpc.getAuthDisableMethod(),
-                        administration(InternalRaftRequest.AUTH_DISABLE_FIELD_NUMBER))
-                .unary(
-                        AuthGrpc.getAuthStatusMethod(),
-                        administration(InternalRaftRequest.AUTH_STATUS_FIELD_NUMBER))
-                .unary(
-                        AuthGrpc.getUserGetMethod(),
-                        administration(InternalRaftRequest.AUTH_USER_GET_FIELD_NUMBER))
-                .unary(
-                        AuthGrpc.getUserListMethod(),
-                        administration(InternalRaftRequest.AUTH_USER_LIST_FIELD_NUMBER))
-                .unary(
-                        AuthGrpc.getUserDeleteMethod(),
-                        administration(InternalRaftRequest.AUTH_USER_DELETE_FIELD_NUMBER))
-                .unary(
-                        AuthGrpc.getUserGrantRoleMethod(),
-                        administration(InternalRaftRequest.AUTH_USER_GRANT_ROLE_FIELD_NUMBER))
-                .unary(
-                        AuthGrpc.getUserRevokeRoleMethod(),
-                        administration(InternalRaftRequest.AUTH_USER_REVOKE_ROLE_FIELD_NUMBER))
-                .unary(
-                        AuthGrpc.getRoleGetMethod(),
-                        administration(InternalRaftRequest.AUTH_ROLE_GET_FIELD_NUMBER))
-                .unary(
-                        AuthGrpc.getRoleListMethod(),
-                        administration(InternalRaftRequest.AUTH_ROLE_LIST_FIELD_NUMBER))
-                .unary(
-                        AuthGrpc.getRoleDeleteMethod(),
-                        administration(InternalRaftRequest.AUTH_ROLE_DELETE_FIELD_NUMBER))
-                .unary(
-                        AuthGrpc.getRoleGrantPermissionMethod(),
-                        administration(InternalRaftRequest.AUTH_ROLE_GRANT_PERMISSION_FIELD_NUMBER))
-                .unary(
-                        AuthGrpc.getRoleRevokePermissionMethod(),
-                        administration(
-                                InternalRaftRequest.AUTH_ROLE_REVOKE_PERMISSION_FIELD_NUMBER))
-                .build();
+    private void bindAuth() {
+        unary(AuthGrpc.getAuthenticateMethod(), auth::authenticate);
+        unary(AuthGrpc.getUserAddMethod(), auth::addUser);
+        unary(AuthGrpc.getUserChangePasswordMethod(), auth::changePassword);
+        unary(AuthGrpc.getRoleAddMethod(), auth::addRole);
+        unary(
+                AuthGrpc.getAuthEnableMethod(),
+                administration(InternalRaftRequest.AUTH_ENABLE_FIELD_NUMBER));
+        unary(
+                AuthGrpc.getAuthDisableMethod(),
+                administration(InternalRaftRequest.AUTH_DISABLE_FIELD_NUMBER));
+        unary(
+                AuthGrpc.getAuthStatusMethod(),
+                administration(InternalRaftRequest.AUTH_STATUS_FIELD_NUMBER));
+        unary(
+                AuthGrpc.getUserGetMethod(),
+                administration(InternalRaftRequest.AUTH_USER_GET_FIELD_NUMBER));
+        unary(
+                AuthGrpc.getUserListMethod(),
+                administration(InternalRaftRequest.AUTH_USER_LIST_FIELD_NUMBER));
+        unary(
+                AuthGrpc.getUserDeleteMethod(),
+                administration(InternalRaftRequest.AUTH_USER_DELETE_FIELD_NUMBER));
+        unary(
+                AuthGrpc.getUserGrantRoleMethod(),
+                administration(InternalRaftRequest.AUTH_USER_GRANT_ROLE_FIELD_NUMBER));
+        unary(
+                AuthGrpc.getUserRevokeRoleMethod(),
+                administration(InternalRaftRequest.AUTH_USER_REVOKE_ROLE_FIELD_NUMBER));
+        unary(
+                AuthGrpc.getRoleGetMethod(),
+                administration(InternalRaftRequest.AUTH_ROLE_GET_FIELD_NUMBER));
+        unary(
+                AuthGrpc.getRoleListMethod(),
+                administration(InternalRaftRequest.AUTH_ROLE_LIST_FIELD_NUMBER));
+        unary(
+                AuthGrpc.getRoleDeleteMethod(),
+                administration(InternalRaftRequest.AUTH_ROLE_DELETE_FIELD_NUMBER));
+        unary(
+                AuthGrpc.getRoleGrantPermissionMethod(),
+                administration(InternalRaftRequest.AUTH_ROLE_GRANT_PERMISSION_FIELD_NUMBER));
+        unary(
+                AuthGrpc.getRoleRevokePermissionMethod(),
+                administration(InternalRaftRequest.AUTH_ROLE_REVOKE_PERMISSION_FIELD_NUMBER));
     }
 
     /** Adds a method whose request goes through the log unchanged. */
@@ -321,89 +253,59 @@ public final class Services {
         return (request, call) -> auth.administer(field, request, call);
     }
 
-    @SuppressWarnings("unchecked") // A message's parser returns messages of its type.
-    private <T extends Message> RequestMarshaller<T> decoding(MethodDescriptor<T, ?> method) {
-        var marshaller = (MethodDescriptor.PrototypeMarshaller<T>) method.getRequestMarshaller();
-        T prototype = Objects.requireNonNull(marshaller.getMessagePrototype());
-        return RequestMarshaller.decoding(
-                (Parser<T>) prototype.getParserForType(), messageBytesMax);
+    private void add(MethodDescriptor<?, ?> method, Call.Handler handler) {
+        own.add(new ServedMethod(method, handler));
     }
 
-    private <T extends Message> RequestMarshaller<EncodedRequest<T>> encoding(
-            int field, Parser<T> parser) {
-        return RequestMarshaller.encoding(field, parser, (_, _, _) -> {}, messageBytesMax);
+    private void keys(MethodDescriptor<?, ?> method, KvCall.Kind kind) {
+        add(method, call -> new KvCall(call, shared, admission, kind));
     }
 
-    private final class Binder {
-        private final ServerServiceDefinition.Builder service;
+    private <Q extends Message> void unary(
+            MethodDescriptor<Q, ?> method, UnaryHandler.Method<Q> start) {
+        unary(method, false, context.threads().background(), start);
+    }
 
-        Binder(String name) {
-            this.service = ServerServiceDefinition.builder(name);
-        }
+    private <Q extends Message> void alsoOnLearner(
+            MethodDescriptor<Q, ?> method, UnaryHandler.Method<Q> start) {
+        unary(method, true, context.threads().background(), start);
+    }
 
-        <Q extends Message> Binder unary(
-                MethodDescriptor<Q, ?> method, UnaryHandler.Method<Q> start) {
-            return unary(method, decoding(method), start);
-        }
+    /** For a method that reads or writes the whole database without a pause. */
+    private <Q extends Message> void computing(
+            MethodDescriptor<Q, ?> method, UnaryHandler.Method<Q> start) {
+        unary(method, false, context.threads().computations(), start);
+    }
 
-        <Q extends Message> Binder unary(
-                MethodDescriptor<Q, ?> method,
-                CallGuard.LearnerRule<? super Q> learnerRule,
-                UnaryHandler.Method<Q> start) {
-            return unary(method, decoding(method), learnerRule, start);
-        }
+    private <Q extends Message> void unary(
+            MethodDescriptor<Q, ?> method,
+            boolean allowedOnLearner,
+            Executor executor,
+            UnaryHandler.Method<Q> start) {
+        add(
+                method,
+                new UnaryHandler<>(
+                        shared,
+                        guard,
+                        allowedOnLearner,
+                        executor,
+                        RequestDecoder.of(method),
+                        start));
+    }
 
-        <Q> Binder unary(
-                MethodDescriptor<?, ?> method,
-                RequestMarshaller<Q> requests,
-                UnaryHandler.Method<Q> start) {
-            return unary(method, requests, CallGuard.NOT_ON_LEARNER, start);
-        }
-
-        <Q> Binder unary(
-                MethodDescriptor<?, ?> method,
-                RequestMarshaller<Q> requests,
-                CallGuard.LearnerRule<? super Q> learnerRule,
-                UnaryHandler.Method<Q> start) {
-            service.addMethod(
-                    method.toBuilder(requests, ResponseMarshaller.INSTANCE).build(),
-                    new UnaryHandler<>(
-                            context.state().member(),
-                            context.measurements(),
-                            context.memory(),
-                            guard,
-                            learnerRule,
-                            start));
-            return this;
-        }
-
-        <Q extends Message> Binder serverStream(
-                MethodDescriptor<Q, ?> method,
-                boolean allowedOnLearner,
-                ServerStreamHandler.Method<Q> run) {
-            service.addMethod(
-                    method.toBuilder(decoding(method), ResponseMarshaller.INSTANCE).build(),
-                    new ServerStreamHandler<>(
-                            guard,
-                            allowedOnLearner,
-                            callers,
-                            context.threads().background(),
-                            context.measurements(),
-                            run));
-            return this;
-        }
-
-        <Q extends Message> Binder stream(
-                MethodDescriptor<Q, ?> method,
-                ServerCallHandler<ReceivedMessage<Q>, EncodedResponse> handler) {
-            service.addMethod(
-                    method.toBuilder(decoding(method), ResponseMarshaller.INSTANCE).build(),
-                    handler);
-            return this;
-        }
-
-        ServerServiceDefinition build() {
-            return service.build();
-        }
+    private <Q extends Message> void serverStream(
+            MethodDescriptor<Q, ?> method,
+            boolean allowedOnLearner,
+            ServerStreamHandler.Method<Q> run) {
+        Measurements measurements = context.measurements();
+        add(
+                method,
+                new SimpleHandler<>(
+                        context.memory(),
+                        measurements.log(),
+                        context.threads().background(),
+                        RequestDecoder.of(method),
+                        new ServerStreamHandler<>(
+                                guard, allowedOnLearner, callers, measurements, run)));
     }
 }

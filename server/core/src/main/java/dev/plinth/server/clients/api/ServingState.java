@@ -1,17 +1,24 @@
 package dev.plinth.server.clients.api;
 
 import com.google.protobuf.Any;
-import com.google.protobuf.ByteString;
 import com.google.protobuf.BytesValue;
+import dev.plinth.server.clients.budget.MemoryBudget;
+import dev.plinth.server.clients.call.SimpleHandler;
+import dev.plinth.server.clients.call.SingleRequest;
+import dev.plinth.server.clients.encoding.EncodedResponse;
+import dev.plinth.server.clients.encoding.RequestDecoder;
 import dev.plinth.server.replication.member.LocalMember;
-import io.grpc.MethodDescriptor;
-import io.grpc.ServerServiceDefinition;
+import dev.plinth.server.rpc.Call;
+import dev.plinth.server.rpc.ServedMethod;
+import dev.plinth.server.shared.observe.Log;
+import io.grpc.Status;
+import io.grpc.health.v1.HealthCheckRequest;
 import io.grpc.health.v1.HealthCheckResponse;
 import io.grpc.health.v1.HealthCheckResponse.ServingStatus;
 import io.grpc.health.v1.HealthGrpc;
-import io.grpc.protobuf.ProtoUtils;
-import io.grpc.protobuf.services.HealthStatusManager;
-import io.grpc.stub.ServerCalls;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Set;
 
 /**
  * The status in gRPC's health service. If the feature gate StopGRPCServiceOnDefrag is on, it
@@ -19,8 +26,11 @@ import io.grpc.stub.ServerCalls;
  * does while a damaged page stops this member's writes, unless there is no other one. Thread-safe.
  */
 final class ServingState {
-    /** Reports "serving" from the start, because the port only opens when the member is ready. */
-    private final HealthStatusManager health = new HealthStatusManager();
+    /** The calls that watch the status. */
+    private final Set<Call> watches = new HashSet<>();
+
+    /** "Serving" from the start, because the port only opens when the member is ready. */
+    private ServingStatus status = ServingStatus.SERVING;
 
     private final boolean stopsOnDefrag;
     private int running;
@@ -30,31 +40,62 @@ final class ServingState {
         this.stopsOnDefrag = stopsOnDefrag;
     }
 
-    /** The service, including the method {@code List}, which grpc-java lacks. */
-    ServerServiceDefinition service() {
-        var service = ServerServiceDefinition.builder(HealthGrpc.SERVICE_NAME);
-        health.getHealthService().bindService().getMethods().forEach(service::addMethod);
-        var messages = ProtoUtils.marshaller(BytesValue.getDefaultInstance());
-        return service.addMethod(
-                        MethodDescriptor.newBuilder(messages, messages)
-                                .setType(MethodDescriptor.MethodType.UNARY)
-                                .setFullMethodName(HealthGrpc.SERVICE_NAME + "/List")
-                                .build(),
-                        ServerCalls.asyncUnaryCall((_, response) -> {
-                            response.onNext(list());
-                            response.onCompleted();
-                        }))
-                .build();
+    /** The service. It knows only the empty name, which stands for the whole server. */
+    List<ServedMethod> methods(MemoryBudget memory, Log log) {
+        var check = HealthGrpc.getCheckMethod();
+        var requests = RequestDecoder.of(check);
+        var list = check.toBuilder().setFullMethodName(HealthGrpc.SERVICE_NAME + "/List").build();
+        return List.of(
+                new ServedMethod(
+                        check, new SimpleHandler<>(memory, log, null, requests, this::check)),
+                new ServedMethod(
+                        HealthGrpc.getWatchMethod(),
+                        new SimpleHandler<>(memory, log, null, requests, this::watch)),
+                new ServedMethod(
+                        list,
+                        new SimpleHandler<>(
+                                memory,
+                                log,
+                                null,
+                                requests,
+                                (_, call) -> call.call().respond(EncodedResponse.of(list())))));
+    }
+
+    private static HealthCheckResponse response(ServingStatus status) {
+        return HealthCheckResponse.newBuilder().setStatus(status).build();
+    }
+
+    private synchronized void check(HealthCheckRequest request, SingleRequest call) {
+        if (request.getService().isEmpty()) {
+            call.call().respond(EncodedResponse.of(response(status)));
+        } else {
+            call.fail(Status.NOT_FOUND.withDescription("unknown service " + request.getService()));
+        }
+    }
+
+    private synchronized void watch(HealthCheckRequest request, SingleRequest call) {
+        boolean isKnown = request.getService().isEmpty();
+        call.call()
+                .sendMessage(
+                        EncodedResponse.of(
+                                response(isKnown ? status : ServingStatus.SERVICE_UNKNOWN)));
+        if (isKnown) {
+            watches.add(call.call());
+            call.whenEnded(() -> forget(call.call()));
+        }
+    }
+
+    private synchronized void forget(Call watch) {
+        watches.remove(watch);
     }
 
     /**
-     * A {@code HealthListResponse}, whose map has only the empty name of the whole server. A map's
-     * entry is encoded like an {@link Any}: a string, and a message.
+     * A {@code HealthListResponse}, which grpc-java lacks. The entry of its map is encoded like an
+     * {@link Any}: a string, and a message.
      */
-    private BytesValue list() {
-        ByteString status =
-                HealthCheckResponse.newBuilder().setStatus(status()).build().toByteString();
-        return BytesValue.of(Any.newBuilder().setValue(status).build().toByteString());
+    private synchronized BytesValue list() {
+        return BytesValue.of(
+                Any.newBuilder().setValue(response(status).toByteString()).build().toByteString());
     }
 
     synchronized void defragBegun() {
@@ -74,11 +115,11 @@ final class ServingState {
     }
 
     private void tell() {
-        health.setStatus(HealthStatusManager.SERVICE_NAME_ALL_SERVICES, status());
-    }
-
-    private synchronized ServingStatus status() {
         boolean isStopped = isDamaged || (stopsOnDefrag && running > 0);
-        return isStopped ? ServingStatus.NOT_SERVING : ServingStatus.SERVING;
+        ServingStatus now = isStopped ? ServingStatus.NOT_SERVING : ServingStatus.SERVING;
+        if (now != status) {
+            status = now;
+            watches.forEach(watch -> watch.sendMessage(EncodedResponse.of(response(now))));
+        }
     }
 }

@@ -3,6 +3,7 @@ package dev.plinth.server.clients.api;
 import com.google.protobuf.ByteString;
 import dev.plinth.api.etcdserverpb.WatchCreateRequest;
 import dev.plinth.api.etcdserverpb.WatchCreateRequest.FilterType;
+import dev.plinth.api.etcdserverpb.WatchGrpc;
 import dev.plinth.api.etcdserverpb.WatchRequest;
 import dev.plinth.api.etcdserverpb.WatchResponse;
 import dev.plinth.mvcc.error.MvccException;
@@ -15,20 +16,20 @@ import dev.plinth.server.clients.activity.EndedCall;
 import dev.plinth.server.clients.activity.Origin;
 import dev.plinth.server.clients.call.CallGuard;
 import dev.plinth.server.clients.call.Callers;
+import dev.plinth.server.clients.call.Client;
+import dev.plinth.server.clients.call.Receiver;
 import dev.plinth.server.clients.context.ServiceContext;
-import dev.plinth.server.clients.encoding.EncodedResponse;
 import dev.plinth.server.clients.encoding.ErrorMapping;
-import dev.plinth.server.clients.encoding.ReceivedMessage;
+import dev.plinth.server.clients.encoding.RequestDecoder;
 import dev.plinth.server.error.EtcdError;
 import dev.plinth.server.key.KeyBytes;
+import dev.plinth.server.rpc.Call;
 import dev.plinth.server.shared.observe.Counter;
 import dev.plinth.server.shared.observe.Gauge;
 import dev.plinth.server.state.apply.RangeQueries;
 import dev.plinth.server.state.result.RefusedException;
-import io.grpc.Metadata;
-import io.grpc.ServerCall;
-import io.grpc.ServerCallHandler;
 import io.grpc.Status;
+import io.grpc.StatusRuntimeException;
 import java.util.Map;
 import java.util.Objects;
 import java.util.concurrent.ConcurrentHashMap;
@@ -41,12 +42,14 @@ import org.jspecify.annotations.Nullable;
  * Serves the gRPC call {@code Watch}. It is a stream in both directions: the client creates and
  * cancels watchers on it, and gets the events of all of them.
  *
- * <p>gRPC passes in one request at a time. The store's watch hub passes events to the stream's
+ * <p>The call passes in one request at a time. The store's watch hub passes events to the stream's
  * {@link WatchOutbox} on its own threads. A client that half-closes the call sends no more
  * requests, but still gets events.
  */
-final class WatchHandler
-        implements ServerCallHandler<ReceivedMessage<WatchRequest>, EncodedResponse> {
+final class WatchHandler implements Call.Handler {
+    private static final RequestDecoder<WatchRequest> REQUESTS =
+            RequestDecoder.of(WatchGrpc.getWatchMethod());
+
     /** The watch id in the response to a failed create request. */
     private static final long NO_WATCHER = -1;
 
@@ -57,13 +60,12 @@ final class WatchHandler
     private final Counter eventsSent;
     private final WatchSendTimes sendTimes;
     private final ServiceContext context;
-    private final CallGuard guard;
+
     private final LeaderWatch leaderWatch;
     private final Callers callers;
     private final CallObservers observers;
 
-    WatchHandler(
-            ServiceContext context, CallGuard guard, LeaderWatch leaderWatch, Callers callers) {
+    WatchHandler(ServiceContext context, LeaderWatch leaderWatch, Callers callers) {
         this.streams =
                 context.measurements()
                         .metrics()
@@ -82,19 +84,15 @@ final class WatchHandler
         this.callers = callers;
         this.observers = context.measurements().observers();
         this.context = context;
-        this.guard = guard;
+
         this.leaderWatch = leaderWatch;
     }
 
     @Override
-    public ServerCall.Listener<ReceivedMessage<WatchRequest>> startCall(
-            ServerCall<ReceivedMessage<WatchRequest>, EncodedResponse> call, Metadata headers) {
-        if (!guard.admits(call, headers)) {
-            return new ServerCall.Listener<>() {};
-        }
-        Receiver receiver = new Receiver(call, headers);
-        receiver.start(CallGuard.wantsLeader(headers));
-        call.sendHeaders(new Metadata());
+    public Call.Listener start(Call call) {
+        Stream receiver = new Stream(call);
+        receiver.start(CallGuard.wantsLeader(call.headers()));
+        call.sendHeaders();
         call.request(1);
         return receiver;
     }
@@ -119,11 +117,10 @@ final class WatchHandler
      * A stream: receives the client's requests and the hub's events. The hub's methods return
      * whether the outbox has taken what they bring. If not, the hub offers events again later.
      */
-    private final class Receiver extends ServerCall.Listener<ReceivedMessage<WatchRequest>>
-            implements WatchSink, CallObservers.WatcherSource {
-        private final ServerCall<?, ?> call;
+    private final class Stream extends Receiver implements WatchSink, CallObservers.WatcherSource {
+
         private final Origin origin;
-        private final Metadata headers;
+
         private final WatchStream stream;
         private final WatchOutbox outbox;
         private final Map<Long, Watcher> watchers = new ConcurrentHashMap<>();
@@ -140,11 +137,9 @@ final class WatchHandler
          */
         private @Nullable Watcher creating;
 
-        Receiver(
-                ServerCall<ReceivedMessage<WatchRequest>, EncodedResponse> call, Metadata headers) {
-            this.headers = headers;
-            this.call = call;
-            this.origin = Origin.of(call, headers);
+        Stream(Call call) {
+            super(call, context.memory());
+            this.origin = Client.of(call).origin();
             this.stream = context.state().store().watchHub().open(this);
             this.outbox = new WatchOutbox(call, context, sendTimes, stream::resume, this::abort);
             streams.add(1);
@@ -179,10 +174,12 @@ final class WatchHandler
         }
 
         @Override
-        public void onMessage(ReceivedMessage<WatchRequest> message) {
-            WatchRequest request = message.request();
-            if (request == null) {
-                abort(message.status());
+        protected void received(byte[] array, int offset, int length) {
+            WatchRequest request;
+            try {
+                request = REQUESTS.decode(array, offset, length);
+            } catch (StatusRuntimeException malformed) {
+                abort(malformed.getStatus());
                 return;
             }
             switch (request.getRequestUnionCase()) {
@@ -216,7 +213,7 @@ final class WatchHandler
             }
             ByteString key = request.getKey().isEmpty() ? KeyBytes.ZERO : request.getKey();
             callers.identify(
-                    headers,
+                    call,
                     caller -> {
                         context.state().auth().checkRead(caller, key, request.getRangeEnd());
                         add(request, key, caller.user());
@@ -234,7 +231,7 @@ final class WatchHandler
                 long now = context.measurements().clock().monotonicNanos();
                 observers.ended(
                         new EndedCall(
-                                call, headers, user, request, now, EndedCall.Result.of(status)));
+                                call, origin, user, request, now, EndedCall.Result.of(status)));
             }
         }
 
@@ -390,20 +387,15 @@ final class WatchHandler
         }
 
         @Override
-        public void onReady() {
+        public void ready() {
             outbox.wakeForBulk();
         }
 
         @Override
-        public void onCancel() {
+        public void ended() {
+            super.ended();
             leave();
             outbox.discard();
-        }
-
-        /** Comes after the end of the call, which gRPC may also have closed by itself. */
-        @Override
-        public void onComplete() {
-            onCancel();
         }
     }
 }

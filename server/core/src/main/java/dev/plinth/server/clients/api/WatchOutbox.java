@@ -10,11 +10,9 @@ import dev.plinth.server.clients.context.ServiceContext;
 import dev.plinth.server.clients.encoding.EncodedResponse;
 import dev.plinth.server.clients.encoding.WatchBody;
 import dev.plinth.server.replication.member.LocalMember;
-import dev.plinth.server.rpc.GrpcCall;
+import dev.plinth.server.rpc.Call;
 import dev.plinth.server.shared.observe.Log;
 import dev.plinth.server.state.result.ResponseBody;
-import io.grpc.Metadata;
-import io.grpc.ServerCall;
 import io.grpc.Status;
 import java.util.ArrayDeque;
 import java.util.List;
@@ -63,7 +61,7 @@ final class WatchOutbox {
     private record Events(long watchId, Delivery delivery, WatchEvents events, long revision)
             implements Message {}
 
-    private final ServerCall<?, EncodedResponse> call;
+    private final Call call;
     private final LocalMember member;
     private final Log log;
     private final KeyValueStore store;
@@ -99,7 +97,7 @@ final class WatchOutbox {
      * @param abort called after an unexpected error; must call {@link #end} with this status
      */
     WatchOutbox(
-            ServerCall<?, EncodedResponse> call,
+            Call call,
             ServiceContext context,
             WatchSendTimes times,
             Runnable room,
@@ -109,7 +107,7 @@ final class WatchOutbox {
                 context.state().member(),
                 context.state().store(),
                 context.limits().messageBytesMax(),
-                GrpcCall.loopOf(call, context.threads().deliveries()),
+                call::later,
                 context.threads().deliveries(),
                 context.memory(),
                 context.measurements().log(),
@@ -119,7 +117,7 @@ final class WatchOutbox {
     }
 
     WatchOutbox(
-            ServerCall<?, EncodedResponse> call,
+            Call call,
             LocalMember member,
             KeyValueStore store,
             int messageBytesMax,
@@ -292,8 +290,8 @@ final class WatchOutbox {
      * message is lost.
      */
     private void failed(Throwable fault) {
-        Status status = CallGuard.unexpected(call, fault, log);
-        // If closing the call has failed, gRPC had already closed it after an earlier error.
+        Status status = CallGuard.status(call, fault, log);
+
         if (!isClosed) {
             abort.accept(status);
         }
@@ -305,7 +303,7 @@ final class WatchOutbox {
             synchronized (messages) {
                 if (end != null) {
                     isClosed = true;
-                    call.close(end, new Metadata());
+                    call.close(end);
                     return;
                 }
                 if (!call.isReady() || (messages.isEmpty() && !refused)) {

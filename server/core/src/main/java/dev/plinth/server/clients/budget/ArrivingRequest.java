@@ -1,18 +1,19 @@
 package dev.plinth.server.clients.budget;
 
 import dev.plinth.server.clients.budget.MemoryBudget.Use;
-import dev.plinth.server.rpc.MessageAdmission;
 import dev.plinth.server.state.result.RefusedException;
-import io.grpc.ServerStreamTracer;
-import io.grpc.Status;
 import java.util.Objects;
-import java.util.concurrent.atomic.AtomicLong;
-import java.util.function.Consumer;
+import java.util.concurrent.atomic.AtomicLongFieldUpdater;
 import java.util.function.LongSupplier;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The memory for the request of one call, from its announcement on.
+ * The memory for the request of one call, from its announcement on. If there is no room for a unary
+ * request, it waits, and its client can send no more than the stream's first window.
+ *
+ * <p>Those first bytes are charged too, and a request is refused if too many of them wait. Messages
+ * on streams are charged as they arrive, but neither wait nor are refused, because a lease must not
+ * expire just because others send a lot.
  *
  * <p>A client can freeze or vanish after it got the memory, and its connection may then stay open
  * for hours. So a request that stops arriving gives its memory to those that wait. It can still be
@@ -20,7 +21,18 @@ import org.jspecify.annotations.Nullable;
  *
  * <p>The request arrives on an event loop; other threads read it, grant memory and take it back.
  */
-public final class ArrivingRequest extends ServerStreamTracer implements MessageAdmission {
+public final class ArrivingRequest extends Reservation {
+    /** The call of a request that may wait. Any thread may tell it. */
+    public interface Owner {
+        /** The request that had to wait has its memory. */
+        void admitted();
+
+        /** The request has lost its memory, and may keep only what has arrived. */
+        default void reclaimed() {}
+
+        void refuse(RefusedException reason);
+    }
+
     /** Messages up to this size cost nothing. */
     public static final int SMALL_BYTES = 1024;
 
@@ -34,13 +46,14 @@ public final class ArrivingRequest extends ServerStreamTracer implements Message
 
     private static final long ENDED = -1;
 
-    private final MemoryBudget memory;
-    private final Reservation reserved;
+    private static final AtomicLongFieldUpdater<ArrivingRequest> UNRESERVED =
+            AtomicLongFieldUpdater.newUpdater(ArrivingRequest.class, "unreserved");
 
-    /** The received bytes that {@link #reserved} does not cover. */
-    private final AtomicLong unreserved = new AtomicLong();
+    private final @Nullable Owner owner;
 
-    private volatile @Nullable Consumer<RefusedException> refusal;
+    /** The received bytes that the reservation does not cover. */
+    private volatile long unreserved;
+
     private volatile boolean isCovered;
     private volatile @Nullable LongSupplier progress;
     private volatile int length;
@@ -52,43 +65,38 @@ public final class ArrivingRequest extends ServerStreamTracer implements Message
     private long progressBefore = -1;
     private int stoppedSeconds;
 
-    public ArrivingRequest(MemoryBudget memory) {
-        this.memory = memory;
-        this.reserved = new Reservation(memory, Use.REQUESTS);
+    /**
+     * @param owner null if the request neither waits nor is refused
+     */
+    public ArrivingRequest(MemoryBudget memory, @Nullable Owner owner) {
+        super(memory, Use.REQUESTS);
+        this.owner = owner;
     }
 
     /**
-     * Lets the request wait for memory. Otherwise, it neither waits nor is refused.
+     * Call this when a message has announced its length. Returns false if it must wait.
      *
-     * @param refusal ends the call; any thread may run it
-     * @return the memory for the request, which ends with the call at the latest
+     * @param connectionBytes counts what arrives on its connection; null if the message is complete
      */
-    public Reservation mayWait(Consumer<RefusedException> refusal) {
-        this.refusal = refusal;
-        return reserved;
-    }
-
-    @Override
-    public boolean admits(
-            int messageBytes, @Nullable LongSupplier connectionBytes, Runnable admitted) {
-        Consumer<RefusedException> refuse = refusal;
+    public boolean admits(int messageBytes, @Nullable LongSupplier connectionBytes) {
+        Owner waiting = owner;
         length = messageBytes;
         isCovered = messageBytes <= SMALL_BYTES;
-        if (isCovered || refuse == null) {
+        if (isCovered || waiting == null) {
             return true;
         }
-        if (reserved.tryHold(messageBytes)) {
+        if (tryHold(messageBytes)) {
             cover(connectionBytes);
             return true;
         }
-        reserved.await(
+        await(
                 messageBytes,
                 () -> {
                     cover(connectionBytes);
                     release(0);
-                    admitted.run();
+                    waiting.admitted();
                 },
-                refuse);
+                waiting::refuse);
         return false;
     }
 
@@ -97,7 +105,7 @@ public final class ArrivingRequest extends ServerStreamTracer implements Message
         if (connectionBytes != null) {
             progress = connectionBytes;
             memory.arriving().add(this);
-            if (unreserved.get() == ENDED) {
+            if (unreserved == ENDED) {
                 unwatch();
             }
         }
@@ -109,21 +117,22 @@ public final class ArrivingRequest extends ServerStreamTracer implements Message
         }
     }
 
-    @Override
+    /** Counts a part of the message. */
     @SuppressWarnings("NonAtomicVolatileUpdate") // one writer
-    public void inboundWireSize(long bytes) {
+    public void received(long bytes) {
         arrivedBytes += bytes;
-        Consumer<RefusedException> refuse = refusal;
-        if (!isCovered && !chargeUnreserved(bytes) && refuse != null) {
+        if (!isCovered && !chargeUnreserved(bytes) && owner != null) {
             end();
-            refuse.accept(memory.refusal(Use.REQUESTS, length, "but too many wait already"));
+            owner.refuse(memory.refusal(Use.REQUESTS, length, "but too many wait already"));
         }
     }
 
     /** Returns false if the call goes on, and there are too many such bytes. */
     private boolean chargeUnreserved(long bytes) {
         boolean fits = memory.chargeUnreserved(bytes);
-        if (unreserved.getAndUpdate(now -> now == ENDED ? ENDED : now + bytes) == ENDED) {
+        if (UNRESERVED.getAndAccumulate(
+                        this, bytes, (now, more) -> now == ENDED ? ENDED : now + more)
+                == ENDED) {
             var _ = memory.chargeUnreserved(-bytes);
             return true;
         }
@@ -142,9 +151,10 @@ public final class ArrivingRequest extends ServerStreamTracer implements Message
                 && memory.fitsUnreserved(arrived)
                 && memory.arriving().remove(this)) {
             isCovered = false;
-            reserved.close();
+            close();
             // This thread must not refuse the request, which may be carried out just now.
             var _ = chargeUnreserved(arrived);
+            Objects.requireNonNull(owner).reclaimed();
         }
     }
 
@@ -153,26 +163,22 @@ public final class ArrivingRequest extends ServerStreamTracer implements Message
         unwatch();
     }
 
-    @Override
-    public void inboundMessageRead(int number, long wireBytes, long bytes) {
+    /** Call this when the message is complete, and has left the network's buffers. */
+    public void read() {
         arrived();
         release(0);
     }
 
-    @Override
-    public void streamClosed(Status status) {
-        end();
-    }
-
     /** Gives everything back, and stops waiting. */
     public void end() {
-        reserved.close();
+        close();
         release(ENDED);
         unwatch();
     }
 
     private void release(long next) {
-        long held = unreserved.getAndUpdate(now -> now == ENDED ? ENDED : next);
+        long held =
+                UNRESERVED.getAndAccumulate(this, next, (now, then) -> now == ENDED ? ENDED : then);
         if (held > 0) {
             var _ = memory.chargeUnreserved(-held);
         }

@@ -5,7 +5,7 @@ import dev.plinth.server.shared.memory.MemoryPool;
 import dev.plinth.server.state.result.RefusedException;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ExecutionException;
-import java.util.concurrent.atomic.AtomicLong;
+import java.util.concurrent.atomic.AtomicLongFieldUpdater;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
@@ -13,12 +13,14 @@ import org.jspecify.annotations.Nullable;
  * The memory that one call holds for its request or its response. A call holds nothing of a pool
  * while it waits for it. One thread at a time may change the amount; any thread may close it.
  */
-public final class Reservation implements AutoCloseable {
+public sealed class Reservation implements AutoCloseable permits ArrivingRequest {
+    private static final AtomicLongFieldUpdater<Reservation> HELD =
+            AtomicLongFieldUpdater.newUpdater(Reservation.class, "held");
     private static final long CLOSED = -1;
 
-    private final MemoryBudget memory;
+    final MemoryBudget memory;
     private final Use use;
-    private final AtomicLong held = new AtomicLong();
+    private volatile long held;
     private volatile @Nullable Wait latestWait;
 
     public Reservation(MemoryBudget memory, Use use) {
@@ -28,7 +30,7 @@ public final class Reservation implements AutoCloseable {
 
     /** Makes sure that at least this much is held. Otherwise, returns false and holds nothing. */
     public boolean tryHold(long bytes) {
-        if (!memory.isBounded() || bytes <= held.get()) {
+        if (!memory.isBounded() || bytes <= held) {
             return true;
         }
         replaceWith(0);
@@ -53,7 +55,7 @@ public final class Reservation implements AutoCloseable {
         Wait wait = new Wait(bytes, granted, refused);
         latestWait = wait;
         memory.poolOf(use).await(wait);
-        if (held.get() == CLOSED) {
+        if (held == CLOSED) {
             memory.poolOf(use).cancel(wait);
         }
     }
@@ -77,7 +79,7 @@ public final class Reservation implements AutoCloseable {
 
     /** Gives back what is held beyond this amount. */
     public void shrinkTo(long bytes) {
-        if (bytes < held.get()) {
+        if (bytes < held) {
             memory.poolOf(use).take(bytes);
             replaceWith(bytes);
         }
@@ -85,14 +87,14 @@ public final class Reservation implements AutoCloseable {
 
     /** Holds an amount that was taken from the pool, and gives back the previous one. */
     private void replaceWith(long bytes) {
-        if (bytes == 0 && held.get() == 0) {
+        if (bytes == 0 && held == 0) {
             return;
         }
         memory.count(use, bytes);
         long before;
         do {
-            before = held.get();
-        } while (before != CLOSED && !held.compareAndSet(before, bytes));
+            before = held;
+        } while (before != CLOSED && !HELD.compareAndSet(this, before, bytes));
         give(before == CLOSED ? bytes : before);
     }
 
@@ -106,7 +108,7 @@ public final class Reservation implements AutoCloseable {
     /** Gives everything back, also what is granted later, and stops waiting. */
     @Override
     public void close() {
-        give(held.getAndSet(CLOSED));
+        give(HELD.getAndSet(this, CLOSED));
         Wait wait = latestWait;
         if (wait != null) {
             memory.poolOf(use).cancel(wait);
@@ -132,7 +134,7 @@ public final class Reservation implements AutoCloseable {
         @Override
         public void granted() {
             replaceWith(bytes);
-            if (held.get() != CLOSED) {
+            if (held != CLOSED) {
                 granted.run();
             }
         }

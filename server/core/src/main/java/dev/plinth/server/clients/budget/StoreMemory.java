@@ -127,10 +127,15 @@ public final class StoreMemory {
 
     /** Refuses a put if the index is full, or if it names a lease and the leases are. */
     public void check(PutRequest put) throws RefusedException {
+        checkPut(put.getLease() != 0);
+    }
+
+    /** The same for a put that is not decoded. */
+    public void checkPut(boolean hasLease) throws RefusedException {
         if (mustCompact()) {
             throw index.refusal();
         }
-        if (put.getLease() != 0) {
+        if (hasLease) {
             checkGrant();
         }
     }

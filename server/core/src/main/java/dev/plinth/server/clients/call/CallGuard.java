@@ -1,18 +1,20 @@
 package dev.plinth.server.clients.call;
 
+import static java.nio.charset.StandardCharsets.ISO_8859_1;
+
+import com.google.protobuf.ByteString;
+import dev.plinth.mvcc.error.MvccException;
 import dev.plinth.pagestore.error.DatabaseException;
 import dev.plinth.server.clients.encoding.ErrorMapping;
 import dev.plinth.server.error.EtcdError;
 import dev.plinth.server.replication.member.LocalMember;
+import dev.plinth.server.rpc.Call;
+import dev.plinth.server.rpc.Headers;
 import dev.plinth.server.shared.observe.Log;
+import dev.plinth.server.state.apply.MvccRefusals;
 import dev.plinth.server.state.result.RefusedException;
-import io.grpc.InternalMetadata;
-import io.grpc.Metadata;
-import io.grpc.ServerCall;
 import io.grpc.Status;
-import java.nio.ByteBuffer;
-import java.nio.charset.CharacterCodingException;
-import java.nio.charset.StandardCharsets;
+import io.grpc.StatusRuntimeException;
 
 /**
  * The checks at the start of every call. The cluster must have agreed on a version, a learner only
@@ -20,32 +22,6 @@ import java.nio.charset.StandardCharsets;
  * requires a leader, there must be one, or an election that will soon bring one.
  */
 public final class CallGuard {
-    /** Whether a learner may handle this request. */
-    public interface LearnerRule<Q> {
-        boolean allows(Q request);
-    }
-
-    public static final LearnerRule<Object> NOT_ON_LEARNER = _ -> false;
-    public static final LearnerRule<Object> ALSO_ON_LEARNER = _ -> true;
-
-    static final Metadata.Key<String> HAS_LEADER =
-            Metadata.Key.of("hasleader", Metadata.ASCII_STRING_MARSHALLER);
-
-    /** Read the raw bytes: gRPC decodes header values as ASCII, which would hide invalid ones. */
-    private static final Metadata.Key<byte[]> CLIENT_API_VERSION =
-            InternalMetadata.keyOf(
-                    "client-api-version",
-                    new InternalMetadata.TrustedAsciiMarshaller<byte[]>() {
-                        @Override
-                        public byte[] toAsciiString(byte[] value) {
-                            return value;
-                        }
-
-                        @Override
-                        public byte[] parseAsciiString(byte[] serialized) {
-                            return serialized;
-                        }
-                    });
 
     private final LocalMember member;
 
@@ -60,27 +36,28 @@ public final class CallGuard {
     }
 
     /**
-     * Returns whether a call passes the checks for methods that learners do not support. If not,
-     * closes it with the error.
+     * Adds the checks for methods that learners do not support to the start of a handler's calls.
      */
-    public boolean admits(ServerCall<?, ?> call, Metadata headers) {
-        try {
-            check(false, headers);
-            return true;
-        } catch (RefusedException refused) {
-            call.close(ErrorMapping.status(refused), new Metadata());
-            return false;
-        }
+    public Call.Handler before(Call.Handler handler) {
+        return call -> {
+            try {
+                check(false, call.headers());
+            } catch (RefusedException refused) {
+                call.close(ErrorMapping.status(refused));
+                return Call.Listener.NONE;
+            }
+            return handler.start(call);
+        };
     }
 
-    void check(boolean allowedOnLearner, Metadata headers) throws RefusedException {
+    public void check(boolean allowedOnLearner, Headers headers) throws RefusedException {
         if (member.clusterVersion() == null) {
             throw RefusedException.of(EtcdError.NOT_CAPABLE);
         }
         if (!allowedOnLearner && !servesAsLearner && member.isLearner()) {
             throw RefusedException.of(EtcdError.NOT_SUPPORTED_FOR_LEARNER);
         }
-        byte[] version = headers.get(CLIENT_API_VERSION);
+        String version = headers.get("client-api-version");
         if (version != null && !isUtf8(version)) {
             throw RefusedException.of(EtcdError.INVALID_CLIENT_API_VERSION);
         }
@@ -89,36 +66,32 @@ public final class CallGuard {
         }
     }
 
-    public static boolean wantsLeader(Metadata headers) {
-        return "true".equals(headers.get(HAS_LEADER));
+    public static boolean wantsLeader(Headers headers) {
+        return "true".equals(headers.get("hasleader"));
     }
 
-    private static boolean isUtf8(byte[] bytes) {
-        for (byte b : bytes) {
-            if (b < 0) {
-                return decodes(bytes);
+    private static boolean isUtf8(String bytes) {
+        for (int i = 0; i < bytes.length(); i++) {
+            if (bytes.charAt(i) > Byte.MAX_VALUE) {
+                return ByteString.copyFrom(bytes, ISO_8859_1).isValidUtf8();
             }
         }
         return true;
     }
 
-    private static boolean decodes(byte[] bytes) {
-        try {
-            StandardCharsets.UTF_8.newDecoder().decode(ByteBuffer.wrap(bytes));
-            return true;
-        } catch (CharacterCodingException e) {
-            return false;
-        }
-    }
-
-    /** Logs an internal error of a call, and returns the status for its client. */
-    public static Status unexpected(ServerCall<?, ?> call, Throwable fault, Log log) {
-        if (fault instanceof DatabaseException.Corrupted) {
+    /** The status for an exception of a call. Logs it if it is an internal error. */
+    public static Status status(Call call, Throwable fault, Log log) {
+        return switch (fault) {
+            case RefusedException refused -> ErrorMapping.status(refused);
+            case MvccException refused -> ErrorMapping.status(MvccRefusals.refusal(refused));
+            case StatusRuntimeException known -> known.getStatus();
             // The log has a line for the page already, however many calls fail.
-            return Status.DATA_LOSS.withDescription(fault.getMessage());
-        }
-        String method = call.getMethodDescriptor().getFullMethodName();
-        log.error("request failed: " + method, fault);
-        return Status.UNKNOWN.withDescription(String.valueOf(fault.getMessage()));
+            case DatabaseException.Corrupted _ ->
+                    Status.DATA_LOSS.withDescription(fault.getMessage());
+            default -> {
+                log.error("request failed: " + call.method().getFullMethodName(), fault);
+                yield Status.UNKNOWN.withDescription(String.valueOf(fault.getMessage()));
+            }
+        };
     }
 }

@@ -4,12 +4,13 @@ import dev.plinth.mvcc.error.MvccException;
 import dev.plinth.server.error.EtcdError;
 import dev.plinth.server.replication.member.Barrier;
 import dev.plinth.server.replication.member.LocalMember;
+import dev.plinth.server.rpc.Call;
+import dev.plinth.server.rpc.Headers;
 import dev.plinth.server.shared.observe.Log;
 import dev.plinth.server.state.apply.MvccRefusals;
 import dev.plinth.server.state.auth.AuthStore;
 import dev.plinth.server.state.auth.Caller;
 import dev.plinth.server.state.result.RefusedException;
-import io.grpc.Metadata;
 import java.util.Objects;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ExecutionException;
@@ -25,10 +26,6 @@ import org.jspecify.annotations.Nullable;
  * of this is checked.
  */
 public final class Callers {
-    private static final Metadata.Key<String> TOKEN =
-            Metadata.Key.of("token", Metadata.ASCII_STRING_MARSHALLER);
-    private static final Metadata.Key<String> AUTHORIZATION =
-            Metadata.Key.of("authorization", Metadata.ASCII_STRING_MARSHALLER);
     private static final String BEARER = "Bearer ";
 
     /** Continues a request once its user is known. */
@@ -61,55 +58,63 @@ public final class Callers {
 
     /** Runs the action with the call's user, or rejects the call. */
     public void identify(UnaryCall call, Action action) {
-        identify(call.headers(), call.isObserved() ? naming(call, action) : action, call::refuse);
-    }
-
-    /** Observers cannot look the user up afterwards, because the call may invalidate its token. */
-    private static Action naming(UnaryCall call, Action action) {
-        return caller -> {
-            call.madeBy(caller.user());
-            action.run(caller);
-        };
+        identify(
+                call.call(),
+                caller -> {
+                    call.madeBy(caller.user());
+                    action.run(caller);
+                },
+                call::refuse);
     }
 
     /** The user of a call, as far as this member knows it without waiting; otherwise empty. */
-    public static String userOf(AuthStore auth, Metadata headers) {
+    public static String userOf(AuthStore auth, Call call) {
         if (!auth.isEnabled()) {
             return "";
         }
-        String token = token(headers);
+        String token = token(call.headers());
         try {
             return token == null
-                    ? Objects.requireNonNullElse(CertificateUser.of(headers), "")
+                    ? Objects.requireNonNullElse(Client.certificateUser(call), "")
                     : auth.caller(token).user();
         } catch (RefusedException _) {
             return "";
         }
     }
 
-    /** Runs the action, immediately or on another thread, or reports the error. */
-    public void identify(Metadata headers, Action action, Refusal refusal) {
+    /** The user of a call; null if this member has to catch up with its token first. */
+    public @Nullable Caller known(Call call) throws RefusedException {
         if (!auth.isEnabled()) {
-            run(action, Caller.NOBODY, refusal);
-            return;
+            return Caller.NOBODY;
         }
-        String token = token(headers);
+        String token = token(call.headers());
         if (token == null) {
-            String name = CertificateUser.of(headers);
-            run(action, name == null ? Caller.NOBODY : auth.certified(name), refusal);
-            return;
+            String name = Client.certificateUser(call);
+            return name == null ? Caller.NOBODY : auth.certified(name);
         }
         long index = auth.tokens().index(token);
         if (index < 0) {
-            refusal.refuse(RefusedException.of(EtcdError.INVALID_AUTH_TOKEN));
+            throw RefusedException.of(EtcdError.INVALID_AUTH_TOKEN);
+        }
+        return Long.compareUnsigned(member.appliedIndex(), index) >= 0 ? auth.caller(token) : null;
+    }
+
+    /** Runs the action, immediately or on another thread, or reports the error. */
+    public void identify(Call call, Action action, Refusal refusal) {
+        Caller caller;
+        try {
+            caller = known(call);
+        } catch (RefusedException refused) {
+            refusal.refuse(refused);
             return;
         }
-        if (Long.compareUnsigned(member.appliedIndex(), index) >= 0) {
-            lookUp(token, action, refusal);
+        if (caller != null) {
+            run(action, caller, refusal);
             return;
         }
+        String token = Objects.requireNonNull(token(call.headers()));
         member.awaitApplied(
-                index,
+                auth.tokens().index(token),
                 waitNanos,
                 new Barrier() {
                     @Override
@@ -129,9 +134,9 @@ public final class Callers {
     }
 
     /** Waits for the user. For threads that may block. */
-    Caller await(Metadata headers) throws RefusedException, InterruptedException {
+    Caller await(Call call) throws RefusedException, InterruptedException {
         CompletableFuture<Caller> found = new CompletableFuture<>();
-        identify(headers, found::complete, found::completeExceptionally);
+        identify(call, found::complete, found::completeExceptionally);
         try {
             return found.get();
         } catch (ExecutionException e) {
@@ -176,14 +181,14 @@ public final class Callers {
 
     /** The token of a call, for another member to check; empty if there is none. */
     public static String tokenOf(UnaryCall call) {
-        String token = token(call.headers());
+        String token = token(call.call().headers());
         return token == null ? "" : token;
     }
 
-    static @Nullable String token(Metadata headers) {
-        String token = headers.get(TOKEN);
+    static @Nullable String token(Headers headers) {
+        String token = headers.get("token");
         if (token == null) {
-            token = headers.get(AUTHORIZATION);
+            token = headers.get("authorization");
         }
         return token != null && token.startsWith(BEARER) ? token.substring(BEARER.length()) : token;
     }

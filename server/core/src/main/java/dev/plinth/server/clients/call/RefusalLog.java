@@ -9,10 +9,10 @@ import dev.plinth.api.etcdserverpb.MemberPromoteRequest;
 import dev.plinth.api.etcdserverpb.MemberRemoveRequest;
 import dev.plinth.server.clients.encoding.ErrorMapping;
 import dev.plinth.server.error.EtcdError;
+import dev.plinth.server.rpc.Headers;
 import dev.plinth.server.shared.observe.Log;
 import dev.plinth.server.state.cluster.MemberIds;
 import dev.plinth.server.state.result.RefusedException;
-import io.grpc.Metadata;
 import io.grpc.Status;
 import java.util.Map;
 import org.jspecify.annotations.Nullable;
@@ -51,7 +51,7 @@ final class RefusalLog {
     }
 
     static void refused(
-            @Nullable Object request, Metadata headers, Status status, long localId, Log log) {
+            @Nullable Object request, Headers headers, Status status, long localId, Log log) {
         String error = String.valueOf(status.getDescription());
         if (error.equals(WRONG_TOKEN)) {
             // Tells clients apart, without giving away a token that may be valid elsewhere.

@@ -1,7 +1,6 @@
 package dev.plinth.server.clients.call;
 
 import dev.plinth.api.etcdserverpb.TxnRequest;
-import dev.plinth.server.clients.encoding.EncodedRequest;
 import dev.plinth.server.clients.encoding.ErrorMapping;
 import dev.plinth.server.error.EtcdError;
 import dev.plinth.server.shared.observe.Buckets;
@@ -62,10 +61,7 @@ final class RequestSeconds {
     }
 
     void ended(MethodDescriptor<?, ?> method, @Nullable Object request, Status status, long nanos) {
-        boolean isReadTxn =
-                request instanceof EncodedRequest<?> encoded
-                        && encoded.message() instanceof TxnRequest txn
-                        && RequestValidator.isReadOnly(txn);
+        boolean isReadTxn = request instanceof TxnRequest txn && RequestValidator.isReadOnly(txn);
         Series series = isReadTxn ? readTxn : of(method);
         if (series == null
                 || (!status.isOk()

@@ -5,21 +5,20 @@ import dev.plinth.api.etcdserverpb.DeleteRangeRequest;
 import dev.plinth.api.etcdserverpb.PutRequest;
 import dev.plinth.api.etcdserverpb.RangeRequest;
 import dev.plinth.api.etcdserverpb.TxnRequest;
-import dev.plinth.server.clients.encoding.EncodedRequest;
+import dev.plinth.server.clients.activity.KeptRequest;
 import dev.plinth.server.clients.encoding.EncodedResponse;
-import dev.plinth.server.clients.encoding.ProposedTxn;
+import dev.plinth.server.rpc.Call;
 import dev.plinth.server.shared.config.GoDuration;
 import dev.plinth.server.shared.observe.Log;
 import dev.plinth.server.shared.observe.Metrics;
 import dev.plinth.server.state.apply.RequestText;
 import dev.plinth.walio.io.Clock;
-import io.grpc.Grpc;
-import io.grpc.ServerCall;
 import io.grpc.Status;
 import java.time.Instant;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -85,29 +84,28 @@ public final class SlowCalls {
         return log;
     }
 
+    /** The last three are the {@link CallTimes}, which only a slow call needs as an object. */
     void responded(
-            ServerCall<?, EncodedResponse> call,
+            Call call,
             @Nullable Object request,
             @Nullable EncodedResponse response,
             Status status,
-            CallTimes times) {
+            long startNanos,
+            long readableNanos,
+            long foundNanos) {
         long now = clock.monotonicNanos();
-        long nanos = now - times.start();
-        seconds.ended(call.getMethodDescriptor(), request, status, nanos);
+        long nanos = now - startNanos;
+        seconds.ended(call.method(), request, status, nanos);
         boolean isTraced = nanos > TRACE_NANOS && traces.take(now);
         boolean isWarned = nanos > thresholdNanos && warnings.take(now);
         if ((!isTraced && !isWarned) || !log.isLoggable(System.Logger.Level.WARNING)) {
             return;
         }
         Instant start = Instant.ofEpochMilli(clock.wallMillis() - nanos / 1_000_000);
-        Object message =
-                switch (request) {
-                    case EncodedRequest<?> encoded -> encoded.message();
-                    case ProposedTxn proposed -> proposed.message();
-                    case null, default -> request;
-                };
+        Object message = request instanceof KeptRequest kept ? kept.message() : request;
+        CallTimes times = new CallTimes(startNanos, readableNanos, foundNanos);
         if (isTraced) {
-            trace(call.getMethodDescriptor().getFullMethodName(), message, start, times, now);
+            trace(call.method().getFullMethodName(), message, start, times, now);
         }
         if (!isWarned) {
             return;
@@ -119,9 +117,9 @@ public final class SlowCalls {
                 "time spent",
                 GoDuration.format(nanos),
                 "remote",
-                String.valueOf(call.getAttributes().get(Grpc.TRANSPORT_ATTR_REMOTE_ADDR)),
+                Objects.toString(Client.of(call).address(), Client.of(call).origin().address()),
                 "response type",
-                "/" + call.getMethodDescriptor().getFullMethodName(),
+                "/" + call.method().getFullMethodName(),
                 "request count",
                 requestCount(message),
                 "request size",

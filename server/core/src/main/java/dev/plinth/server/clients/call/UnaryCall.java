@@ -2,27 +2,31 @@ package dev.plinth.server.clients.call;
 
 import dev.plinth.server.clients.activity.CallObservers;
 import dev.plinth.server.clients.activity.EndedCall;
+import dev.plinth.server.clients.budget.ArrivingRequest;
 import dev.plinth.server.clients.budget.MemoryBudget;
 import dev.plinth.server.clients.budget.MemoryBudget.Use;
 import dev.plinth.server.clients.budget.Reservation;
 import dev.plinth.server.clients.encoding.EncodedResponse;
 import dev.plinth.server.clients.encoding.ErrorMapping;
-import dev.plinth.server.clients.encoding.Room;
 import dev.plinth.server.replication.member.LocalMember;
-import dev.plinth.server.rpc.GrpcCall;
+import dev.plinth.server.rpc.Call;
 import dev.plinth.server.state.result.RefusedException;
 import dev.plinth.server.state.result.ResponseBody;
-import io.grpc.Deadline;
-import io.grpc.Metadata;
-import io.grpc.ServerCall;
 import io.grpc.Status;
 import java.lang.invoke.MethodHandles;
 import java.lang.invoke.VarHandle;
-import java.util.concurrent.TimeUnit;
+import java.util.concurrent.Executor;
 import org.jspecify.annotations.Nullable;
 
 /** A call with a single response. Any thread may respond; only the first response counts. */
-public final class UnaryCall {
+public abstract class UnaryCall extends SingleRequest implements ArrivingRequest.Owner {
+    /** What the calls of a member share. */
+    public record Shared(
+            LocalMember member,
+            SlowCalls slowCalls,
+            CallObservers observers,
+            MemoryBudget memory) {}
+
     private static final VarHandle RESPONDED;
 
     static {
@@ -38,12 +42,8 @@ public final class UnaryCall {
     /** A call that waits for memory asks for this part more, since its response may grow. */
     private static final int GROWTH_PARTS = 16;
 
-    private final ServerCall<?, EncodedResponse> call;
-    private final Metadata headers;
-    private final LocalMember member;
-    private final SlowCalls slowCalls;
+    private final Shared shared;
     private final long startNanos;
-    private final @Nullable Deadline deadline;
 
     // When a read could begin, and when it was complete; 0 if there was none.
     private volatile long readableNanos;
@@ -52,21 +52,16 @@ public final class UnaryCall {
     /** Set before the method starts, and perhaps again before it proposes the request. */
     private @Nullable Object request;
 
-    /** Null unless somebody observed calls when this one began. */
-    private @Nullable CallObservers observers;
+    /** Whether somebody observed calls when this one began. */
+    private final boolean isObserved;
 
-    /** Set only for {@link #observers}, before the call is passed to another thread. */
+    /** Set before the call is passed to another thread. */
     private @Nullable String user;
 
     private volatile boolean responded;
 
-    /** The memory for the response, until the call ends. */
-    private final Reservation responseMemory;
-
-    /** The memory for the request; null unless it comes over a socket and there is a budget. */
-    private @Nullable Reservation requestMemory;
-
-    private final MemoryBudget memory;
+    /** The memory for the response, until the call ends. Null as long as it needs none. */
+    private volatile @Nullable Reservation responseMemory;
 
     /**
      * The responses that the client has not read yet, on this call's connection. Null for calls of
@@ -80,24 +75,42 @@ public final class UnaryCall {
     /** The bytes that {@link #untaken} counts for this response; guarded by its lock. */
     long untakenBytes;
 
-    /** Only a long response has one. */
-    private volatile @Nullable Room room;
+    /**
+     * @param executor runs the method; null for the call's event loop
+     */
+    protected UnaryCall(Call call, Shared shared, @Nullable Executor executor) {
+        super(call, shared.memory(), executor);
+        this.shared = shared;
+        this.untaken = Client.of(call).unread();
+        this.isObserved = shared.observers().isActive();
+        this.startNanos = shared.slowCalls().nowNanos();
+    }
 
-    public UnaryCall(
-            ServerCall<?, EncodedResponse> call,
-            Metadata headers,
-            LocalMember member,
-            SlowCalls slowCalls,
-            MemoryBudget memory) {
-        this.memory = memory;
-        this.responseMemory = new Reservation(memory, Use.READS);
-        this.untaken = call.getAttributes().get(UnreadResponses.KEY);
-        this.call = call;
-        this.headers = headers;
-        this.member = member;
-        this.slowCalls = slowCalls;
-        this.startNanos = slowCalls.nowNanos();
-        this.deadline = GrpcCall.deadlineOf(call);
+    /** Starts the method, which may respond at once or later. */
+    protected abstract void run() throws RefusedException;
+
+    @Override
+    protected final void start() {
+        try {
+            run();
+        } catch (RefusedException | RuntimeException | Error fault) {
+            failWith(fault);
+        }
+    }
+
+    @Override
+    protected final ArrivingRequest.Owner owner() {
+        return this;
+    }
+
+    @Override
+    public final void admitted() {
+        call.memoryChanged(Call.Memory.RESERVED);
+    }
+
+    @Override
+    public final void reclaimed() {
+        call.memoryChanged(Call.Memory.UNRESERVED);
     }
 
     /** Stores the request, for the log of slow calls. */
@@ -105,16 +118,8 @@ public final class UnaryCall {
         request = what;
     }
 
-    /** Reports the call's result to these observers. Call this before the method starts. */
-    void observedBy(CallObservers all) {
-        observers = all;
-    }
-
-    boolean isObserved() {
-        return observers != null;
-    }
-
-    void madeBy(String name) {
+    /** Observers cannot look the user up afterwards, because the call may invalidate its token. */
+    public void madeBy(String name) {
         user = name;
     }
 
@@ -124,25 +129,6 @@ public final class UnaryCall {
         foundNanos = doneNanos;
     }
 
-    Metadata headers() {
-        return headers;
-    }
-
-    /**
-     * Waits until the receiver has accepted most of the response so far. For the thread that writes
-     * it.
-     *
-     * @return false if the receiver has disconnected
-     */
-    public boolean awaitRoom() throws InterruptedException {
-        Room own = room;
-        if (own == null) {
-            own = new Room(call::isReady, call::isCancelled);
-            room = own;
-        }
-        return own.awaitRoom();
-    }
-
     /**
      * Makes sure that the call holds this much memory for its response, until that is sent.
      *
@@ -150,28 +136,31 @@ public final class UnaryCall {
      * @return false if the call waits or was refused. Drop all that was read for it
      */
     public boolean reserve(long bytes, Runnable retry) {
-        if (responseMemory.tryHold(bytes)) {
+        if (bytes == 0 || responseMemory().tryHold(bytes)) {
             return true;
         }
-        long withGrowth = Math.min(bytes + bytes / GROWTH_PARTS, memory.largestBytes());
-        responseMemory.await(Math.max(bytes, withGrowth), retry, this::refuse);
+        long withGrowth = Math.min(bytes + bytes / GROWTH_PARTS, shared.memory().largestBytes());
+        responseMemory().await(Math.max(bytes, withGrowth), retry, this::refuse);
         return false;
+    }
+
+    private Reservation responseMemory() {
+        Reservation own = responseMemory;
+        if (own == null) {
+            own = new Reservation(shared.memory(), Use.READS);
+            responseMemory = own;
+            if (hasEnded()) {
+                own.close();
+            }
+        }
+        return own;
     }
 
     /** Gives back the memory that was only needed to build the response. */
     public void keepOnly(long bytes) {
-        responseMemory.shrinkTo(bytes);
-    }
-
-    void arrivesIn(@Nullable Reservation reserved) {
-        requestMemory = reserved;
-    }
-
-    /** Call this when the request is charged as a log entry. */
-    public void proposed() {
-        Reservation reserved = requestMemory;
-        if (reserved != null) {
-            reserved.close();
+        Reservation own = responseMemory;
+        if (own != null) {
+            own.shrinkTo(bytes);
         }
     }
 
@@ -196,7 +185,7 @@ public final class UnaryCall {
         UnreadResponses others = untaken;
         isCounted = true;
         // It may have waited for memory before. Other clients need that now.
-        responseMemory.shrinkTo(0);
+        keepOnly(0);
         return others != null && others.putOff(this, rest);
     }
 
@@ -223,24 +212,14 @@ public final class UnaryCall {
         }
     }
 
-    /** Call this when the response was sent or no one is waiting for it any more. */
-    public void ended() {
+    @Override
+    public final void ended() {
+        super.ended();
         letGo();
-        responseMemory.close();
-        signal();
-    }
-
-    /** Call this when the receiver may accept more data or has disconnected. */
-    void signal() {
-        Room own = room;
+        Reservation own = responseMemory;
         if (own != null) {
-            own.signal();
+            own.close();
         }
-    }
-
-    /** Whether there has been a response or an error. */
-    boolean hasResponse() {
-        return responded;
     }
 
     public boolean isCancelled() {
@@ -251,13 +230,13 @@ public final class UnaryCall {
      * Whether the caller is still waiting. This checks the deadline directly, because after the
      * process was frozen, the deadline's timer may not have run yet.
      */
-    public boolean isAwaited() {
-        return !responded && !call.isCancelled() && (deadline == null || !deadline.isExpired());
+    public final boolean isAwaited() {
+        return !responded && !call.isCancelled() && call.nanosLeft() > 0;
     }
 
     /** The time until the caller's deadline; {@link Long#MAX_VALUE} if there is none. */
     public long nanosLeft() {
-        return deadline == null ? Long.MAX_VALUE : deadline.timeRemaining(TimeUnit.NANOSECONDS);
+        return call.nanosLeft();
     }
 
     /** Sends a response with a header. */
@@ -266,6 +245,7 @@ public final class UnaryCall {
     }
 
     private EncodedResponse message(long revision, ResponseBody body) {
+        LocalMember member = shared.member();
         return EncodedResponse.of(
                 member.clusterId(), member.memberId(), revision, member.raftTerm(), body);
     }
@@ -279,16 +259,11 @@ public final class UnaryCall {
         if (!response.isPaced()) {
             holds(response.size());
         }
-        call.sendHeaders(new Metadata());
-        call.sendMessage(response);
-        call.close(Status.OK, new Metadata());
+        call.respond(response);
         report(response, Status.OK);
-        if (call.isCancelled()) {
-            // A closed transport does not read the response.
-            response.release();
-        }
     }
 
+    @Override
     public void refuse(RefusedException reason) {
         fail(ErrorMapping.status(reason));
     }
@@ -317,32 +292,42 @@ public final class UnaryCall {
         return true;
     }
 
-    /** Logs an internal error, and ends the call with it. */
-    public void failUnexpectedly(Throwable fault) {
-        fail(CallGuard.unexpected(call, fault, slowCalls.log()));
+    /** Ends the call with the status for an exception. Logs it if it is an internal error. */
+    public void failWith(Throwable fault) {
+        fail(CallGuard.status(call, fault, shared.slowCalls().log()));
     }
 
+    @Override
     public void fail(Status status) {
         if (RESPONDED.compareAndSet(this, false, true)) {
-            call.close(status, new Metadata());
+            call.close(status);
             report(null, status);
         }
     }
 
     private void report(@Nullable EncodedResponse response, Status status) {
-        if (observers != null) {
+        if (isObserved) {
             EndedCall.Result result =
                     response == null ? EndedCall.Result.of(status) : response.asResult();
-            observers.ended(new EndedCall(call, headers, user, request, startNanos, result));
+            shared.observers()
+                    .ended(
+                            new EndedCall(
+                                    call,
+                                    Client.of(call).origin(),
+                                    user,
+                                    request,
+                                    startNanos,
+                                    result));
         }
         if (!status.isOk()) {
-            RefusalLog.refused(request, headers, status, member.memberId(), slowCalls.log());
+            RefusalLog.refused(
+                    request,
+                    call.headers(),
+                    status,
+                    shared.member().memberId(),
+                    shared.slowCalls().log());
         }
-        slowCalls.responded(
-                call,
-                request,
-                response,
-                status,
-                new CallTimes(startNanos, readableNanos, foundNanos));
+        shared.slowCalls()
+                .responded(call, request, response, status, startNanos, readableNanos, foundNanos);
     }
 }

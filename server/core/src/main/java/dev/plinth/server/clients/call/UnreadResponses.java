@@ -1,7 +1,6 @@
 package dev.plinth.server.clients.call;
 
 import dev.plinth.server.shared.memory.MemoryPlan;
-import io.grpc.Attributes;
 import java.util.Iterator;
 import java.util.LinkedHashMap;
 import java.util.Map;
@@ -20,8 +19,6 @@ import org.jspecify.annotations.Nullable;
  * twice; a call with a short response only costs a volatile read. Thread-safe.
  */
 public final class UnreadResponses {
-    public static final Attributes.Key<UnreadResponses> KEY =
-            Attributes.Key.create("dev.plinth.unread-responses");
 
     /** Shorter responses are not counted, because they take less memory than the call itself. */
     static final int COUNTED_BYTES_MIN = 4096;
@@ -38,7 +35,7 @@ public final class UnreadResponses {
     /** Written with the lock held. */
     private volatile long bytes;
 
-    public UnreadResponses() {
+    UnreadResponses() {
         this(MemoryPlan.ofProcess().unreadBytes());
     }
 

@@ -1,27 +1,88 @@
 package dev.plinth.server.clients.concurrency;
 
-import io.grpc.BindableService;
-import io.grpc.Channel;
-import io.grpc.ServerInterceptors;
-import io.grpc.ServerServiceDefinition;
+import com.google.protobuf.Message;
+import dev.plinth.api.v3electionpb.ElectionGrpc;
+import dev.plinth.api.v3lockpb.LockGrpc;
+import dev.plinth.server.clients.budget.MemoryBudget;
+import dev.plinth.server.clients.call.SimpleHandler;
+import dev.plinth.server.clients.call.SingleRequest;
+import dev.plinth.server.clients.encoding.EncodedResponse;
+import dev.plinth.server.clients.encoding.RequestDecoder;
+import dev.plinth.server.clients.local.LocalServices;
+import dev.plinth.server.rpc.ServedMethod;
+import dev.plinth.server.shared.observe.Log;
+import io.grpc.MethodDescriptor;
+import io.grpc.Status;
+import io.grpc.StatusException;
+import io.grpc.StatusRuntimeException;
 import java.util.List;
+import java.util.Objects;
 import java.util.concurrent.Executor;
-import java.util.stream.Stream;
 
-/** A member's lock and election services. */
-public final class ConcurrencyServices {
-    private ConcurrencyServices() {}
+/**
+ * A member's lock and election services.
+ *
+ * @param own the member's other services
+ * @param background runs the calls, which wait for a long time
+ */
+public record ConcurrencyServices(
+        LocalServices own, Executor background, MemoryBudget memory, Log log) {
+    /** Computes the response. May block as long as necessary. */
+    private interface Unary<Q, R> {
+        R run(Q request, Contenders contenders) throws StatusException, InterruptedException;
+    }
 
-    /**
-     * Creates both services.
-     *
-     * @param own calls the member's own services; must remain open longer than these services
-     * @param background runs tasks that wait for a long time
-     */
-    public static List<ServerServiceDefinition> definitions(Channel own, Executor background) {
-        return Stream.<BindableService>of(
-                        new LockService(own), new ElectionService(own, background))
-                .map(service -> ServerInterceptors.intercept(service, new CallerHeaders()))
-                .toList();
+    /** The work of a call, from its request to its last response. */
+    private interface Body<Q> {
+        void run(Q request, Contenders contenders, SingleRequest receiver)
+                throws StatusException, InterruptedException;
+    }
+
+    public List<ServedMethod> methods() {
+        return List.of(
+                unary(LockGrpc.getLockMethod(), LockService::lock),
+                unary(LockGrpc.getUnlockMethod(), LockService::unlock),
+                unary(ElectionGrpc.getCampaignMethod(), ElectionService::campaign),
+                unary(ElectionGrpc.getProclaimMethod(), ElectionService::proclaim),
+                unary(ElectionGrpc.getLeaderMethod(), ElectionService::leader),
+                unary(ElectionGrpc.getResignMethod(), ElectionService::resign),
+                served(ElectionGrpc.getObserveMethod(), ElectionService::observe));
+    }
+
+    private <Q extends Message, R extends Message> ServedMethod unary(
+            MethodDescriptor<Q, R> method, Unary<Q, R> action) {
+        return served(
+                method,
+                (request, contenders, receiver) ->
+                        receiver.call()
+                                .respond(EncodedResponse.of(action.run(request, contenders))));
+    }
+
+    private <Q extends Message> ServedMethod served(MethodDescriptor<Q, ?> method, Body<Q> body) {
+        return new ServedMethod(
+                method,
+                new SimpleHandler<>(
+                        memory,
+                        log,
+                        background,
+                        RequestDecoder.of(method),
+                        (request, receiver) -> run(body, request, receiver)));
+    }
+
+    private <Q> void run(Body<Q> body, Q request, SingleRequest receiver) {
+        Contenders contenders = new Contenders(new OwnCalls(own, receiver));
+        try {
+            body.run(request, contenders, receiver);
+        } catch (StatusException | StatusRuntimeException e) {
+            // As in etcd, callers get the text of an error but not its code.
+            String text = Objects.requireNonNullElse(Status.fromThrowable(e).getDescription(), "");
+            receiver.fail(
+                    contenders.isCallerGone()
+                            ? Status.CANCELLED.withDescription("context canceled")
+                            : Status.UNKNOWN.withDescription(text));
+        } catch (InterruptedException _) {
+            Thread.currentThread().interrupt();
+            receiver.fail(Status.CANCELLED);
+        }
     }
 }

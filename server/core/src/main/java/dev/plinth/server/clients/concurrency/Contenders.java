@@ -12,21 +12,41 @@ import dev.plinth.api.etcdserverpb.TxnRequest;
 import dev.plinth.api.etcdserverpb.TxnResponse;
 import dev.plinth.server.queue.ContenderQueue;
 import dev.plinth.server.queue.WatchingStore;
-import io.grpc.Channel;
-import io.grpc.Context;
+import io.grpc.Status;
 import io.grpc.StatusException;
+import io.grpc.StatusRuntimeException;
 
 /** Reads and changes the keys of locks and elections with the permissions of a caller. */
 final class Contenders extends WatchingStore<StatusException> {
     private static final long SESSION_SECONDS = 60;
 
-    private final Channel channel;
-    private final KVGrpc.KVBlockingV2Stub kv;
+    /** Cleans up after a call that has ended. */
+    interface Cleanup {
+        void run() throws StatusException;
+    }
 
-    /** The channel sends calls with the caller's credentials. */
-    Contenders(Channel channel) {
-        this.channel = channel;
-        this.kv = KVGrpc.newBlockingV2Stub(channel);
+    private final OwnCalls own;
+
+    Contenders(OwnCalls own) {
+        this.own = own;
+    }
+
+    static StatusException unknown(String text) {
+        return Status.UNKNOWN.withDescription(text).asException();
+    }
+
+    boolean isCallerGone() {
+        return own.isCallerGone();
+    }
+
+    /** Withdraws the key of a caller, even if that has disconnected. */
+    void withdraw(Cleanup cleanup) {
+        own.isDetached = true;
+        try {
+            cleanup.run();
+        } catch (StatusException | StatusRuntimeException _) {
+            // The key will be deleted with its lease.
+        }
     }
 
     /**
@@ -37,14 +57,15 @@ final class Contenders extends WatchingStore<StatusException> {
         if (lease != 0) {
             return lease;
         }
-        return LeaseGrpc.newBlockingV2Stub(channel)
-                .leaseGrant(LeaseGrantRequest.newBuilder().setTTL(SESSION_SECONDS).build())
+        return own.call(
+                        LeaseGrpc.getLeaseGrantMethod(),
+                        LeaseGrantRequest.newBuilder().setTTL(SESSION_SECONDS).build())
                 .getID();
     }
 
     @Override
     public TxnResponse txn(TxnRequest request) throws StatusException {
-        return kv.txn(request);
+        return own.call(KVGrpc.getTxnMethod(), request);
     }
 
     /**
@@ -53,27 +74,28 @@ final class Contenders extends WatchingStore<StatusException> {
      */
     ContenderQueue.Entry enter(ByteString name, long lease, ByteString value)
             throws StatusException {
-        Context caller = Context.ROOT.attach();
+        own.isDetached = true;
         try {
             return queue(name).enter(lease, value);
         } finally {
-            Context.ROOT.detach(caller);
+            own.isDetached = false;
         }
     }
 
     @Override
     protected RangeResponse range(RangeRequest request) throws StatusException {
-        return kv.range(request);
+        return own.call(KVGrpc.getRangeMethod(), request);
     }
 
     DeleteRangeResponse delete(ByteString key) throws StatusException {
-        return kv.deleteRange(DeleteRangeRequest.newBuilder().setKey(key).build());
+        return own.call(
+                KVGrpc.getDeleteRangeMethod(), DeleteRangeRequest.newBuilder().setKey(key).build());
     }
 
     @Override
     protected KeyWatch watch(ByteString key, ByteString end, long startRevision)
             throws StatusException, InterruptedException {
-        return new KeyWatch(channel, key, end, startRevision);
+        return new KeyWatch(own, key, end, startRevision);
     }
 
     ContenderQueue<StatusException> queue(ByteString name) {

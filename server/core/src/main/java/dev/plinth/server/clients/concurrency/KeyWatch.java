@@ -2,36 +2,33 @@ package dev.plinth.server.clients.concurrency;
 
 import com.google.protobuf.ByteString;
 import dev.plinth.api.etcdserverpb.WatchCreateRequest;
+import dev.plinth.api.etcdserverpb.WatchGrpc;
 import dev.plinth.api.etcdserverpb.WatchRequest;
 import dev.plinth.api.etcdserverpb.WatchResponse;
-import dev.plinth.server.clients.encoding.SharedEvents;
+import dev.plinth.server.clients.encoding.EncodedResponse;
 import dev.plinth.server.error.EtcdError;
 import dev.plinth.server.queue.WatchingStore;
-import io.grpc.CallOptions;
-import io.grpc.Channel;
 import io.grpc.Status;
 import io.grpc.StatusException;
-import io.grpc.stub.BlockingClientCall;
-import io.grpc.stub.ClientCalls;
+import java.io.IOException;
 
 /** A watcher that is read by the thread that opened it. */
 final class KeyWatch implements WatchingStore.Changes<StatusException> {
-    private final BlockingClientCall<WatchRequest, WatchResponse> call;
+    private final OwnCalls.Open call;
 
     /** Opens a watcher. An empty {@code rangeEnd} watches a single key. */
-    KeyWatch(Channel channel, ByteString key, ByteString rangeEnd, long startRevision)
-            throws InterruptedException, StatusException {
+    KeyWatch(OwnCalls own, ByteString key, ByteString rangeEnd, long startRevision)
+            throws StatusException {
         call =
-                ClientCalls.blockingBidiStreamingCall(
-                        channel, SharedEvents.WATCH, CallOptions.DEFAULT);
-        call.write(
-                WatchRequest.newBuilder()
-                        .setCreateRequest(
-                                WatchCreateRequest.newBuilder()
-                                        .setKey(key)
-                                        .setRangeEnd(rangeEnd)
-                                        .setStartRevision(startRevision))
-                        .build());
+                own.open(
+                        WatchGrpc.getWatchMethod(),
+                        WatchRequest.newBuilder()
+                                .setCreateRequest(
+                                        WatchCreateRequest.newBuilder()
+                                                .setKey(key)
+                                                .setRangeEnd(rangeEnd)
+                                                .setStartRevision(startRevision))
+                                .build());
     }
 
     /**
@@ -43,19 +40,28 @@ final class KeyWatch implements WatchingStore.Changes<StatusException> {
     @Override
     public WatchResponse next() throws InterruptedException, StatusException {
         while (true) {
-            WatchResponse response = call.read();
-            if (response == null) {
+            EncodedResponse encoded = call.next();
+            if (encoded == null) {
                 // etcd's text, since locks wait for the deletion of a key.
                 throw Status.UNKNOWN
                         .withDescription("lost watcher waiting for delete")
                         .asException();
             }
+            WatchResponse response = decode(encoded);
             if (response.getCanceled()) {
                 throw Status.UNKNOWN.withDescription(reason(response)).asException();
             }
             if (response.getEventsCount() > 0) {
                 return response;
             }
+        }
+    }
+
+    private static WatchResponse decode(EncodedResponse encoded) {
+        try {
+            return encoded.toWatchResponse();
+        } catch (IOException e) {
+            throw new IllegalStateException("the store returned an event that is damaged", e);
         }
     }
 
@@ -68,6 +74,6 @@ final class KeyWatch implements WatchingStore.Changes<StatusException> {
 
     @Override
     public void close() {
-        call.cancel("no longer watched", null);
+        call.close();
     }
 }

@@ -2,56 +2,39 @@ package dev.plinth.server.clients.concurrency;
 
 import com.google.protobuf.ByteString;
 import dev.plinth.api.etcdserverpb.RangeResponse;
-import dev.plinth.api.v3lockpb.LockGrpc;
 import dev.plinth.api.v3lockpb.LockRequest;
 import dev.plinth.api.v3lockpb.LockResponse;
 import dev.plinth.api.v3lockpb.UnlockRequest;
 import dev.plinth.api.v3lockpb.UnlockResponse;
 import dev.plinth.server.queue.ContenderQueue;
-import io.grpc.Channel;
 import io.grpc.Status;
 import io.grpc.StatusException;
 import io.grpc.StatusRuntimeException;
-import io.grpc.stub.StreamObserver;
 
 /**
  * Mutual exclusion by name. The caller whose key was created first has the lock. Calls with the
  * same lease share a key. So locking again succeeds immediately if the first call has the lock, and
  * waits like the first call otherwise. Unlocking deletes the given key, whoever owns it.
  */
-final class LockService extends LockGrpc.LockImplBase {
-    private final Channel own;
+final class LockService {
+    private LockService() {}
 
-    /** Uses the member's own services. */
-    LockService(Channel own) {
-        this.own = own;
+    static UnlockResponse unlock(UnlockRequest request, Contenders contenders)
+            throws StatusException {
+        return UnlockResponse.newBuilder()
+                .setHeader(contenders.delete(request.getKey()).getHeader())
+                .build();
     }
 
-    @Override
-    public void lock(LockRequest request, StreamObserver<LockResponse> observer) {
-        ConcurrencyCalls.respond(own, observer, contenders -> lock(request, contenders));
-    }
-
-    @Override
-    public void unlock(UnlockRequest request, StreamObserver<UnlockResponse> observer) {
-        ConcurrencyCalls.respond(
-                own,
-                observer,
-                contenders ->
-                        UnlockResponse.newBuilder()
-                                .setHeader(contenders.delete(request.getKey()).getHeader())
-                                .build());
-    }
-
-    private static LockResponse lock(LockRequest request, Contenders contenders)
+    static LockResponse lock(LockRequest request, Contenders contenders)
             throws StatusException, InterruptedException {
         long lease = contenders.session(request.getLease());
         ContenderQueue.Entry entry = contenders.enter(request.getName(), lease, ByteString.EMPTY);
         ByteString key = entry.place().key();
         LockResponse.Builder response = LockResponse.newBuilder().setKey(key);
-        if (entry.response().getSucceeded() && ConcurrencyCalls.isCallerGone()) {
+        if (entry.response().getSucceeded() && contenders.isCallerGone()) {
             // This call has created the key, and no one would delete it before the lease ends.
-            ConcurrencyCalls.withdraw(() -> contenders.delete(key));
+            contenders.withdraw(() -> contenders.delete(key));
             throw Status.CANCELLED.asException();
         }
         if (entry.isFirst()) {
@@ -62,11 +45,11 @@ final class LockService extends LockGrpc.LockImplBase {
             turn = contenders.queue(request.getName()).awaitTurn(entry.place());
         } catch (StatusException | StatusRuntimeException | InterruptedException e) {
             // Like etcd, this deletes the key even if another call with the same lease uses it.
-            ConcurrencyCalls.withdraw(() -> contenders.delete(key));
+            contenders.withdraw(() -> contenders.delete(key));
             throw e;
         }
         if (turn == null) {
-            throw ConcurrencyCalls.unknown("mutex: session is expired");
+            throw Contenders.unknown("mutex: session is expired");
         }
         return response.setHeader(turn.getHeader()).build();
     }

@@ -1,16 +1,22 @@
 package dev.plinth.server.clients.encoding;
 
+import com.google.protobuf.CodedInputStream;
 import com.google.protobuf.CodedOutputStream;
-import com.google.protobuf.WireFormat;
+import com.google.protobuf.MessageLite;
+import com.google.protobuf.UnsafeByteOperations;
 import dev.plinth.api.etcdserverpb.ResponseHeader;
+import dev.plinth.api.etcdserverpb.WatchResponse;
+import dev.plinth.api.mvccpb.Event;
 import dev.plinth.server.clients.activity.EndedCall;
 import dev.plinth.server.rpc.EncodableMessage;
 import dev.plinth.server.state.result.DirectBody;
 import dev.plinth.server.state.result.ResponseBody;
+import dev.plinth.server.state.result.WireFields;
 import io.grpc.Status;
 import java.io.IOException;
 import java.io.OutputStream;
 import java.nio.channels.WritableByteChannel;
+import java.util.List;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -29,6 +35,7 @@ import org.jspecify.annotations.Nullable;
 public final class EncodedResponse implements EncodableMessage {
     private static final int HEADER_FIELD = 1;
     private static final int BUFFER_BYTES = 4096;
+    private static final int PACED_BUFFER_BYTES = 16 << 10;
 
     /** Enough for what comes before shared bytes. */
     private static final int HEAD_BUFFER_BYTES = 128;
@@ -76,13 +83,14 @@ public final class EncodedResponse implements EncodableMessage {
         return new EncodedResponse(false, 0, 0, 0, 0, body);
     }
 
+    /** A message that has its header already, or none. */
+    public static EncodedResponse of(MessageLite message) {
+        return withoutHeader(ResponseBody.of(message));
+    }
+
     @Override
     public int size() {
         return size;
-    }
-
-    ResponseBody body() {
-        return body;
     }
 
     /** What observers learn about a call that ends with this response. */
@@ -92,15 +100,6 @@ public final class EncodedResponse implements EncodableMessage {
                 revision,
                 size,
                 body instanceof ResponseBody.WithMessage known ? known.message() : null);
-    }
-
-    ResponseHeader header() {
-        return ResponseHeader.newBuilder()
-                .setClusterId(clusterId)
-                .setMemberId(memberId)
-                .setRevision(revision)
-                .setRaftTerm(raftTerm)
-                .build();
     }
 
     @Override
@@ -117,8 +116,11 @@ public final class EncodedResponse implements EncodableMessage {
     }
 
     /** Writes a possibly long message as fast as the receiver accepts it. */
-    int writeTo(OutputStream stream, int bufferBytes, Pace pace) throws IOException {
-        CodedOutputStream out = CodedOutputStream.newInstance(stream, bufferBytes);
+    public void writeTo(OutputStream stream, Pace pace) throws IOException {
+        writeTo(CodedOutputStream.newInstance(stream, PACED_BUFFER_BYTES), pace);
+    }
+
+    private void writeTo(CodedOutputStream out, Pace pace) throws IOException {
         writeHeader(out);
         if (body instanceof Pace.Body paced) {
             paced.writeTo(out, pace);
@@ -126,7 +128,6 @@ public final class EncodedResponse implements EncodableMessage {
             body.writeTo(out);
         }
         out.flush();
-        return size;
     }
 
     /** Whether the body is read from the store while it is being written. */
@@ -141,17 +142,68 @@ public final class EncodedResponse implements EncodableMessage {
         }
     }
 
-    byte[] toByteArray() {
+    /**
+     * The same message for a caller in this process, which reads it later. A body may refer to
+     * pages that are only pinned while it is being sent, so this copies it. Long responses and
+     * events pin none.
+     */
+    public EncodedResponse kept() throws IOException {
+        return isPaced() || body instanceof WatchBody
+                ? this
+                : withoutHeader(new Copy(toByteArray()));
+    }
+
+    private record Copy(byte[] bytes) implements ResponseBody {
+        @Override
+        public int size() {
+            return bytes.length;
+        }
+
+        @Override
+        public void writeTo(CodedOutputStream out) throws IOException {
+            out.writeRawBytes(bytes);
+        }
+    }
+
+    /** The whole message. For a long response, this reads the store and may block. */
+    public byte[] toByteArray() throws IOException {
+        if (body instanceof Copy(byte[] copied)) {
+            return copied;
+        }
         byte[] bytes = new byte[size];
-        writeTo(bytes, 0);
+        writeTo(CodedOutputStream.newInstance(bytes), () -> true);
         return bytes;
+    }
+
+    /**
+     * Decodes a response of a watch. All watchers of a key share the bytes of its events: a
+     * thousand observers of an election would otherwise each copy the leader's value.
+     */
+    public WatchResponse toWatchResponse() throws IOException {
+        if (!(body instanceof WatchBody events)) {
+            return WatchResponse.parseFrom(toByteArray());
+        }
+        WatchBody none = WatchBody.of(events.watchId(), events.fragment(), List.of());
+        WatchResponse.Builder response =
+                WatchResponse.newBuilder()
+                        .mergeFrom(of(clusterId, memberId, revision, raftTerm, none).toByteArray());
+        for (byte[] event : events.events()) {
+            CodedInputStream in = UnsafeByteOperations.unsafeWrap(event).newCodedInput();
+            in.enableAliasing(true);
+            response.addEvents(Event.parseFrom(in));
+        }
+        return response.build();
     }
 
     @Override
     public void writeTo(byte[] target, int offset) {
-        CodedOutputStream out = CodedOutputStream.newInstance(target, offset, size);
+        int at = putHeader(target, offset);
+        if (at == offset + size) {
+            return;
+        }
+        CodedOutputStream out = CodedOutputStream.newInstance(target, at, offset + size - at);
         try {
-            writeTo(out, null);
+            body.writeTo(out);
         } catch (IOException e) {
             throw new IllegalStateException("the size of a reply differs from what it declared", e);
         }
@@ -170,32 +222,25 @@ public final class EncodedResponse implements EncodableMessage {
     }
 
     private void writeHeader(CodedOutputStream out) throws IOException {
-        if (hasHeader) {
-            out.writeTag(HEADER_FIELD, WireFormat.WIRETYPE_LENGTH_DELIMITED);
-            out.writeUInt32NoTag(headerSize);
-            if (clusterId != 0) {
-                out.writeUInt64(ResponseHeader.CLUSTER_ID_FIELD_NUMBER, clusterId);
-            }
-            if (memberId != 0) {
-                out.writeUInt64(ResponseHeader.MEMBER_ID_FIELD_NUMBER, memberId);
-            }
-            if (revision != 0) {
-                out.writeInt64(ResponseHeader.REVISION_FIELD_NUMBER, revision);
-            }
-            if (raftTerm != 0) {
-                out.writeUInt64(ResponseHeader.RAFT_TERM_FIELD_NUMBER, raftTerm);
-            }
+        byte[] header = new byte[HEADER_BYTES_MAX];
+        out.writeRawBytes(header, 0, putHeader(header, 0));
+    }
+
+    private int putHeader(byte[] target, int offset) {
+        if (!hasHeader) {
+            return offset;
         }
+        int at = WireFields.putLength(target, offset, HEADER_FIELD, headerSize);
+        at = WireFields.putNumber(target, at, ResponseHeader.CLUSTER_ID_FIELD_NUMBER, clusterId);
+        at = WireFields.putNumber(target, at, ResponseHeader.MEMBER_ID_FIELD_NUMBER, memberId);
+        at = WireFields.putNumber(target, at, ResponseHeader.REVISION_FIELD_NUMBER, revision);
+        return WireFields.putNumber(target, at, ResponseHeader.RAFT_TERM_FIELD_NUMBER, raftTerm);
     }
 
     private int headerSize() {
-        return sizeUnlessZero(ResponseHeader.CLUSTER_ID_FIELD_NUMBER, clusterId)
-                + sizeUnlessZero(ResponseHeader.MEMBER_ID_FIELD_NUMBER, memberId)
-                + sizeUnlessZero(ResponseHeader.REVISION_FIELD_NUMBER, revision)
-                + sizeUnlessZero(ResponseHeader.RAFT_TERM_FIELD_NUMBER, raftTerm);
-    }
-
-    private static int sizeUnlessZero(int field, long value) {
-        return value == 0 ? 0 : CodedOutputStream.computeUInt64Size(field, value);
+        return WireFields.numberSize(ResponseHeader.CLUSTER_ID_FIELD_NUMBER, clusterId)
+                + WireFields.numberSize(ResponseHeader.MEMBER_ID_FIELD_NUMBER, memberId)
+                + WireFields.numberSize(ResponseHeader.REVISION_FIELD_NUMBER, revision)
+                + WireFields.numberSize(ResponseHeader.RAFT_TERM_FIELD_NUMBER, raftTerm);
     }
 }

@@ -16,7 +16,7 @@ import java.util.List;
  * sizes. The exception is a negative number in an enum. It may take five bytes, but we write ten,
  * which could hide something else.
  */
-final class PlainEncoding {
+public final class PlainEncoding {
     private PlainEncoding() {}
 
     /**
@@ -25,7 +25,7 @@ final class PlainEncoding {
      * @param message the message, without unknown fields
      * @param length how many bytes there were
      */
-    static boolean isUsedBy(MessageLite message, int length) {
+    public static boolean isUsedBy(MessageLite message, int length) {
         return message.getSerializedSize() == length
                 && !(message instanceof TxnRequest txn && hasNegativeEnum(txn));
     }

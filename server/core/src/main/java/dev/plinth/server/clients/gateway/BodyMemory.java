@@ -4,6 +4,7 @@ import dev.plinth.server.clients.budget.ArrivingRequest;
 import dev.plinth.server.clients.budget.MemoryBudget;
 import dev.plinth.server.clients.encoding.ErrorMapping;
 import dev.plinth.server.clients.http.HttpResponder;
+import dev.plinth.server.state.result.RefusedException;
 import io.grpc.Status;
 import java.util.concurrent.Executor;
 import java.util.concurrent.RejectedExecutionException;
@@ -65,18 +66,29 @@ final class BodyMemory {
     void received(int bytes, @Nullable LongSupplier connectionBytes, Outcome outcome) {
         receivedBytes += bytes;
         if (request != null) {
-            request.inboundWireSize(bytes);
+            request.received(bytes);
         } else if (receivedBytes > freeBytes) {
-            ArrivingRequest begun = new ArrivingRequest(memory);
+            ArrivingRequest begun =
+                    new ArrivingRequest(
+                            memory,
+                            new ArrivingRequest.Owner() {
+                                @Override
+                                public void admitted() {
+                                    endWait(outcome.admitted());
+                                }
+
+                                @Override
+                                public void refuse(RefusedException reason) {
+                                    isRefused = true;
+                                    endWait(() ->
+                                            outcome.refused().accept(ErrorMapping.status(reason)));
+                                }
+                            });
             request = begun;
             LongSupplier progress = connectionBytes == null ? () -> receivedBytes : connectionBytes;
-            var _ =
-                    begun.mayWait(reason -> {
-                        isRefused = true;
-                        endWait(() -> outcome.refused().accept(ErrorMapping.status(reason)));
-                    });
-            isWaiting = !begun.admits(chargeBytes, progress, () -> endWait(outcome.admitted()));
-            begun.inboundWireSize(receivedBytes);
+
+            isWaiting = !begun.admits(chargeBytes, progress);
+            begun.received(receivedBytes);
         }
     }
 

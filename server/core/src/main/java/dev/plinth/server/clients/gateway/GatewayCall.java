@@ -1,31 +1,28 @@
 package dev.plinth.server.clients.gateway;
 
 import com.google.protobuf.Message;
-import dev.plinth.server.clients.encoding.LongResponse;
+import dev.plinth.server.clients.encoding.EncodedResponse;
 import dev.plinth.server.clients.http.Exchange;
 import dev.plinth.server.clients.http.HttpResponder;
 import dev.plinth.server.clients.json.JsonMapping;
 import dev.plinth.server.clients.json.JsonResponses;
 import dev.plinth.server.clients.json.JsonSplitter;
 import dev.plinth.server.clients.json.JsonSyntaxException;
-import io.grpc.CallOptions;
-import io.grpc.Channel;
-import io.grpc.ClientCall;
-import io.grpc.Metadata;
+import dev.plinth.server.clients.local.LocalCall;
+import dev.plinth.server.rpc.Call;
 import io.grpc.MethodDescriptor;
 import io.grpc.MethodDescriptor.PrototypeMarshaller;
 import io.grpc.Status;
 import io.netty.buffer.ByteBuf;
 import java.io.IOException;
-import java.io.InputStream;
-import java.io.UncheckedIOException;
 import java.util.Objects;
 import java.util.concurrent.Executor;
 import java.util.function.Consumer;
+import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Executes an HTTP request as a gRPC call.
+ * Executes an HTTP request as a call to a service.
  *
  * <p>For a method with a single request, this is the first JSON document in the body, and an empty
  * body means an empty request. For a method with a stream of requests, each document is a request.
@@ -44,10 +41,7 @@ final class GatewayCall implements Exchange {
     /** Responses with a larger encoded size are not converted on the event loop. */
     private static final int SHORT_BYTES_MAX = 16 << 10;
 
-    private final Channel channel;
-    private final MethodDescriptor<Message, InputStream> method;
-    private final CallOptions options;
-    private final Metadata headers;
+    private final Function<LocalCall.Caller, LocalCall> starter;
     private final JsonResponses json;
     private final HttpResponder responder;
     private final Executor loop;
@@ -61,7 +55,7 @@ final class GatewayCall implements Exchange {
     private final BodyMemory body;
     private final BodyMemory.Outcome afterWait =
             new BodyMemory.Outcome(this::admitted, this::refused);
-    private @Nullable ClientCall<Message, InputStream> call;
+    private @Nullable LocalCall call;
     private @Nullable String document;
     private byte @Nullable [] response;
 
@@ -83,10 +77,8 @@ final class GatewayCall implements Exchange {
     private boolean over;
 
     GatewayCall(
-            Channel channel,
+            Function<LocalCall.Caller, LocalCall> starter,
             MethodDescriptor<Message, Message> method,
-            CallOptions options,
-            Metadata headers,
             JsonResponses json,
             HttpResponder responder,
             Executor loop,
@@ -94,15 +86,11 @@ final class GatewayCall implements Exchange {
             int messageBytesMax,
             BodyMemory body) {
         this.body = body;
-        this.channel = channel;
-        this.method =
-                method.toBuilder(method.getRequestMarshaller(), JsonResponses.Encoded.AS_IT_IS)
-                        .build();
+        this.starter = starter;
         this.json = json;
         this.background = background;
         this.room = new ConnectionRoom(responder, loop);
-        this.options = options;
-        this.headers = headers;
+
         this.responder = responder;
         this.loop = loop;
         this.messageBytesMax = messageBytesMax;
@@ -152,8 +140,8 @@ final class GatewayCall implements Exchange {
 
     @Override
     public boolean hasRoom() {
-        ClientCall<Message, InputStream> present = call;
-        return manyRequests ? over || present == null || present.isReady() : !awaitsMemory();
+        LocalCall present = call;
+        return manyRequests ? over || present == null || present.takesRequest() : !awaitsMemory();
     }
 
     @Override
@@ -225,53 +213,44 @@ final class GatewayCall implements Exchange {
         try {
             Message request = JsonMapping.parse(text, requestPrototype);
             if (request.getSerializedSize() > messageBytesMax) {
-                fail(
-                        Status.RESOURCE_EXHAUSTED.withDescription(
-                                "grpc: received message larger than max ("
-                                        + request.getSerializedSize()
-                                        + " vs. "
-                                        + messageBytesMax
-                                        + ")"));
+                fail(Call.tooLarge(request.getSerializedSize(), messageBytesMax));
                 return;
             }
-            started().sendMessage(request);
+            started().sendRequest(request);
         } catch (JsonSyntaxException e) {
             malformed(e);
         }
     }
 
-    private ClientCall<Message, InputStream> started() {
-        ClientCall<Message, InputStream> present = call;
+    private LocalCall started() {
+        LocalCall present = call;
         if (present == null) {
-            present = channel.newCall(method, options);
+            present = starter.apply(new Responses());
             call = present;
-            present.start(new Responses(), headers);
-            // For a single response, gRPC reports a second one as an error if we request it.
-            present.request(manyResponses ? 1 : 2);
         }
         return present;
     }
 
     @Override
     public void writable() {
-        ClientCall<Message, InputStream> present = call;
+        LocalCall present = call;
         room.writable();
         if (awaitingRoom && present != null) {
             awaitingRoom = false;
-            present.request(1);
+            present.readResponse();
         }
     }
 
     @Override
     public void aborted() {
         stop();
-        cancel("client has disconnected");
+        cancel();
     }
 
-    private void cancel(String reason) {
-        ClientCall<Message, InputStream> present = call;
+    private void cancel() {
+        LocalCall present = call;
         if (present != null) {
-            present.cancel(reason, null);
+            present.cancel();
         }
     }
 
@@ -281,13 +260,10 @@ final class GatewayCall implements Exchange {
         room.end();
     }
 
-    private void shortMessage(byte[] encoded) {
-        if (over) {
-            return;
-        }
+    private void shortMessage(EncodedResponse message) {
         byte[] document;
         try {
-            document = json.whole(encoded);
+            document = json.whole(message.toByteArray());
         } catch (IOException e) {
             fail(Status.INTERNAL.withDescription("no JSON form: " + e.getMessage()));
             return;
@@ -303,28 +279,9 @@ final class GatewayCall implements Exchange {
 
     private void requestMore() {
         if (responder.isWritable()) {
-            started().request(1);
+            started().readResponse();
         } else {
             awaitingRoom = true;
-        }
-    }
-
-    private interface Writing {
-        void to(Consumer<byte[]> pieces) throws IOException;
-    }
-
-    private void startWriting(Writing writing) {
-        if (!over) {
-            isWriting = true;
-            background.execute(() -> write(writing));
-        }
-    }
-
-    private void startWriting(LongResponse longResponse) {
-        if (over) {
-            longResponse.close();
-        } else {
-            startWriting(pieces -> json.write(longResponse, room, pieces));
         }
     }
 
@@ -341,16 +298,21 @@ final class GatewayCall implements Exchange {
     }
 
     /** Writes a long response, on a thread that may block. */
-    private void write(Writing writing) {
+    private void write(EncodedResponse message) {
         boolean isWhole = false;
         try {
             Pieces pieces = new Pieces();
-            writing.to(pieces);
+            if (message.isPaced()) {
+                json.write(message, room, pieces);
+            } else {
+                writeAnnounced(message.toByteArray(), pieces);
+            }
             pieces.end();
             isWhole = true;
         } catch (IOException _) {
             // The client has disconnected, or notices the error because the connection is closed.
         } finally {
+            message.release();
             boolean succeeded = isWhole;
             loop.execute(() -> written(succeeded));
         }
@@ -365,7 +327,7 @@ final class GatewayCall implements Exchange {
         if (!isWhole) {
             over = true;
             responder.cutOff();
-            started().cancel("the response was cut off", null);
+            started().cancel();
         } else if (behind != null) {
             closed(behind);
         } else if (manyResponses) {
@@ -464,41 +426,30 @@ final class GatewayCall implements Exchange {
                     JSON,
                     JsonMapping.utf8(JsonMapping.error(status)));
         }
-        cancel("the gateway has answered with an error");
+        cancel();
     }
 
-    /** Passes the call's responses to the event loop. */
-    private final class Responses extends ClientCall.Listener<InputStream> {
+    private final class Responses implements LocalCall.Caller {
         @Override
-        public void onReady() {
+        public void readOn() {
             responder.readOn();
         }
 
         @Override
-        public void onMessage(InputStream message) {
-            if (message instanceof LongResponse longResponse) {
-                loop.execute(() -> startWriting(longResponse));
-                return;
-            }
-            byte[] encoded = bytes(message);
-            if (encoded.length <= SHORT_BYTES_MAX) {
-                loop.execute(() -> shortMessage(encoded));
+        public void response(EncodedResponse message) {
+            if (over) {
+                message.release();
+            } else if (!message.isPaced() && message.size() <= SHORT_BYTES_MAX) {
+                shortMessage(message);
             } else {
-                loop.execute(() -> startWriting(pieces -> writeAnnounced(encoded, pieces)));
-            }
-        }
-
-        private static byte[] bytes(InputStream message) {
-            try {
-                return message.readAllBytes();
-            } catch (IOException e) {
-                throw new UncheckedIOException(e);
+                isWriting = true;
+                background.execute(() -> write(message));
             }
         }
 
         @Override
-        public void onClose(Status status, Metadata trailers) {
-            loop.execute(() -> closed(status));
+        public void closed(Status status) {
+            GatewayCall.this.closed(status);
         }
     }
 }

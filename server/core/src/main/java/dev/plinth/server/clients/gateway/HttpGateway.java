@@ -1,10 +1,13 @@
 package dev.plinth.server.clients.gateway;
 
+import static java.nio.charset.StandardCharsets.US_ASCII;
+
 import com.google.protobuf.Descriptors.Descriptor;
 import com.google.protobuf.Message;
 import dev.plinth.api.etcdserverpb.RangeRequest;
 import dev.plinth.api.etcdserverpb.RangeResponse;
 import dev.plinth.server.clients.activity.Origin;
+import dev.plinth.server.clients.call.Client;
 import dev.plinth.server.clients.http.CleanPath;
 import dev.plinth.server.clients.http.DispatchedHttp;
 import dev.plinth.server.clients.http.Exchange;
@@ -14,13 +17,13 @@ import dev.plinth.server.clients.json.JsonMapping;
 import dev.plinth.server.clients.json.JsonResponses;
 import dev.plinth.server.clients.json.JsonShape;
 import dev.plinth.server.clients.json.JsonSyntaxException;
+import dev.plinth.server.clients.local.LocalServices;
 import dev.plinth.server.clients.status.Site;
 import dev.plinth.server.clients.status.StatusEndpoints;
 import dev.plinth.server.json.JsonStrings;
+import dev.plinth.server.rpc.Headers;
 import dev.plinth.server.shared.tls.RemoteIdentity;
-import io.grpc.CallOptions;
-import io.grpc.Channel;
-import io.grpc.Metadata;
+import io.grpc.Deadline;
 import io.grpc.MethodDescriptor;
 import io.grpc.MethodDescriptor.PrototypeMarshaller;
 import io.grpc.Status;
@@ -31,6 +34,7 @@ import io.netty.handler.codec.http.HttpResponseStatus;
 import io.netty.handler.codec.http.HttpUtil;
 import io.netty.handler.codec.http.QueryStringDecoder;
 import java.io.IOException;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.Locale;
 import java.util.Map;
@@ -45,7 +49,7 @@ public final class HttpGateway implements DispatchedHttp {
     private static final String JSON = "application/json";
     private static final String METADATA_PREFIX = "grpc-metadata-";
 
-    private final Channel services;
+    private final LocalServices services;
     private final StatusEndpoints endpoints;
     private final HttpOptions options;
     private final BooleanSupplier isAuthEnabled;
@@ -54,13 +58,12 @@ public final class HttpGateway implements DispatchedHttp {
     private final Executor background;
 
     /**
-     * @param services the in-process services
      * @param sites other paths, in addition to the API and the endpoints
      * @param background writes long responses as fast as their receivers accept them; virtual
      *     threads
      */
     public HttpGateway(
-            Channel services,
+            LocalServices services,
             StatusEndpoints endpoints,
             HttpOptions options,
             BooleanSupplier isAuthEnabled,
@@ -198,13 +201,13 @@ public final class HttpGateway implements DispatchedHttp {
                     Status.INVALID_ARGUMENT.withDescription("invalid grpc-timeout: " + timeout));
             return HttpConnection.IgnoredBody.INSTANCE;
         }
+        Deadline deadline = nanos == 0 ? null : Deadline.after(nanos, TimeUnit.NANOSECONDS);
+        Headers headers = headers(request);
+        // Clients of the gateway need a token, as in etcd.
+        Client client = Client.local(origin, null);
         return new GatewayCall(
-                services,
+                caller -> services.call(method, headers, client, deadline, loop, caller),
                 ofMessages(method),
-                nanos == 0
-                        ? CallOptions.DEFAULT
-                        : CallOptions.DEFAULT.withDeadlineAfter(nanos, TimeUnit.NANOSECONDS),
-                metadata(request, origin),
                 new JsonResponses(
                         responseOf(method), !method.getType().serverSendsOneMessage(), shapes),
                 response,
@@ -271,9 +274,8 @@ public final class HttpGateway implements DispatchedHttp {
     }
 
     /** The headers that the services see, under the same names as behind etcd's gateway. */
-    private static Metadata metadata(HttpRequest request, Origin origin) {
-        Metadata metadata = new Metadata();
-        origin.addTo(metadata);
+    private static Headers headers(HttpRequest request) {
+        List<String> metadata = new ArrayList<>();
         for (Map.Entry<String, String> header : request.headers()) {
             String name = header.getKey().toLowerCase(Locale.ROOT);
             if (name.startsWith(METADATA_PREFIX) && !name.endsWith("-bin")) {
@@ -284,12 +286,13 @@ public final class HttpGateway implements DispatchedHttp {
                 put(metadata, "grpcgateway-" + name, header.getValue());
             }
         }
-        return metadata;
+        return Headers.of(metadata);
     }
 
-    private static void put(Metadata metadata, String name, String value) {
+    private static void put(List<String> metadata, String name, String value) {
         if (name.matches("[0-9a-z_.-]+")) {
-            metadata.put(Metadata.Key.of(name, Metadata.ASCII_STRING_MARSHALLER), value);
+            metadata.add(name);
+            metadata.add(new String(value.getBytes(US_ASCII), US_ASCII));
         }
     }
 

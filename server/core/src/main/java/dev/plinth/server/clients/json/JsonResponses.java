@@ -2,11 +2,9 @@ package dev.plinth.server.clients.json;
 
 import com.google.protobuf.Descriptors.Descriptor;
 import com.google.protobuf.StringValue;
-import dev.plinth.server.clients.encoding.LongResponse;
+import dev.plinth.server.clients.encoding.EncodedResponse;
 import dev.plinth.server.clients.encoding.Pace;
-import io.grpc.MethodDescriptor.Marshaller;
 import java.io.IOException;
-import java.io.InputStream;
 import java.io.InterruptedIOException;
 import java.util.ArrayList;
 import java.util.List;
@@ -24,22 +22,6 @@ public record JsonResponses(Descriptor message, boolean isStream, JsonShape.Shap
 
     /** How many bytes to convert before waiting again until the connection has room. */
     private static final int PACED_BYTES = 64 << 10;
-
-    /** Passes on the encoded responses of the services without decoding them. */
-    public enum Encoded implements Marshaller<InputStream> {
-        AS_IT_IS;
-
-        @Override
-        public InputStream parse(InputStream encoded) {
-            // gRPC closes the given object after this call, but a long response is written later.
-            return encoded instanceof LongResponse response ? response.takeOver() : encoded;
-        }
-
-        @Override
-        public InputStream stream(InputStream encoded) {
-            throw new UnsupportedOperationException("responses are not sent to the services");
-        }
-    }
 
     /**
      * Converts a short response as a whole.
@@ -105,9 +87,9 @@ public record JsonResponses(Descriptor message, boolean isStream, JsonShape.Shap
     }
 
     /** Writes a response part by part, while it is being read from the store. */
-    public void write(LongResponse response, Pace pace, Consumer<byte[]> pieces)
+    public void write(EncodedResponse response, Pace pace, Consumer<byte[]> pieces)
             throws IOException {
-        write(response.available(), pieces, json -> response.writeTo(json, pace));
+        write(response.size(), pieces, json -> response.writeTo(json, pace));
     }
 
     private interface Source {

@@ -1,8 +1,5 @@
 package dev.plinth.server.clients.listener;
 
-import dev.plinth.server.clients.api.CallExecutors;
-import dev.plinth.server.clients.budget.ReceivedBytes;
-import dev.plinth.server.clients.call.CertificateUser;
 import dev.plinth.server.http2.ConnectionHandler;
 import dev.plinth.server.http2.ConnectionSettings;
 import dev.plinth.server.rpc.MethodTable;
@@ -11,8 +8,6 @@ import dev.plinth.server.shared.observe.SinkLoggerFinder;
 import dev.plinth.server.shared.threads.FairReads;
 import dev.plinth.server.shared.tls.ServerTls;
 import dev.plinth.walio.io.SystemClock;
-import io.grpc.ServerServiceDefinition;
-import io.grpc.ServerStreamTracer;
 import io.netty.bootstrap.ServerBootstrap;
 import io.netty.channel.Channel;
 import io.netty.channel.ChannelFuture;
@@ -63,24 +58,12 @@ public final class ClientListener implements AutoCloseable {
             SocketAddress address,
             SocketLoops transport,
             ListenerOptions options,
-            List<ServerServiceDefinition> services,
-            CallExecutors executors,
-            int messageBytesMax,
+            MethodTable methods,
             @Nullable ServerTls tls,
             @Nullable PlainHttp plainHttp)
             throws IOException {
         ChannelGroup connections = new DefaultChannelGroup(GlobalEventExecutor.INSTANCE);
-        List<ServerStreamTracer.Factory> tracers = new ArrayList<>(options.tracers());
-        if (options.memory().isBounded()) {
-            tracers.add(new ReceivedBytes(options.memory()));
-        }
-        MethodTable methods =
-                new MethodTable(
-                        services,
-                        executors::of,
-                        new CertificateUser.Interceptor(options.certificatesNameUsers()),
-                        tracers,
-                        messageBytesMax);
+
         // On a TLS port that also serves HTTP, etcd handles gRPC with Go's HTTP server, which does
         // not limit pings.
         boolean countsPings = tls == null || plainHttp == null;
@@ -111,7 +94,11 @@ public final class ClientListener implements AutoCloseable {
                                             return;
                                         }
                                         ProtocolSniffer sniffer =
-                                                new ProtocolSniffer(methods, settings, plainHttp);
+                                                new ProtocolSniffer(
+                                                        methods,
+                                                        settings,
+                                                        options.certificatesNameUsers(),
+                                                        plainHttp);
                                         Runnable serve =
                                                 () -> connection.pipeline().addLast(sniffer);
                                         if (tls == null) {

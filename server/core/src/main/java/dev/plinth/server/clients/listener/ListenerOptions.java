@@ -2,8 +2,6 @@ package dev.plinth.server.clients.listener;
 
 import dev.plinth.server.clients.budget.MemoryBudget;
 import dev.plinth.server.shared.memory.MemoryPlan;
-import io.grpc.ServerStreamTracer;
-import java.util.List;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -15,7 +13,6 @@ import org.jspecify.annotations.Nullable;
  * @param keepAliveIntervalNanos how long a connection may be idle before the server sends a ping
  * @param keepAliveTimeoutNanos how long to wait for the response to a ping before closing the
  *     connection
- * @param tracers observe each call
  * @param memory budget for requests that are being received
  * @param certificatesNameUsers whether a client's certificate identifies its user
  * @param connections counts the connections; null for no limit
@@ -25,7 +22,6 @@ public record ListenerOptions(
         long keepAliveMinTimeNanos,
         long keepAliveIntervalNanos,
         long keepAliveTimeoutNanos,
-        List<ServerStreamTracer.Factory> tracers,
         MemoryBudget memory,
         boolean certificatesNameUsers,
         @Nullable ConnectionLimit connections) {
@@ -36,7 +32,6 @@ public record ListenerOptions(
                     5_000_000_000L,
                     7_200_000_000_000L,
                     20_000_000_000L,
-                    List.of(),
                     MemoryBudget.unbounded(),
                     false,
                     null);

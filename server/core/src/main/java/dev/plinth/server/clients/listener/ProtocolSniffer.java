@@ -1,16 +1,12 @@
 package dev.plinth.server.clients.listener;
 
-import dev.plinth.server.clients.activity.Origin;
-import dev.plinth.server.clients.call.CertificateUser;
-import dev.plinth.server.clients.call.UnreadResponses;
+import dev.plinth.server.clients.call.Client;
 import dev.plinth.server.http2.ConnectionHandler;
 import dev.plinth.server.http2.ConnectionSettings;
 import dev.plinth.server.http2.RequestHandler;
 import dev.plinth.server.rpc.GrpcRequests;
 import dev.plinth.server.rpc.MethodTable;
 import dev.plinth.server.shared.tls.RemoteIdentity;
-import io.grpc.Attributes;
-import io.grpc.Grpc;
 import io.netty.buffer.ByteBuf;
 import io.netty.channel.Channel;
 import io.netty.channel.ChannelHandlerContext;
@@ -37,6 +33,7 @@ final class ProtocolSniffer extends ByteToMessageDecoder {
 
     private final MethodTable methods;
     private final ConnectionSettings settings;
+    private final boolean certificatesNameUsers;
     private final @Nullable PlainHttp plainHttp;
     private @Nullable Future<?> deadline;
 
@@ -44,7 +41,11 @@ final class ProtocolSniffer extends ByteToMessageDecoder {
      * @param plainHttp handles requests that are not gRPC; null to reject them
      */
     ProtocolSniffer(
-            MethodTable methods, ConnectionSettings settings, @Nullable PlainHttp plainHttp) {
+            MethodTable methods,
+            ConnectionSettings settings,
+            boolean certificatesNameUsers,
+            @Nullable PlainHttp plainHttp) {
+        this.certificatesNameUsers = certificatesNameUsers;
         this.methods = methods;
         this.settings = settings;
         this.plainHttp = plainHttp;
@@ -85,17 +86,14 @@ final class ProtocolSniffer extends ByteToMessageDecoder {
     private void becomeHttp2(ChannelHandlerContext ctx) {
         Channel connection = ctx.channel();
         RemoteIdentity identity = RemoteIdentity.of(connection);
-        String certificate = identity == null ? "" : identity.commonName();
-        Attributes known =
-                Attributes.newBuilder()
-                        .set(Grpc.TRANSPORT_ATTR_REMOTE_ADDR, connection.remoteAddress())
-                        .set(UnreadResponses.KEY, new UnreadResponses())
-                        .set(Origin.KEY, Origin.of(connection.remoteAddress(), certificate))
-                        .build();
+        Client client =
+                Client.connected(
+                        connection.remoteAddress(),
+                        identity == null ? null : identity.commonName(),
+                        certificatesNameUsers);
         RequestHandler others =
                 plainHttp == null || identity == null ? null : plainHttp.sharedRequests();
-        RequestHandler requests =
-                new GrpcRequests(methods, CertificateUser.remember(connection, known), others);
+        RequestHandler requests = new GrpcRequests(methods, client, others);
         ctx.pipeline().addLast(new ConnectionHandler(settings, requests)).remove(this);
     }
 

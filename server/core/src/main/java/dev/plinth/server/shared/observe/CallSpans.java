@@ -1,7 +1,7 @@
 package dev.plinth.server.shared.observe;
 
-import io.grpc.Metadata;
-import io.grpc.ServerStreamTracer;
+import dev.plinth.server.rpc.Headers;
+import dev.plinth.server.rpc.Meter;
 import io.grpc.Status;
 import io.opentelemetry.api.common.AttributeKey;
 import io.opentelemetry.api.trace.Span;
@@ -19,21 +19,22 @@ import org.jspecify.annotations.Nullable;
  * attributes, and the choice of results that count as server errors, follow OpenTelemetry's
  * conventions for gRPC. Any thread.
  */
-final class CallSpans extends ServerStreamTracer.Factory {
+final class CallSpans implements Meter {
     private static final AttributeKey<String> SYSTEM = AttributeKey.stringKey("rpc.system");
     private static final AttributeKey<String> SERVICE = AttributeKey.stringKey("rpc.service");
     private static final AttributeKey<String> METHOD = AttributeKey.stringKey("rpc.method");
     private static final AttributeKey<Long> CODE = AttributeKey.longKey("rpc.grpc.status_code");
-    private static final ServerStreamTracer UNSAMPLED = new ServerStreamTracer() {};
 
     private final Tracer tracer;
+    private final String fullMethodName;
 
-    CallSpans(Tracer tracer) {
+    CallSpans(Tracer tracer, String fullMethodName) {
+        this.fullMethodName = fullMethodName;
         this.tracer = tracer;
     }
 
     @Override
-    public ServerStreamTracer newServerStreamTracer(String fullMethodName, Metadata headers) {
+    public Meter started(Headers headers) {
         Context parent =
                 W3CTraceContextPropagator.getInstance()
                         .extract(Context.root(), headers, CallHeaders.READER);
@@ -46,18 +47,13 @@ final class CallSpans extends ServerStreamTracer.Factory {
                         .setAttribute(SERVICE, fullMethodName.substring(0, Math.max(slash, 0)))
                         .setAttribute(METHOD, fullMethodName.substring(slash + 1))
                         .startSpan();
-        return span.isRecording() ? new Call(span) : UNSAMPLED;
+        return span.isRecording() ? new Sampled(span) : Meter.NONE;
     }
 
-    private static final class Call extends ServerStreamTracer {
-        private final Span span;
-
-        Call(Span span) {
-            this.span = span;
-        }
+    private record Sampled(Span span) implements Meter {
 
         @Override
-        public void streamClosed(Status status) {
+        public void ended(Status status) {
             span.setAttribute(CODE, (long) status.getCode().value());
             if (isServersError(status.getCode())) {
                 String description = status.getDescription();
@@ -76,14 +72,12 @@ final class CallSpans extends ServerStreamTracer.Factory {
     }
 
     /** Reads the trace context from a call's headers. */
-    private enum CallHeaders implements TextMapGetter<Metadata> {
+    private enum CallHeaders implements TextMapGetter<Headers> {
         READER;
 
         @Override
-        public @Nullable String get(@Nullable Metadata headers, String name) {
-            return headers == null
-                    ? null
-                    : headers.get(Metadata.Key.of(name, Metadata.ASCII_STRING_MARSHALLER));
+        public @Nullable String get(@Nullable Headers headers, String name) {
+            return headers == null ? null : headers.get(name);
         }
     }
 }

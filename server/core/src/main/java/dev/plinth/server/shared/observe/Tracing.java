@@ -1,8 +1,9 @@
 package dev.plinth.server.shared.observe;
 
+import dev.plinth.server.rpc.Meter;
 import dev.plinth.server.shared.config.TracingConfig;
 import dev.plinth.walio.io.Clock;
-import io.grpc.ServerStreamTracer;
+import io.grpc.MethodDescriptor;
 import io.opentelemetry.api.common.AttributeKey;
 import io.opentelemetry.api.common.Attributes;
 import io.opentelemetry.api.common.AttributesBuilder;
@@ -54,9 +55,9 @@ public final class Tracing implements AutoCloseable {
                         .build());
     }
 
-    /** Creates a span for each call. */
-    public ServerStreamTracer.Factory calls() {
-        return new CallSpans(provider.get("dev.plinth.server"));
+    /** Creates a span for each call of a method. */
+    public Meter of(MethodDescriptor<?, ?> method) {
+        return new CallSpans(provider.get("dev.plinth.server"), method.getFullMethodName());
     }
 
     /** Exports the remaining spans, if the collector accepts them within two seconds. */

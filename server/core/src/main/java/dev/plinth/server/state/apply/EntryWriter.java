@@ -1,11 +1,13 @@
 package dev.plinth.server.state.apply;
 
+import static java.nio.charset.StandardCharsets.UTF_8;
+
 import com.google.protobuf.CodedOutputStream;
 import com.google.protobuf.MessageLite;
-import com.google.protobuf.WireFormat;
 import dev.plinth.api.etcdserverpb.InternalRaftRequest;
 import dev.plinth.api.etcdserverpb.RequestHeader;
-import dev.plinth.walio.io.Check;
+import dev.plinth.server.state.auth.Caller;
+import dev.plinth.server.state.result.WireFields;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.util.Arrays;
@@ -23,7 +25,7 @@ import java.util.Arrays;
  *
  * <p>The request's bytes are copied once, from the socket's buffer to their place here. The id and
  * the user become known later and are added in the spare room. {@link #encode} also takes requests
- * whose field number is above the header's, and puts them after it. Not thread-safe.
+ * whose field number is above the header's, and puts them after it.
  */
 public final class EntryWriter {
     /**
@@ -31,71 +33,84 @@ public final class EntryWriter {
      */
     private static final int ID_HEADER_MAX = 14;
 
-    private byte[] array;
-    private final int bodyOffset;
-    private final int bodyLength;
-    private int length;
+    /** Enough for a header with a user's name of 100 bytes. A longer one costs a copy. */
+    private static final int USER_HEADER_BYTES = 128;
 
-    private EntryWriter(byte[] array, int bodyOffset, int bodyLength) {
-        this.array = array;
-        this.bodyOffset = bodyOffset;
-        this.bodyLength = bodyLength;
-        this.length = bodyOffset + bodyLength;
-    }
+    private static final int HEADER = InternalRaftRequest.HEADER_FIELD_NUMBER;
+
+    private EntryWriter() {}
 
     /**
-     * Makes room for a request of known length. The caller must write it to {@link #array} at
-     * {@link #bodyOffset}.
+     * Makes room for a request of known length. The caller must write it at {@link #bodyOffset}.
      *
      * @param field field number of the request in {@code InternalRaftRequest}, lower than the
      *     header's
+     * @param hasUser whether the header will probably name a user
      */
-    public static EntryWriter reserve(int field, int bodyLength) {
-        Check.that(
-                field < InternalRaftRequest.HEADER_FIELD_NUMBER,
-                "field %d comes after the header",
-                field);
-        int prefix =
-                CodedOutputStream.computeTagSize(field)
-                        + CodedOutputStream.computeUInt32SizeNoTag(bodyLength);
-        byte[] array = new byte[prefix + bodyLength + ID_HEADER_MAX];
-        CodedOutputStream out = CodedOutputStream.newInstance(array, 0, prefix);
-        try {
-            out.writeTag(field, WireFormat.WIRETYPE_LENGTH_DELIMITED);
-            out.writeUInt32NoTag(bodyLength);
-        } catch (IOException e) {
-            throw new UncheckedIOException(e);
+    public static byte[] reserve(int field, int bodyLength, boolean hasUser) {
+        if (field >= HEADER) {
+            throw new IllegalArgumentException("field " + field + " comes after the header");
         }
-        return new EntryWriter(array, prefix, bodyLength);
+        int spare = hasUser ? USER_HEADER_BYTES : ID_HEADER_MAX;
+        byte[] array = new byte[bodyOffset(field, bodyLength) + bodyLength + spare];
+        var _ = WireFields.putLength(array, 0, field, bodyLength);
+        return array;
     }
 
-    /** Like {@link #reserve}, but also writes the request. */
-    public static EntryWriter containing(int field, MessageLite request) {
-        int size = request.getSerializedSize();
-        EntryWriter entry = reserve(field, size);
-        CodedOutputStream out = CodedOutputStream.newInstance(entry.array, entry.bodyOffset, size);
-        try {
-            request.writeTo(out);
-            out.checkNoSpaceLeft();
-        } catch (IOException e) {
-            throw new UncheckedIOException(e);
+    public static int bodyOffset(int field, int bodyLength) {
+        return CodedOutputStream.computeTagSize(field)
+                + CodedOutputStream.computeUInt32SizeNoTag(bodyLength);
+    }
+
+    /** The length of an entry whose request ends at {@code bodyEnd}. */
+    public static int length(int bodyEnd, long requestId, Caller caller) {
+        int size = headerSize(requestId, caller);
+        return bodyEnd + bodyOffset(HEADER, size) + size;
+    }
+
+    private static int headerSize(long requestId, Caller caller) {
+        String user = caller.user();
+        return WireFields.numberSize(RequestHeader.ID_FIELD_NUMBER, requestId)
+                + (user.isEmpty()
+                        ? 0
+                        : CodedOutputStream.computeStringSize(
+                                RequestHeader.USERNAME_FIELD_NUMBER, user))
+                + WireFields.numberSize(
+                        RequestHeader.AUTH_REVISION_FIELD_NUMBER, caller.authRevision());
+    }
+
+    /** Adds the header. Returns the entry: the same array, unless the header does not fit. */
+    public static byte[] finish(byte[] array, int bodyEnd, long requestId, Caller caller) {
+        int size = headerSize(requestId, caller);
+        int length = bodyEnd + bodyOffset(HEADER, size) + size;
+        byte[] entry = length <= array.length ? array : Arrays.copyOf(array, length);
+        int at = WireFields.putLength(entry, bodyEnd, HEADER, size);
+        at = WireFields.putNumber(entry, at, RequestHeader.ID_FIELD_NUMBER, requestId);
+        if (!caller.user().isEmpty()) {
+            byte[] user = caller.user().getBytes(UTF_8);
+            at = WireFields.putLength(entry, at, RequestHeader.USERNAME_FIELD_NUMBER, user.length);
+            System.arraycopy(user, 0, entry, at, user.length);
+            at += user.length;
         }
+        var _ =
+                WireFields.putNumber(
+                        entry, at, RequestHeader.AUTH_REVISION_FIELD_NUMBER, caller.authRevision());
         return entry;
     }
 
     public static byte[] encode(int field, MessageLite request, RequestHeader header) {
-        int headerField = InternalRaftRequest.HEADER_FIELD_NUMBER;
+
         byte[] entry =
                 new byte
                         [CodedOutputStream.computeMessageSize(field, request)
-                                + CodedOutputStream.computeMessageSize(headerField, header)];
+                                + CodedOutputStream.computeMessageSize(HEADER, header)];
         CodedOutputStream out = CodedOutputStream.newInstance(entry);
         try {
-            if (field < headerField) {
+            if (field < HEADER) {
                 out.writeMessage(field, request);
             }
-            out.writeMessage(headerField, header);
-            if (field > headerField) {
+            out.writeMessage(HEADER, header);
+            if (field > HEADER) {
                 out.writeMessage(field, request);
             }
             out.checkNoSpaceLeft();
@@ -103,46 +118,5 @@ public final class EntryWriter {
             throw new UncheckedIOException(e);
         }
         return entry;
-    }
-
-    /** The array that contains the entry, starting at index 0. */
-    public byte[] array() {
-        return array;
-    }
-
-    public int bodyOffset() {
-        return bodyOffset;
-    }
-
-    public int bodyLength() {
-        return bodyLength;
-    }
-
-    /** Length of the entry. Final after {@link #finish}. */
-    public int length() {
-        return length;
-    }
-
-    /** Adds the header. Call this once. */
-    public void finish(long requestId, String username, long authRevision) {
-        RequestHeader header =
-                RequestHeader.newBuilder()
-                        .setID(requestId)
-                        .setUsername(username)
-                        .setAuthRevision(authRevision)
-                        .build();
-        int field = InternalRaftRequest.HEADER_FIELD_NUMBER;
-        int size = CodedOutputStream.computeMessageSize(field, header);
-        int end = bodyOffset + bodyLength;
-        if (end + size > array.length) {
-            array = Arrays.copyOf(array, end + size);
-        }
-        CodedOutputStream out = CodedOutputStream.newInstance(array, end, size);
-        try {
-            out.writeMessage(field, header);
-        } catch (IOException e) {
-            throw new UncheckedIOException(e);
-        }
-        length = end + size;
     }
 }

@@ -7,9 +7,7 @@ import dev.plinth.api.etcdserverpb.AuthRoleAddRequest;
 import dev.plinth.api.etcdserverpb.AuthUserAddRequest;
 import dev.plinth.server.clients.budget.MemoryBudget;
 import dev.plinth.server.clients.call.FakeCall;
-import dev.plinth.server.clients.call.UnaryCall;
 import dev.plinth.server.error.EtcdError;
-import io.grpc.Metadata;
 import java.nio.file.Path;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
@@ -29,29 +27,17 @@ final class AuthServiceTest {
                             around.context.passwords(),
                             new Proposer(around.member, 1 << 20, memory),
                             around.callers);
-            FakeCall<Object> user = new FakeCall<>(AuthGrpc.getUserAddMethod());
+            FakeCall user = new FakeCall(AuthGrpc.getUserAddMethod());
             auth.addUser(
                     AuthUserAddRequest.newBuilder().setName(TOO_LONG).setPassword("p").build(),
-                    call(user, around, memory));
-            FakeCall<Object> role = new FakeCall<>(AuthGrpc.getRoleAddMethod());
-            auth.addRole(
-                    AuthRoleAddRequest.newBuilder().setName(TOO_LONG).build(),
-                    call(role, around, memory));
+                    user.unary());
+            FakeCall role = new FakeCall(AuthGrpc.getRoleAddMethod());
+            auth.addRole(AuthRoleAddRequest.newBuilder().setName(TOO_LONG).build(), role.unary());
 
             String expected = EtcdError.NAME_TOO_LONG.text();
             assertThat(user.end().getDescription()).isEqualTo(expected);
             assertThat(role.end().getDescription()).isEqualTo(expected);
             assertThat(around.member.proposals).isEmpty();
         }
-    }
-
-    private static UnaryCall call(
-            FakeCall<Object> call, ServiceSurroundings around, MemoryBudget memory) {
-        return new UnaryCall(
-                call,
-                new Metadata(),
-                around.member,
-                around.context.measurements().slowCalls(),
-                memory);
     }
 }

@@ -3,11 +3,10 @@ package dev.plinth.server.clients.api;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.plinth.api.etcdserverpb.WatchGrpc;
+import dev.plinth.server.rpc.Headers;
 import dev.plinth.server.shared.observe.Metrics;
 import dev.plinth.server.testing.TestClock;
-import io.grpc.Metadata;
 import io.grpc.Status;
-import java.util.List;
 import org.junit.jupiter.api.Test;
 
 class CallMetricsTest {
@@ -15,8 +14,7 @@ class CallMetricsTest {
     private final CallMetrics calls = new CallMetrics(metrics, false, TestClock.STOPPED);
 
     private long failuresAfter(Status end) {
-        calls.newServerStreamTracer(WatchGrpc.getWatchMethod().getFullMethodName(), new Metadata())
-                .streamClosed(end);
+        calls.of(WatchGrpc.getWatchMethod()).started(Headers.NONE).ended(end);
         return metrics.counters("etcd_network_server_stream_failures_total", "", "Type", "API")
                 .with("receive", "watch")
                 .value();
@@ -24,7 +22,7 @@ class CallMetricsTest {
 
     @Test
     void onlyFaultsOfTheServerAreFailures() {
-        calls.announce(List.of(new WatchGrpc.WatchImplBase() {}.bindService()));
+
         assertThat(failuresAfter(Status.OK)).isZero();
         assertThat(failuresAfter(Status.CANCELLED)).isZero();
         assertThat(failuresAfter(Status.DEADLINE_EXCEEDED)).isZero();

@@ -199,7 +199,7 @@ final class ClientPortHttpTest extends OpenClientPort {
 
     @Test
     void unknownMethodsAreUnimplemented() throws Exception {
-        HttpResponse<String> notBound = send("POST", "/v3/lock/lock", "{}");
+        HttpResponse<String> notBound = send("POST", "/v3/plinth/du", "{}");
         assertThat(notBound.statusCode()).isEqualTo(501);
     }
 }

@@ -10,7 +10,6 @@ import dev.plinth.api.etcdserverpb.MemberListRequest;
 import dev.plinth.api.etcdserverpb.MemberListResponse;
 import dev.plinth.api.etcdserverpb.PutRequest;
 import dev.plinth.api.etcdserverpb.RangeRequest;
-import dev.plinth.server.clients.concurrency.ConcurrencyServices;
 import dev.plinth.server.clients.gateway.EndpointTable;
 import dev.plinth.server.testing.NamedCall;
 import io.grpc.Metadata;
@@ -22,7 +21,6 @@ import io.grpc.health.v1.HealthGrpc;
 import io.grpc.stub.MetadataUtils;
 import java.net.http.HttpResponse;
 import java.util.List;
-import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
 
 /** gRPC calls to the client port, and what they have in common with HTTP requests. */
@@ -51,19 +49,13 @@ final class ClientPortTest extends OpenClientPort {
 
     @Test
     void everyCallIsInTheAccessTable() {
-        List<String> served =
-                Stream.concat(
-                                services.definitions().stream(),
-                                ConcurrencyServices.definitions(inProcess.channel(), background)
-                                        .stream())
-                        .flatMap(service -> service.getMethods().stream())
-                        .map(method -> method.getMethodDescriptor().getFullMethodName())
-                        .toList();
+        List<String> names =
+                served.stream().map(method -> method.descriptor().getFullMethodName()).toList();
         assertThat(EndpointTable.calls())
                 .extracting(EndpointTable.Call::name)
                 // Extensions serve these. EndpointAccessIT tries them on a whole member.
                 .filteredOn(name -> !name.startsWith(InsightCalls.SERVICE + "/"))
-                .containsExactlyInAnyOrderElementsOf(served);
+                .containsExactlyInAnyOrderElementsOf(names);
     }
 
     @Test

@@ -7,8 +7,6 @@ import dev.plinth.api.etcdserverpb.KVGrpc;
 import dev.plinth.api.etcdserverpb.RangeRequest;
 import dev.plinth.server.clients.budget.MemoryBudget;
 import dev.plinth.server.clients.call.FakeCall;
-import dev.plinth.server.clients.call.UnaryCall;
-import io.grpc.Metadata;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
@@ -21,7 +19,7 @@ import org.junit.jupiter.api.io.TempDir;
 final class ConfirmedReadTest {
     private final MemoryBudget memory = new MemoryBudget(1 << 20);
     private final List<Runnable> pool = new ArrayList<>();
-    private final FakeCall<RangeRequest> call = new FakeCall<>(KVGrpc.getRangeMethod());
+    private final FakeCall call = new FakeCall(KVGrpc.getRangeMethod());
     @TempDir private Path folder;
     private ServiceSurroundings around;
 
@@ -35,20 +33,13 @@ final class ConfirmedReadTest {
         around.close();
     }
 
-    private void get() throws Exception {
-        new KvService(
-                        around.context,
-                        new Proposer(around.member, 1, memory),
-                        around.space(),
-                        around.callers)
-                .range(
-                        RangeRequest.newBuilder().setKey(ByteString.copyFromUtf8("k")).build(),
-                        new UnaryCall(
-                                call,
-                                new Metadata(),
-                                around.member,
-                                around.context.measurements().slowCalls(),
-                                memory));
+    private void get() {
+        around.start(
+                call,
+                RangeRequest.newBuilder()
+                        .setKey(ByteString.copyFromUtf8("k"))
+                        .build()
+                        .toByteArray());
     }
 
     @Test
@@ -60,12 +51,15 @@ final class ConfirmedReadTest {
 
     /** The caller's thread may be running the raft loop by then. */
     @Test
-    void poolAnswersAfterAWaitEvenIfTheCallersThreadEndsIt() throws Exception {
+    void eventLoopAnswersAfterAWaitButNotWithinIt() {
+        List<Runnable> loop = new ArrayList<>();
+        call.loop = loop::add;
         around.member.confirmsReadsLate = true;
         get();
         around.member.late.getFirst().passed();
         assertThat(call.hasEnded()).isFalse();
-        pool.getFirst().run();
+        assertThat(pool).isEmpty();
+        loop.getFirst().run();
         assertThat(call.end().isOk()).isTrue();
     }
 }

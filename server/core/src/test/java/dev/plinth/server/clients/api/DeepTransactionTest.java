@@ -6,15 +6,12 @@ import com.google.protobuf.ByteString;
 import dev.plinth.api.etcdserverpb.InternalRaftRequest;
 import dev.plinth.api.etcdserverpb.KVGrpc;
 import dev.plinth.api.etcdserverpb.PutRequest;
+import dev.plinth.api.etcdserverpb.RequestHeader;
 import dev.plinth.api.etcdserverpb.RequestOp;
 import dev.plinth.api.etcdserverpb.TxnRequest;
 import dev.plinth.mvcc.ReadView;
 import dev.plinth.server.clients.budget.MemoryBudget;
-import dev.plinth.server.clients.call.FakeCall;
-import dev.plinth.server.clients.call.UnaryCall;
 import dev.plinth.server.clients.context.ServiceLimits;
-import dev.plinth.server.clients.encoding.EncodedRequest;
-import dev.plinth.server.clients.encoding.RequestMarshaller;
 import dev.plinth.server.replication.member.Proposal;
 import dev.plinth.server.state.apply.AlarmStore;
 import dev.plinth.server.state.apply.Applier;
@@ -27,11 +24,9 @@ import dev.plinth.server.state.auth.Caller;
 import dev.plinth.server.state.result.ApplyResult;
 import dev.plinth.server.testing.QuietLog;
 import dev.plinth.server.testing.TestClock;
-import java.io.ByteArrayInputStream;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
-import java.util.Objects;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
@@ -109,28 +104,7 @@ final class DeepTransactionTest {
     @Test
     void deepestOneWithinTheDefaultLimitIsAcceptedAndApplied() throws Exception {
         int levels = ServiceLimits.DEFAULT.txnOperationsMax();
-        EncodedRequest<TxnRequest> request =
-                Objects.requireNonNull(
-                        RequestMarshaller.encoding(
-                                        InternalRaftRequest.TXN_FIELD_NUMBER,
-                                        TxnRequest.parser(),
-                                        new EncodedTxnCheck(levels),
-                                        ServiceLimits.DEFAULT.messageBytesMax())
-                                .parse(new ByteArrayInputStream(nested(levels).toByteArray()))
-                                .request());
-        new KvService(
-                        around.context,
-                        new Proposer(around.member, 1 << 20, memory),
-                        around.space(),
-                        around.callers)
-                .txn(
-                        request,
-                        new UnaryCall(
-                                new FakeCall<>(KVGrpc.getTxnMethod()),
-                                around.headersOf("root"),
-                                around.member,
-                                around.context.measurements().slowCalls(),
-                                memory));
+        around.call(KVGrpc.getTxnMethod(), around.headersOf("root"), nested(levels));
         Proposal proposal = around.member.proposals.getFirst();
         apply(proposal.entry(), proposal.entryLength());
     }
@@ -138,12 +112,16 @@ final class DeepTransactionTest {
     /** An etcd member with a higher limit for operations may have written it. */
     @Test
     void deepestOneThatCanBeDecodedIsApplied() {
-        EntryWriter entry =
-                EntryWriter.containing(
-                        InternalRaftRequest.TXN_FIELD_NUMBER,
-                        nested(RequestValidator.NESTED_MESSAGES_MAX / 2));
         Caller root = around.context.state().auth().root();
-        entry.finish(1, root.user(), root.authRevision());
-        apply(entry.array(), entry.length());
+        byte[] entry =
+                EntryWriter.encode(
+                        InternalRaftRequest.TXN_FIELD_NUMBER,
+                        nested(RequestValidator.NESTED_MESSAGES_MAX / 2),
+                        RequestHeader.newBuilder()
+                                .setID(1)
+                                .setUsername(root.user())
+                                .setAuthRevision(root.authRevision())
+                                .build());
+        apply(entry, entry.length);
     }
 }

@@ -10,18 +10,14 @@ import dev.plinth.api.etcdserverpb.WatchGrpc;
 import dev.plinth.api.etcdserverpb.WatchRequest;
 import dev.plinth.server.clients.budget.MemoryBudget;
 import dev.plinth.server.clients.budget.MemoryBudget.Use;
-import dev.plinth.server.clients.call.CallGuard;
 import dev.plinth.server.clients.call.FakeCall;
-import dev.plinth.server.clients.call.UnaryCall;
 import dev.plinth.server.clients.encoding.ErrorMapping;
-import dev.plinth.server.clients.encoding.ReceivedMessage;
 import dev.plinth.server.error.EtcdError;
 import dev.plinth.server.replication.member.Barrier;
+import dev.plinth.server.rpc.Headers;
 import dev.plinth.server.state.result.RefusedException;
 import dev.plinth.server.testing.FakeMember;
 import dev.plinth.server.testing.QuietLog;
-import io.grpc.Metadata;
-import io.grpc.ServerCall;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
@@ -39,7 +35,7 @@ final class LateTokenTest {
     @TempDir private Path folder;
     private ServiceSurroundings around;
     private FakeMember member;
-    private Metadata headers;
+    private Headers headers;
 
     @BeforeEach
     void start() {
@@ -62,21 +58,15 @@ final class LateTokenTest {
 
     @Test
     void readOfAFutureRevisionIsRefused() throws Exception {
-        FakeCall<Object> call = new FakeCall<>(KVGrpc.getRangeMethod());
-        SpaceCheck space = around.space();
-        new KvService(around.context, new Proposer(member, 1, memory), space, around.callers)
-                .range(
+        FakeCall call =
+                around.call(
+                        KVGrpc.getRangeMethod(),
+                        headers,
                         RangeRequest.newBuilder()
                                 .setKey(ByteString.copyFromUtf8("k"))
                                 .setSerializable(true)
                                 .setRevision(100)
-                                .build(),
-                        new UnaryCall(
-                                call,
-                                headers,
-                                member,
-                                around.context.measurements().slowCalls(),
-                                memory));
+                                .build());
         assertThat(call.hasEnded()).isFalse();
         applyTheRest();
         assertThat(call.end().getDescription())
@@ -87,7 +77,7 @@ final class LateTokenTest {
     void unexpectedFaultIsReported() {
         List<String> refusals = new ArrayList<>();
         around.callers.identify(
-                headers,
+                new FakeCall(KVGrpc.getRangeMethod(), headers),
                 _ -> {
                     throw new IllegalStateException("damaged page");
                 },
@@ -97,31 +87,24 @@ final class LateTokenTest {
     }
 
     /** Opens a stream and requests a watch on it. */
-    private ServerCall.Listener<ReceivedMessage<WatchRequest>> watch(
-            FakeCall<ReceivedMessage<WatchRequest>> call) {
-        CallGuard guard = new CallGuard(member, false);
-        ServerCall.Listener<ReceivedMessage<WatchRequest>> stream =
+    private FakeCall watch() {
+        FakeCall call = new FakeCall(WatchGrpc.getWatchMethod(), headers);
+        call.start(
                 new WatchHandler(
-                                around.context,
-                                guard,
-                                new LeaderWatch(member, QuietLog.create()),
-                                around.callers)
-                        .startCall(call, headers);
-        stream.onMessage(
-                ReceivedMessage.of(
-                        WatchRequest.newBuilder()
-                                .setCreateRequest(
-                                        WatchCreateRequest.newBuilder()
-                                                .setKey(ByteString.copyFromUtf8("k"))
-                                                .setProgressNotify(true))
-                                .build()));
-        return stream;
+                        around.context, new LeaderWatch(member, QuietLog.create()), around.callers),
+                WatchRequest.newBuilder()
+                        .setCreateRequest(
+                                WatchCreateRequest.newBuilder()
+                                        .setKey(ByteString.copyFromUtf8("k"))
+                                        .setProgressNotify(true))
+                        .build()
+                        .toByteArray());
+        return call;
     }
 
     @Test
     void refusedWatchIsAnsweredBeforeTheNextRequestIsRead() {
-        FakeCall<ReceivedMessage<WatchRequest>> call = new FakeCall<>(WatchGrpc.getWatchMethod());
-        watch(call);
+        FakeCall call = watch();
         assertThat(call.requests).isEqualTo(1);
         assertThat(member.late).hasSize(1);
         member.late.forEach(late -> late.failed(RefusedException.of(EtcdError.TIMEOUT)));
@@ -131,7 +114,7 @@ final class LateTokenTest {
 
     @Test
     void watchOfAClientThatHasLeftIsNotCreated() {
-        watch(new FakeCall<>(WatchGrpc.getWatchMethod())).onCancel();
+        watch().cancel();
         applyTheRest();
         assertThat(memory.chargedBytes(Use.WATCHES)).isZero();
         assertThat(around.timer.shutdownNow()).as("progress notifications").isEmpty();

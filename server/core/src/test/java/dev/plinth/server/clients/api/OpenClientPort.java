@@ -7,9 +7,13 @@ import dev.plinth.server.clients.gateway.HttpOptions;
 import dev.plinth.server.clients.listener.ClientListener;
 import dev.plinth.server.clients.listener.ListenerOptions;
 import dev.plinth.server.clients.listener.SocketLoops;
+import dev.plinth.server.clients.local.LocalServices;
 import dev.plinth.server.clients.status.DebugEndpoints;
 import dev.plinth.server.clients.status.StatusEndpoints;
 import dev.plinth.server.clients.status.WebConsole;
+import dev.plinth.server.rpc.Meter;
+import dev.plinth.server.rpc.MethodTable;
+import dev.plinth.server.rpc.ServedMethod;
 import dev.plinth.server.shared.observe.Metrics;
 import dev.plinth.server.testing.FakeMember;
 import dev.plinth.server.testing.QuietLog;
@@ -42,8 +46,7 @@ abstract class OpenClientPort {
     @TempDir private Path folder;
     ServiceSurroundings around;
     FakeMember member;
-    Services services;
-    InProcessServices inProcess;
+    List<ServedMethod> served;
     ClientListener listener;
     ManagedChannel channel;
     volatile @Nullable String diskComplaint;
@@ -52,14 +55,12 @@ abstract class OpenClientPort {
     void start() throws Exception {
         around = new ServiceSurroundings(folder, MemoryBudget.unbounded(), background);
         member = around.member;
-        services = new Services(around.context, false);
-        inProcess =
-                InProcessServices.start(
-                        services, new CallExecutors(background, background), List.of());
+        served = new Services(around.context, false).methods(_ -> Meter.NONE);
         int messageBytesMax = ServiceLimits.DEFAULT.messageBytesMax();
+        MethodTable methods = new MethodTable(served, _ -> Meter.NONE, messageBytesMax);
         HttpGateway gateway =
                 new HttpGateway(
-                        inProcess.channel(),
+                        new LocalServices(methods, around.timer),
                         new StatusEndpoints(
                                 around.context.state(),
                                 new Metrics(),
@@ -82,9 +83,7 @@ abstract class OpenClientPort {
                         new InetSocketAddress(InetAddress.getLoopbackAddress(), 0),
                         transport,
                         ListenerOptions.DEFAULT,
-                        services.definitions(),
-                        new CallExecutors(background, background),
-                        messageBytesMax,
+                        methods,
                         null,
                         gateway);
         channel =
@@ -99,7 +98,7 @@ abstract class OpenClientPort {
         channel.shutdownNow().awaitTermination(10, TimeUnit.SECONDS);
         http.close();
         listener.close();
-        inProcess.close();
+
         transport.close();
         background.shutdownNow();
         around.close();

@@ -12,14 +12,9 @@ import dev.plinth.api.etcdserverpb.RangeResponse;
 import dev.plinth.api.etcdserverpb.RangeStreamResponse;
 import dev.plinth.mvcc.WriteView;
 import dev.plinth.server.clients.budget.MemoryBudget;
-import dev.plinth.server.clients.call.CallGuard;
 import dev.plinth.server.clients.call.FakeCall;
-import dev.plinth.server.clients.call.ServerStreamHandler;
 import dev.plinth.server.clients.context.ServiceLimits;
 import dev.plinth.server.clients.encoding.EncodedResponse;
-import dev.plinth.server.clients.encoding.ReceivedMessage;
-import io.grpc.Metadata;
-import io.grpc.ServerCall;
 import io.grpc.Status;
 import java.io.IOException;
 import java.io.UncheckedIOException;
@@ -42,28 +37,15 @@ final class RangeStreamTest {
             around.addUser("alice", "reader");
             around.enableAuth();
             around.member.catchUp = () -> permitReading(around, "reader");
-            var call = new FakeCall<ReceivedMessage<RangeRequest>>(KVGrpc.getRangeStreamMethod());
-            read(RangeRequest.newBuilder().setKey(KEY), call, around, around.headersOf("alice"));
+            var call = new FakeCall(KVGrpc.getRangeStreamMethod(), around.headersOf("alice"));
+            read(RangeRequest.newBuilder().setKey(KEY), call, around);
             assertThat(call.sent).isOne();
         }
     }
 
     private static void read(
-            RangeRequest.Builder request,
-            FakeCall<ReceivedMessage<RangeRequest>> call,
-            ServiceSurroundings around,
-            Metadata headers) {
-        ServerCall.Listener<ReceivedMessage<RangeRequest>> stream =
-                new ServerStreamHandler<>(
-                                new CallGuard(around.member, false),
-                                false,
-                                around.callers,
-                                Runnable::run,
-                                around.context.measurements(),
-                                new RangeStream(around.context))
-                        .startCall(call, headers);
-        stream.onMessage(ReceivedMessage.of(request.build()));
-        stream.onHalfClose();
+            RangeRequest.Builder request, FakeCall call, ServiceSurroundings around) {
+        around.start(call, request.build().toByteArray());
         assertThat(call.end()).isEqualTo(Status.OK);
     }
 
@@ -84,7 +66,7 @@ final class RangeStreamTest {
             }
             List<Integer> sizes = new ArrayList<>();
             RangeResponse.Builder all = RangeResponse.newBuilder();
-            var call = new FakeCall<ReceivedMessage<RangeRequest>>(KVGrpc.getRangeStreamMethod());
+            var call = new FakeCall(KVGrpc.getRangeStreamMethod());
             call.receiver =
                     part -> {
                         sizes.add(part.size());
@@ -96,8 +78,7 @@ final class RangeStreamTest {
                             .setRangeEnd(ByteString.copyFromUtf8("l"))
                             .setLimit(limit),
                     call,
-                    around,
-                    new Metadata());
+                    around);
             int target = ServiceLimits.DEFAULT.requestBytesMax();
             assertThat(sizes)
                     .allMatch(size -> size <= 2 * target + EncodedResponse.HEADER_BYTES_MAX + 20);

@@ -21,6 +21,7 @@ import dev.plinth.server.clients.activity.CallObservers;
 import dev.plinth.server.clients.budget.MemoryBudget;
 import dev.plinth.server.clients.budget.StoreMemory;
 import dev.plinth.server.clients.call.Callers;
+import dev.plinth.server.clients.call.FakeCall;
 import dev.plinth.server.clients.call.Measurements;
 import dev.plinth.server.clients.call.MemberState;
 import dev.plinth.server.clients.call.SlowCalls;
@@ -30,6 +31,9 @@ import dev.plinth.server.clients.context.ServiceLimits;
 import dev.plinth.server.replication.member.LeaseCalls;
 import dev.plinth.server.replication.versions.Downgrades;
 import dev.plinth.server.replication.versions.Upgrades;
+import dev.plinth.server.rpc.Headers;
+import dev.plinth.server.rpc.Meter;
+import dev.plinth.server.rpc.MethodTable;
 import dev.plinth.server.shared.observe.Metrics;
 import dev.plinth.server.shared.threads.CallThreads;
 import dev.plinth.server.state.apply.AlarmStore;
@@ -45,9 +49,10 @@ import dev.plinth.server.testing.QuietLog;
 import dev.plinth.server.testing.TestClock;
 import dev.plinth.walio.io.LinuxDisk;
 import dev.plinth.walio.io.SystemClock;
-import io.grpc.Metadata;
+import io.grpc.MethodDescriptor;
 import java.nio.file.Path;
 import java.security.SecureRandom;
+import java.util.List;
 import java.util.Random;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
@@ -56,6 +61,7 @@ import java.util.concurrent.Executors;
 import java.util.concurrent.ScheduledExecutorService;
 import java.util.concurrent.Semaphore;
 import java.util.function.LongSupplier;
+import org.jspecify.annotations.Nullable;
 
 /**
  * What services need to run in a test: an empty store, and a member without a log. The membership
@@ -78,6 +84,7 @@ final class ServiceSurroundings implements AutoCloseable {
     final ServiceContext context;
     final Callers callers;
     private final AuthApplier users;
+    private @Nullable MethodTable methods;
 
     /**
      * @param folder for the store's file
@@ -144,8 +151,7 @@ final class ServiceSurroundings implements AutoCloseable {
                                         new Metrics(),
                                         QuietLog.create()),
                                 new CallObservers(
-                                        headers -> Callers.userOf(auth, headers),
-                                        QuietLog.create()),
+                                        call -> Callers.userOf(auth, call), QuietLog.create()),
                                 QuietLog.create()),
                         passwords,
                         new Random(1));
@@ -168,9 +174,21 @@ final class ServiceSurroundings implements AutoCloseable {
         return new SpaceCheck(quota, context.state().alarms(), member, QuietLog.create());
     }
 
-    /** Accepts writes of any size. */
-    SpaceCheck space() {
-        return space(context.state().quota());
+    /** Starts a call to the services, and sends its first request. */
+    FakeCall start(FakeCall call, byte[] request) {
+        if (methods == null) {
+            methods =
+                    new MethodTable(
+                            new Services(context, false).methods(_ -> Meter.NONE),
+                            _ -> Meter.NONE,
+                            Integer.MAX_VALUE);
+        }
+        call.start(methods.find(call.method()).handler(), request);
+        return call;
+    }
+
+    FakeCall call(MethodDescriptor<?, ?> method, Headers headers, MessageLite request) {
+        return start(new FakeCall(method, headers), request.toByteArray());
     }
 
     /** Turns authentication on, with the user root. */
@@ -193,7 +211,7 @@ final class ServiceSurroundings implements AutoCloseable {
     }
 
     /** Headers with a token that is newer than what the member says that it has applied. */
-    Metadata headersOf(String user) {
+    Headers headersOf(String user) {
         MessageLite response =
                 apply(
                         InternalRaftRequest.AUTHENTICATE_FIELD_NUMBER,
@@ -201,11 +219,7 @@ final class ServiceSurroundings implements AutoCloseable {
                                 .setName(user)
                                 .setSimpleToken("letters")
                                 .build());
-        Metadata headers = new Metadata();
-        headers.put(
-                Metadata.Key.of("token", Metadata.ASCII_STRING_MARSHALLER),
-                ((AuthenticateResponse) response).getToken());
-        return headers;
+        return Headers.of(List.of("token", ((AuthenticateResponse) response).getToken()));
     }
 
     /** Applies root's request to change users or roles. */

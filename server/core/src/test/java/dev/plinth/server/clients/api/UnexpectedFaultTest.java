@@ -15,15 +15,10 @@ import dev.plinth.mvcc.backend.SchemaBucket;
 import dev.plinth.mvcc.error.StoreCorruptedException;
 import dev.plinth.server.clients.budget.MemoryBudget;
 import dev.plinth.server.clients.budget.MemoryBudget.Use;
-import dev.plinth.server.clients.call.CallGuard;
 import dev.plinth.server.clients.call.FakeCall;
-import dev.plinth.server.clients.call.UnaryCall;
-import dev.plinth.server.clients.encoding.ReceivedMessage;
 import dev.plinth.server.key.KeyBytes;
+import dev.plinth.server.rpc.Headers;
 import dev.plinth.server.state.result.ApplyResult;
-import dev.plinth.server.testing.QuietLog;
-import io.grpc.Metadata;
-import io.grpc.ServerCall;
 import io.grpc.Status;
 import java.nio.file.Path;
 import java.util.concurrent.CompletableFuture;
@@ -50,21 +45,15 @@ final class UnexpectedFaultTest {
 
     @Test
     void endsAWatchStreamWithAnError() {
-        FakeCall<ReceivedMessage<WatchRequest>> call = new FakeCall<>(WatchGrpc.getWatchMethod());
-        ServerCall.Listener<ReceivedMessage<WatchRequest>> stream =
-                new WatchHandler(
-                                around.context,
-                                new CallGuard(around.member, false),
-                                new LeaderWatch(around.member, QuietLog.create()),
-                                around.callers)
-                        .startCall(call, new Metadata());
-        stream.onMessage(
-                ReceivedMessage.of(
+        FakeCall call =
+                around.call(
+                        WatchGrpc.getWatchMethod(),
+                        Headers.NONE,
                         WatchRequest.newBuilder()
                                 .setCreateRequest(
                                         WatchCreateRequest.newBuilder()
                                                 .setKey(ByteString.copyFromUtf8("k")))
-                                .build()));
+                                .build());
         assertThat(call.sent).isEqualTo(1);
 
         call.fault = new IllegalStateException("damaged page");
@@ -81,38 +70,30 @@ final class UnexpectedFaultTest {
 
     @Test
     void endsARangeOnTheThreadPoolWithAnError() throws Exception {
-        FakeCall<RangeRequest> call = new FakeCall<>(KVGrpc.getRangeMethod());
         around.clock =
                 () -> {
                     throw new IllegalStateException("damaged page");
                 };
-        new KvService(
-                        around.context,
-                        new Proposer(around.member, 1, memory),
-                        around.space(),
-                        around.callers)
-                .range(
+        FakeCall call =
+                around.call(
+                        KVGrpc.getRangeMethod(),
+                        Headers.NONE,
                         RangeRequest.newBuilder()
                                 .setKey(KeyBytes.ZERO)
                                 .setRangeEnd(KeyBytes.ZERO)
                                 .setSerializable(true)
-                                .build(),
-                        unary(call));
+                                .build());
         assertThat(call.end().getCode()).isEqualTo(Status.Code.UNKNOWN);
         assertThat(call.end().getDescription()).isEqualTo("damaged page");
     }
 
     @Test
     void endsACompactionThatCannotBeCommittedWithAnError() {
-        FakeCall<CompactionRequest> call = new FakeCall<>(KVGrpc.getCompactMethod());
-        new KvService(
-                        around.context,
-                        new Proposer(around.member, 100, memory),
-                        around.space(),
-                        around.callers)
-                .compact(
-                        CompactionRequest.newBuilder().setRevision(1).setPhysical(true).build(),
-                        unary(call));
+        FakeCall call =
+                around.call(
+                        KVGrpc.getCompactMethod(),
+                        Headers.NONE,
+                        CompactionRequest.newBuilder().setRevision(1).setPhysical(true).build());
         // Without this bucket, the store cannot be written.
         byte[] alarms = SchemaBucket.ALARM.nameBytes();
         assertThatThrownBy(() ->
@@ -132,22 +113,13 @@ final class UnexpectedFaultTest {
     @Test
     void answerAboveTheLargestMessageIsRefusedLikeInEtcd() {
         int headerBytes = 10;
-        FakeCall<RangeRequest> call = new FakeCall<>(KVGrpc.getRangeMethod());
-        assertThat(unary(call).refusesSize(1, Integer.MAX_VALUE - headerBytes)).isFalse();
+        FakeCall call = new FakeCall(KVGrpc.getRangeMethod());
+        assertThat(call.unary().refusesSize(1, Integer.MAX_VALUE - headerBytes)).isFalse();
         assertThat(call.hasEnded()).isFalse();
-        assertThat(unary(call).refusesSize(1, 3_000_000_000L)).isTrue();
+        assertThat(call.unary().refusesSize(1, 3_000_000_000L)).isTrue();
         assertThat(call.end().getCode()).isEqualTo(Status.Code.RESOURCE_EXHAUSTED);
         assertThat(call.end().getDescription())
                 .isEqualTo(
                         "grpc: trying to send message larger than max (3000000010 vs. 2147483647)");
-    }
-
-    private UnaryCall unary(FakeCall<?> call) {
-        return new UnaryCall(
-                call,
-                new Metadata(),
-                around.member,
-                around.context.measurements().slowCalls(),
-                memory);
     }
 }

@@ -2,19 +2,16 @@ package dev.plinth.server.clients.api;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import dev.plinth.api.etcdserverpb.WatchGrpc;
 import dev.plinth.api.etcdserverpb.WatchResponse;
 import dev.plinth.mvcc.watch.SomeEvents;
 import dev.plinth.mvcc.watch.WatchEvents;
 import dev.plinth.server.clients.budget.MemoryBudget;
-import dev.plinth.server.clients.encoding.EncodedResponse;
+import dev.plinth.server.clients.call.FakeCall;
 import dev.plinth.server.shared.observe.Metrics;
 import dev.plinth.server.testing.FakeMember;
 import dev.plinth.server.testing.QuietLog;
 import dev.plinth.server.testing.TestClock;
-import io.grpc.Metadata;
-import io.grpc.MethodDescriptor;
-import io.grpc.ServerCall;
-import io.grpc.Status;
 import java.util.ArrayDeque;
 import org.junit.jupiter.api.Test;
 
@@ -26,7 +23,7 @@ class WatchOutboxTest {
 
     private int resumed;
     private final ArrayDeque<Runnable> pool = new ArrayDeque<>();
-    private final Call call = new Call();
+    private final FakeCall call = new FakeCall(WatchGrpc.getWatchMethod());
     private final WatchOutbox outbox =
             new WatchOutbox(
                     call,
@@ -43,48 +40,16 @@ class WatchOutboxTest {
                         throw new AssertionError(status);
                     });
 
-    /** A fake transport, which reads a request only when the server asks for it. */
-    private static final class Call extends ServerCall<Object, EncodedResponse> {
-        boolean isReady;
-        int asked = 1;
-        int sent;
-
-        @Override
-        public boolean isReady() {
-            return isReady;
-        }
-
-        @Override
-        public void request(int count) {
-            asked += count;
-        }
-
-        @Override
-        public void sendHeaders(Metadata headers) {}
-
-        @Override
-        public void sendMessage(EncodedResponse message) {
-            sent++;
-        }
-
-        @Override
-        public void close(Status status, Metadata trailers) {}
-
-        @Override
-        public boolean isCancelled() {
-            return false;
-        }
-
-        @Override
-        public MethodDescriptor<Object, EncodedResponse> getMethodDescriptor() {
-            throw new UnsupportedOperationException();
-        }
+    /** The client takes nothing at first, and the server has asked for one request. */
+    WatchOutboxTest() {
+        call.isReady = false;
+        call.requests = 1;
     }
 
     /** Sends requests as long as the server reads them, and returns their number. */
     private int respondToWhatIsRead(int already) {
         int answered = already;
-        while (answered < call.asked && answered < FLOOD) {
+        while (answered < call.requests && answered < FLOOD) {
             outbox.offerResponse(1, WatchResponse.getDefaultInstance());
             outbox.wake();
             outbox.readNextRequest();

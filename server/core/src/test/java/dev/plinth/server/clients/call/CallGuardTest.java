@@ -4,8 +4,9 @@ import static org.assertj.core.api.Assertions.assertThatCode;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import dev.plinth.server.error.EtcdError;
+import dev.plinth.server.rpc.Headers;
 import dev.plinth.server.testing.FakeMember;
-import io.grpc.Metadata;
+import java.util.List;
 import org.junit.jupiter.api.Test;
 
 final class CallGuardTest {
@@ -14,8 +15,7 @@ final class CallGuardTest {
         FakeMember member = new FakeMember();
         member.leader = 0;
         CallGuard guard = new CallGuard(member, false);
-        Metadata headers = new Metadata();
-        headers.put(CallGuard.HAS_LEADER, "true");
+        Headers headers = Headers.of(List.of("hasleader", "true"));
 
         member.isElecting = true;
         assertThatCode(() -> guard.check(false, headers)).doesNotThrowAnyException();
@@ -28,9 +28,9 @@ final class CallGuardTest {
     void onlyAReplicaServesAllCallsAsALearner() {
         FakeMember member = new FakeMember();
         member.learner = true;
-        assertThatThrownBy(() -> new CallGuard(member, false).check(false, new Metadata()))
+        assertThatThrownBy(() -> new CallGuard(member, false).check(false, Headers.NONE))
                 .hasMessage(EtcdError.NOT_SUPPORTED_FOR_LEARNER.name());
-        assertThatCode(() -> new CallGuard(member, true).check(false, new Metadata()))
+        assertThatCode(() -> new CallGuard(member, true).check(false, Headers.NONE))
                 .doesNotThrowAnyException();
     }
 }

@@ -3,15 +3,14 @@ package dev.plinth.server.clients.call;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.google.protobuf.ByteString;
-import dev.plinth.api.etcdserverpb.InternalRaftRequest;
+import com.google.protobuf.MessageLite;
 import dev.plinth.api.etcdserverpb.KVGrpc;
 import dev.plinth.api.etcdserverpb.PutRequest;
 import dev.plinth.api.etcdserverpb.RangeRequest;
 import dev.plinth.api.etcdserverpb.RequestOp;
 import dev.plinth.api.etcdserverpb.TxnRequest;
-import dev.plinth.server.clients.encoding.ProposedTxn;
+import dev.plinth.server.clients.activity.KeptRequest;
 import dev.plinth.server.shared.observe.Metrics;
-import dev.plinth.server.state.apply.EntryWriter;
 import dev.plinth.server.testing.CapturedLog;
 import dev.plinth.server.testing.TestClock;
 import io.grpc.Status;
@@ -76,22 +75,33 @@ class SlowCallsTest {
                         .build();
         now = 150 * MILLI;
         calls.responded(
-                new FakeCall<>(KVGrpc.getTxnMethod()),
-                new ProposedTxn(EntryWriter.containing(InternalRaftRequest.TXN_FIELD_NUMBER, txn)),
+                new FakeCall(KVGrpc.getTxnMethod()),
+                new KeptRequest() {
+                    @Override
+                    public MessageLite message() {
+                        return txn;
+                    }
+
+                    @Override
+                    public int bytes() {
+                        return txn.getSerializedSize();
+                    }
+                },
                 null,
                 Status.OK,
-                new CallTimes(0, 0, 0));
+                0,
+                0,
+                0);
         assertThat(log.text()).contains("trace[0] transaction").contains("key:\\\"k\\\"");
     }
 
     @Test
     void overloadCausesOnlySomeTracesPerSecond() {
-        FakeCall<PutRequest> call = new FakeCall<>(KVGrpc.getPutMethod());
+        FakeCall call = new FakeCall(KVGrpc.getPutMethod());
         for (int second = 1; second <= 2; second++) {
             for (int i = 0; i < 3 * SlowCalls.LINES_PER_SECOND_MAX; i++) {
                 now = second * 1000L * MILLI + i;
-                calls.responded(
-                        call, null, null, Status.OK, new CallTimes(now - 150 * MILLI, 0, 0));
+                calls.responded(call, null, null, Status.OK, now - 150 * MILLI, 0, 0);
             }
             assertThat(log.text().lines()).hasSize(second * SlowCalls.LINES_PER_SECOND_MAX);
         }

@@ -2,21 +2,13 @@ package dev.plinth.server.clients.call;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import dev.plinth.server.clients.budget.MemoryBudget;
-import dev.plinth.server.clients.encoding.EncodedResponse;
-import dev.plinth.server.shared.observe.Metrics;
+import dev.plinth.api.etcdserverpb.KVGrpc;
+import dev.plinth.server.rpc.Headers;
 import dev.plinth.server.state.result.ResponseBody;
-import dev.plinth.server.testing.FakeMember;
-import dev.plinth.server.testing.QuietLog;
-import dev.plinth.server.testing.TestClock;
-import dev.plinth.server.testing.TestMethod;
-import io.grpc.Attributes;
-import io.grpc.Metadata;
-import io.grpc.MethodDescriptor;
-import io.grpc.ServerCall;
 import io.grpc.Status;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.concurrent.atomic.AtomicLong;
 import org.junit.jupiter.api.Test;
 
 /**
@@ -89,19 +81,13 @@ final class UnreadResponsesTest {
         return call;
     }
 
-    private final class Call extends ServerCall<Object, EncodedResponse> {
-        private boolean isCancelled;
-        final UnaryCall unary =
-                new UnaryCall(
-                        this,
-                        new Metadata(),
-                        new FakeMember(),
-                        new SlowCalls(
-                                TestClock.STOPPED,
-                                Long.MAX_VALUE,
-                                new Metrics(),
-                                QuietLog.create()),
-                        MemoryBudget.unbounded());
+    private final class Call {
+        private final FakeCall call =
+                new FakeCall(
+                        KVGrpc.getRangeMethod(),
+                        Headers.NONE,
+                        new Client(FakeCall.ORIGIN, null, null, responses, new AtomicLong()));
+        final UnaryCall unary = call.unary();
 
         boolean isPutOff() {
             return unary.isClientBehind() && unary.putOff(() -> continued.add(this));
@@ -112,35 +98,7 @@ final class UnreadResponsesTest {
         }
 
         void cancel() {
-            isCancelled = true;
-            unary.ended();
-        }
-
-        @Override
-        public Attributes getAttributes() {
-            return Attributes.newBuilder().set(UnreadResponses.KEY, responses).build();
-        }
-
-        @Override
-        public void request(int count) {}
-
-        @Override
-        public void sendHeaders(Metadata headers) {}
-
-        @Override
-        public void sendMessage(EncodedResponse message) {}
-
-        @Override
-        public void close(Status status, Metadata trailers) {}
-
-        @Override
-        public boolean isCancelled() {
-            return isCancelled;
-        }
-
-        @Override
-        public MethodDescriptor<Object, EncodedResponse> getMethodDescriptor() {
-            return TestMethod.unary();
+            call.cancel();
         }
     }
 

@@ -2,7 +2,6 @@ package dev.plinth.server.clients.gateway;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import dev.plinth.server.clients.api.CallExecutors;
 import dev.plinth.server.clients.budget.MemoryBudget;
 import dev.plinth.server.clients.http.HttpListener;
 import dev.plinth.server.clients.listener.ClientListener;
@@ -11,6 +10,8 @@ import dev.plinth.server.clients.listener.ListenerOptions;
 import dev.plinth.server.clients.listener.PlainHttp;
 import dev.plinth.server.clients.listener.SocketLoops;
 import dev.plinth.server.http2.RequestHandler;
+import dev.plinth.server.rpc.Meter;
+import dev.plinth.server.rpc.MethodTable;
 import io.netty.channel.ChannelHandlerContext;
 import io.netty.channel.ChannelInboundHandlerAdapter;
 import io.netty.channel.ChannelPipeline;
@@ -67,14 +68,11 @@ class ConnectionLimitTest {
     @Test
     void newClientsWaitUntilAConnectionCloses() throws Exception {
         ListenerOptions options =
-                new ListenerOptions(
-                        100, 0, 0, 0, List.of(), MemoryBudget.unbounded(), false, limit);
-        CallExecutors executors = new CallExecutors(Runnable::run, Runnable::run);
+                new ListenerOptions(100, 0, 0, 0, MemoryBudget.unbounded(), false, limit);
+        MethodTable none = new MethodTable(List.of(), _ -> Meter.NONE, 1024);
         try (SocketLoops sockets = SocketLoops.open(1);
                 ClientListener grpc =
-                        ClientListener.start(
-                                ANY_PORT, sockets, options, List.of(), executors, 1024, null,
-                                echo);
+                        ClientListener.start(ANY_PORT, sockets, options, none, null, echo);
                 HttpListener http = HttpListener.start(ANY_PORT, sockets, null, echo, limit);
                 Socket first = new Socket(ANY_PORT.getAddress(), grpc.port());
                 Socket third = new Socket()) {

@@ -7,16 +7,21 @@ import com.google.protobuf.Message;
 import dev.plinth.api.etcdserverpb.WatchGrpc;
 import dev.plinth.api.etcdserverpb.WatchResponse;
 import dev.plinth.server.clients.budget.MemoryBudget;
+import dev.plinth.server.clients.call.Client;
+import dev.plinth.server.clients.call.FakeCall;
 import dev.plinth.server.clients.http.CollectedResponse;
 import dev.plinth.server.clients.json.JsonResponses;
 import dev.plinth.server.clients.json.JsonShape;
-import io.grpc.CallOptions;
-import io.grpc.Channel;
-import io.grpc.ClientCall;
-import io.grpc.Metadata;
+import dev.plinth.server.clients.local.LocalCall;
+import dev.plinth.server.clients.local.LocalServices;
+import dev.plinth.server.rpc.Call;
+import dev.plinth.server.rpc.Headers;
+import dev.plinth.server.rpc.Meter;
+import dev.plinth.server.rpc.MethodTable;
+import dev.plinth.server.rpc.ServedMethod;
 import io.grpc.MethodDescriptor;
 import io.netty.buffer.Unpooled;
-import org.jspecify.annotations.Nullable;
+import java.util.List;
 import org.junit.jupiter.api.Test;
 
 final class GatewayCallTest {
@@ -31,10 +36,8 @@ final class GatewayCallTest {
         MethodDescriptor<?, ?> method = WatchGrpc.getWatchMethod();
         GatewayCall call =
                 new GatewayCall(
-                        services,
+                        services::start,
                         (MethodDescriptor<Message, Message>) method,
-                        CallOptions.DEFAULT,
-                        new Metadata(),
                         new JsonResponses(
                                 WatchResponse.getDescriptor(), true, new JsonShape.Shapes()),
                         response,
@@ -56,38 +59,40 @@ final class GatewayCallTest {
         assertThat(services.cancelled).isTrue();
     }
 
-    /** A channel with one call, which nobody answers. */
-    private static final class Services extends Channel {
+    /** A service with one call, which nobody answers. */
+    private static final class Services implements Call.Listener {
         int sent;
         boolean cancelled;
 
-        @Override
-        public <Q, R> ClientCall<Q, R> newCall(MethodDescriptor<Q, R> method, CallOptions options) {
-            return new ClientCall<>() {
-                @Override
-                public void start(Listener<R> listener, Metadata headers) {}
-
-                @Override
-                public void request(int count) {}
-
-                @Override
-                public void cancel(@Nullable String message, @Nullable Throwable cause) {
-                    cancelled = true;
-                }
-
-                @Override
-                public void halfClose() {}
-
-                @Override
-                public void sendMessage(Q message) {
-                    sent++;
-                }
-            };
+        @SuppressWarnings("NullAway") // no deadline needs a timer
+        LocalCall start(LocalCall.Caller caller) {
+            ServedMethod watch =
+                    new ServedMethod(
+                            WatchGrpc.getWatchMethod(),
+                            call -> {
+                                call.request(2);
+                                return this;
+                            });
+            return new LocalServices(
+                            new MethodTable(List.of(watch), _ -> Meter.NONE, MESSAGE_BYTES_MAX),
+                            null)
+                    .call(
+                            watch.descriptor(),
+                            Headers.NONE,
+                            Client.local(FakeCall.ORIGIN, null),
+                            null,
+                            _ -> {},
+                            caller);
         }
 
         @Override
-        public String authority() {
-            return "test";
+        public void message(byte[] array, int offset, int length) {
+            sent++;
+        }
+
+        @Override
+        public void ended() {
+            cancelled = true;
         }
     }
 }

@@ -3,18 +3,18 @@ package dev.plinth.server.shared.observe;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import dev.plinth.api.etcdserverpb.KVGrpc;
+import dev.plinth.server.rpc.Headers;
 import dev.plinth.server.shared.config.TracingConfig;
 import dev.plinth.server.testing.TestClock;
-import io.grpc.Metadata;
-import io.grpc.ServerStreamTracer;
 import io.grpc.Status;
+import java.util.List;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 
 @Timeout(120)
 class CallSpansTest {
-    private static final Metadata.Key<String> PARENT =
-            Metadata.Key.of("traceparent", Metadata.ASCII_STRING_MARSHALLER);
+
     private static final String TRACE = "0af7651916cd43dd8448eb211c80319c";
     private static final String CALLER = "b7ad6b7169203331";
     private static final long ALL = 1_000_000;
@@ -25,22 +25,21 @@ class CallSpansTest {
                 new TestClock(System::nanoTime, () -> 1_700_000_000_000L));
     }
 
-    private static void call(
-            ServerStreamTracer.Factory calls, String method, String parent, Status end) {
-        Metadata headers = new Metadata();
-        if (!parent.isEmpty()) {
-            headers.put(PARENT, parent);
-        }
-        calls.newServerStreamTracer(method, headers).streamClosed(end);
+    private static void call(Tracing calls, String method, String parent, Status end) {
+        Headers headers =
+                parent.isEmpty() ? Headers.NONE : Headers.of(List.of("traceparent", parent));
+        calls.of(KVGrpc.getPutMethod().toBuilder().setFullMethodName(method).build())
+                .started(headers)
+                .ended(end);
     }
 
     @Test
     void spanDescribesTheCall() throws Exception {
         try (SpanReceiver receiver = new SpanReceiver()) {
             try (Tracing tracing = tracing(receiver.address(), ALL, "one")) {
-                call(tracing.calls(), "etcdserverpb.KV/Put", "", Status.OK);
-                call(tracing.calls(), "etcdserverpb.KV/Range", "", Status.UNAVAILABLE);
-                call(tracing.calls(), "etcdserverpb.KV/Range", "", Status.NOT_FOUND);
+                call(tracing, "etcdserverpb.KV/Put", "", Status.OK);
+                call(tracing, "etcdserverpb.KV/Range", "", Status.UNAVAILABLE);
+                call(tracing, "etcdserverpb.KV/Range", "", Status.NOT_FOUND);
             }
             SpanReceiver.Received put = receiver.next();
             assertThat(put.name()).isEqualTo("etcdserverpb.KV/Put");
@@ -71,11 +70,11 @@ class CallSpansTest {
     void sampledTraceOfTheCallerIsContinued() throws Exception {
         try (SpanReceiver receiver = new SpanReceiver()) {
             try (Tracing tracing = tracing(receiver.address(), 0, "")) {
-                ServerStreamTracer.Factory calls = tracing.calls();
-                call(calls, "a/NoParent", "", Status.OK);
-                call(calls, "a/NotSampled", "00-" + TRACE + "-" + CALLER + "-00", Status.OK);
-                call(calls, "a/NoContext", "00-" + TRACE + "-0000-01", Status.OK);
-                call(calls, "a/Sampled", "00-" + TRACE + "-" + CALLER + "-01", Status.OK);
+
+                call(tracing, "a/NoParent", "", Status.OK);
+                call(tracing, "a/NotSampled", "00-" + TRACE + "-" + CALLER + "-00", Status.OK);
+                call(tracing, "a/NoContext", "00-" + TRACE + "-0000-01", Status.OK);
+                call(tracing, "a/Sampled", "00-" + TRACE + "-" + CALLER + "-01", Status.OK);
             }
             SpanReceiver.Received span = receiver.next();
             assertThat(span.name()).isEqualTo("a/Sampled");
@@ -94,7 +93,7 @@ class CallSpansTest {
         }
         try (Tracing tracing = tracing(address, ALL, "")) {
             for (int i = 0; i < 10_000; i++) {
-                call(tracing.calls(), "etcdserverpb.KV/Put", "", Status.OK);
+                call(tracing, "etcdserverpb.KV/Put", "", Status.OK);
             }
         }
     }

@@ -11,7 +11,7 @@ import java.io.IOException;
 import java.util.List;
 import org.junit.jupiter.api.Test;
 
-class SharedEventsTest {
+class WatchBodyTest {
     private static final byte[] EVENT =
             Event.newBuilder()
                     .setKv(
@@ -25,8 +25,8 @@ class SharedEventsTest {
         return EncodedResponse.of(1, 2, 3, 4, WatchBody.of(5, true, List.of(events)));
     }
 
-    private static WatchResponse received(EncodedResponse reply) {
-        return SharedEvents.WATCH.parseResponse(ResponseMarshaller.INSTANCE.stream(reply));
+    private static WatchResponse received(EncodedResponse reply) throws IOException {
+        return reply.kept().toWatchResponse();
     }
 
     @Test
@@ -37,7 +37,7 @@ class SharedEventsTest {
     }
 
     @Test
-    void joinedEventsGiveTheSameBytes() {
+    void joinedEventsGiveTheSameBytes() throws IOException {
         List<byte[]> events = List.of(EVENT, new byte[0], new byte[20_000]);
         WatchBody separate = WatchBody.of(5, false, events);
         byte[] fields = EventEncoder.asResponseFields(events);
@@ -48,20 +48,12 @@ class SharedEventsTest {
     }
 
     @Test
-    void valuesAreNotCopied() {
+    void valuesAreNotCopied() throws IOException {
         byte[] event = EVENT.clone();
 
         WatchResponse response = received(respond(event));
         event[event.length - 1] = '!';
 
         assertThat(response.getEvents(0).getKv().getValue().toStringUtf8()).isEqualTo("leade!");
-    }
-
-    @Test
-    void otherReadersGetTheBytes() throws IOException {
-        EncodedResponse reply = respond(EVENT);
-
-        assertThat(ResponseMarshaller.INSTANCE.stream(reply).readAllBytes())
-                .isEqualTo(reply.toByteArray());
     }
 }

@@ -1,0 +1,401 @@
+package dev.plinth.server.clients.api;
+
+import dev.plinth.api.etcdserverpb.DeleteRangeRequest;
+import dev.plinth.api.etcdserverpb.PutRequest;
+import dev.plinth.api.etcdserverpb.RangeRequest;
+import dev.plinth.api.etcdserverpb.TxnRequest;
+import dev.plinth.mvcc.KeyValueStore;
+import dev.plinth.mvcc.ReadView;
+import dev.plinth.server.clients.budget.MemoryBudget;
+import dev.plinth.server.clients.budget.StoreMemory;
+import dev.plinth.server.clients.call.CallGuard;
+import dev.plinth.server.clients.call.Callers;
+import dev.plinth.server.clients.context.ServiceContext;
+import dev.plinth.server.clients.encoding.UsualWrite;
+import dev.plinth.server.error.EtcdError;
+import dev.plinth.server.replication.member.Barrier;
+import dev.plinth.server.replication.member.LocalMember;
+import dev.plinth.server.state.apply.BackendQuota;
+import dev.plinth.server.state.apply.NamespaceCheck;
+import dev.plinth.server.state.apply.RequestValidator;
+import dev.plinth.server.state.auth.AuthStore;
+import dev.plinth.server.state.auth.Caller;
+import dev.plinth.server.state.auth.RequestRights;
+import dev.plinth.server.state.result.RefusedException;
+import java.util.List;
+import java.util.concurrent.Executor;
+import java.util.concurrent.Semaphore;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * What a range, put, deletion or transaction has to pass before it is read or proposed.
+ *
+ * <p>The steps run on the call's event loop. A step that has to wait returns false, and sees to it
+ * that {@link #proceed} runs again, perhaps on another thread. A step that refuses the call throws.
+ */
+final class Admission {
+    /** The steps, in their order. Each one lets the calls pass that it does not concern. */
+    private enum Step {
+        /** The checks at the start of every call. */
+        GUARD,
+        /** The database, the index and the leases have room. */
+        ROOM,
+        /** The request is valid. */
+        FORM,
+        // A transaction with very many operations gets further only on the pool, and with its
+        // rights.
+        EARLY_USER,
+        EARLY_POOL,
+        EARLY_RIGHTS,
+        /** A transaction writes no key twice. */
+        OVERLAP,
+        /** A linearizable read waits for all that was committed before it. */
+        BARRIER,
+        /** Work on intervals leaves the event loop. */
+        POOL,
+        /** The client has taken most of its earlier responses. */
+        UNREAD_RESPONSES,
+        /** A write has the memory for its response. A read gets that once it knows the size. */
+        RESPONSE_MEMORY,
+        /** The user is known. */
+        USER,
+        /** Old members would execute a transaction in the same way; see {@link RangeGate}. */
+        OLD_MEMBERS,
+        /** A write fits into the quotas of its key prefixes. */
+        QUOTAS
+    }
+
+    private static final List<Step> STEPS = List.of(Step.values());
+
+    /** Nested transactions may contain far more operations than {@code --max-txn-ops}. */
+    private static final int SHORT_TXN_OPERATIONS = 1024;
+
+    /** Responses whose size is not estimated could at worst take such a part of the budget. */
+    private static final int UNESTIMATED_BUDGET_PARTS = 4;
+
+    private final LocalMember member;
+    private final KeyValueStore store;
+    private final AuthStore auth;
+    private final StoreMemory storeMemory;
+    private final MemoryBudget memory;
+    private final Executor pool;
+    private final int txnOperationsMax;
+    private final CallGuard guard;
+    private final SpaceCheck space;
+    private final RequestValidator validator;
+    private final Callers callers;
+    private final RequestRights rights;
+    private final ResponseSizes sizes;
+    private final RangeGate rangeGate;
+    private final NamespaceCheck namespaces;
+    private final Proposer proposer;
+    private final KvService reads;
+
+    /** One permit for each write that may return a pair of unknown size. */
+    private final Semaphore unestimated;
+
+    private final Runnable endUnestimated;
+
+    Admission(
+            ServiceContext context,
+            CallGuard guard,
+            SpaceCheck space,
+            Callers callers,
+            Proposer proposer,
+            KvService reads) {
+        this.member = context.state().member();
+        this.store = context.state().store();
+        this.auth = context.state().auth();
+        this.storeMemory = context.state().memory();
+        this.memory = context.memory();
+        this.pool = context.threads().reads();
+        this.txnOperationsMax = context.limits().txnOperationsMax();
+        this.guard = guard;
+        this.space = space;
+        this.validator = new RequestValidator(txnOperationsMax);
+        this.callers = callers;
+        this.rights = new RequestRights(auth, store.lessor());
+        this.sizes = new ResponseSizes(store.watchHub()::isWatched);
+        this.rangeGate = new RangeGate(context.state(), rights, reads.executor());
+        this.namespaces = new NamespaceCheck(store.quotas());
+        this.proposer = proposer;
+        this.reads = reads;
+        long pairs =
+                memory.limitBytes()
+                        / UNESTIMATED_BUDGET_PARTS
+                        / (context.limits().requestBytesMax() + 1L);
+        this.unestimated = new Semaphore(Math.clamp(pairs, 0, Integer.MAX_VALUE));
+        this.endUnestimated = unestimated::release;
+    }
+
+    boolean hasUsers() {
+        return auth.isEnabled();
+    }
+
+    int txnOperationsMax() {
+        return txnOperationsMax;
+    }
+
+    Proposer proposer() {
+        return proposer;
+    }
+
+    /** Takes a call through its remaining steps, and then carries it out. */
+    void proceed(KvCall call) {
+        try {
+            while (call.nextStep < STEPS.size()) {
+                if (!passes(STEPS.get(call.nextStep++), call)) {
+                    return;
+                }
+            }
+            if (call.isRead()) {
+                reads.read(call, () -> repeat(Step.UNREAD_RESPONSES, call));
+            } else {
+                propose(call);
+            }
+        } catch (RefusedException | RuntimeException | Error fault) {
+            call.failWith(fault);
+        }
+    }
+
+    private boolean passes(Step step, KvCall call) throws RefusedException {
+        return switch (step) {
+            case GUARD -> checkGuard(call);
+            case ROOM -> checkRoom(call);
+            case FORM -> call.isUsual() || checkForm(call);
+            case EARLY_USER -> !call.hasManyOperations || identify(call);
+            case EARLY_POOL -> !call.hasManyOperations || moveToPool(call);
+            case EARLY_RIGHTS -> !call.hasManyOperations || checkRights(call);
+            case OVERLAP -> call.isUsual() || checkOverlap(call);
+            case BARRIER -> !call.isRead() || isSerializable(call) || awaitBarrier(call);
+            case POOL -> call.isUsual() || call.isOnPool || isShort(call) || moveToPool(call);
+            case UNREAD_RESPONSES -> !call.returnsPairs() || awaitClient(call);
+            case RESPONSE_MEMORY -> call.isRead() || !call.returnsPairs() || reserveResponse(call);
+            case USER -> identify(call);
+            case OLD_MEMBERS -> call.isRead() || !rangeGate.appliesTo(call) || checkRanges(call);
+            case QUOTAS -> call.isRead() || store.quotas().isEmpty() || checkQuotas(call);
+        };
+    }
+
+    private void propose(KvCall call) throws RefusedException {
+        call.finishEntry(member.nextRequestId());
+        proposer.charge(call.entry(), call.entryLength());
+        member.propose(call);
+        call.proposed();
+    }
+
+    private boolean moveToPool(KvCall call) {
+        call.isOnPool = true;
+        pool.execute(() -> proceed(call));
+        return false;
+    }
+
+    /** Goes back to a step after a wait. Whoever ends that must not be kept. */
+    private void repeat(Step step, KvCall call) {
+        call.nextStep = STEPS.indexOf(step);
+        var _ = moveToPool(call);
+    }
+
+    private boolean checkGuard(KvCall call) throws RefusedException {
+        boolean isLocal =
+                call.isRead()
+                        && call.message() instanceof RangeRequest range
+                        && range.getSerializable();
+        guard.check(/* allowedOnLearner= */ isLocal, call.call().headers());
+        return true;
+    }
+
+    private boolean checkRoom(KvCall call) throws RefusedException {
+        if (call.isUsual()) {
+            space.check(UsualWrite.chargeBytes(call.facts()));
+            if (UsualWrite.hasPut(call.facts())) {
+                storeMemory.checkPut(UsualWrite.hasLease(call.facts()));
+            }
+        } else if (call.message() instanceof PutRequest put) {
+            space.check(BackendQuota.charge(put));
+            storeMemory.check(put);
+        } else if (call.message() instanceof TxnRequest txn) {
+            space.check(BackendQuota.charge(txn));
+            storeMemory.check(txn);
+        }
+        return true;
+    }
+
+    private boolean checkForm(KvCall call) throws RefusedException {
+        switch (call.message()) {
+            case RangeRequest range -> validator.check(range);
+            case PutRequest put -> validator.check(put);
+            case DeleteRangeRequest delete -> validator.check(delete);
+            default ->
+                    call.hasManyOperations =
+                            validator.checkOperations((TxnRequest) call.message())
+                                    > SHORT_TXN_OPERATIONS;
+        }
+        return true;
+    }
+
+    private boolean checkRights(KvCall call) throws RefusedException {
+        rights.check((TxnRequest) call.message(), call.caller);
+        return true;
+    }
+
+    private boolean checkOverlap(KvCall call) throws RefusedException {
+        if (call.message() instanceof TxnRequest txn) {
+            validator.checkOverlap(txn);
+        }
+        return true;
+    }
+
+    private static boolean isSerializable(KvCall read) {
+        return read.message() instanceof RangeRequest range
+                ? range.getSerializable()
+                : RequestValidator.isSerializable((TxnRequest) read.message());
+    }
+
+    /** Whether an event loop may read this, or estimate the response of this write. */
+    private boolean isShort(KvCall call) {
+        return switch (call.message()) {
+            case RangeRequest range -> range.getRangeEnd().isEmpty();
+            case DeleteRangeRequest delete -> !memory.isBounded() || delete.getRangeEnd().isEmpty();
+            case TxnRequest txn ->
+                    !call.isRead() && !(memory.isBounded() && ResponseSizes.isLong(txn));
+            default -> true;
+        };
+    }
+
+    private boolean awaitBarrier(KvCall call) {
+        AfterBarrier barrier = new AfterBarrier(call, isShort(call));
+        member.readBarrier(barrier);
+        barrier.asker = null;
+        return false;
+    }
+
+    /**
+     * Goes on at once only if the barrier is passed at once. A later call comes from within a turn
+     * of the raft or apply loop, even on the same thread, and must not read for clients. A short
+     * read then goes to its connection's loop, which has to wake up for the response anyway.
+     */
+    private final class AfterBarrier implements Barrier, Runnable {
+        private final KvCall call;
+        private final boolean isShort;
+
+        /** Not volatile: for other threads, the old value means the same as null. */
+        private @Nullable Thread asker = Thread.currentThread();
+
+        AfterBarrier(KvCall call, boolean isShort) {
+            this.call = call;
+            this.isShort = isShort;
+        }
+
+        @Override
+        public void passed() {
+            if (!isShort) {
+                var _ = moveToPool(call);
+            } else if (Thread.currentThread().equals(asker)) {
+                run();
+            } else {
+                call.call().later(this);
+            }
+        }
+
+        @Override
+        public void run() {
+            proceed(call);
+        }
+
+        @Override
+        public void failed(RefusedException reason) {
+            call.refuse(reason);
+        }
+    }
+
+    private boolean awaitClient(KvCall call) {
+        return !call.isCancelled()
+                && !(call.isClientBehind()
+                        && call.putOff(() -> repeat(Step.UNREAD_RESPONSES, call)));
+    }
+
+    private boolean reserveResponse(KvCall call) {
+        if (!memory.isBounded()) {
+            return true;
+        }
+        if (call.isUsual() && unestimated.tryAcquire()) {
+            call.whenEnded(endUnestimated);
+            return true;
+        }
+        try (ReadView view = store.read()) {
+            long bytes =
+                    switch (call.message()) {
+                        case PutRequest put -> sizes.responseBytes(put, view);
+                        case DeleteRangeRequest delete -> sizes.responseBytes(delete, view);
+                        default -> sizes.responseBytes((TxnRequest) call.message(), view);
+                    };
+            return call.reserve(bytes, () -> repeat(Step.UNREAD_RESPONSES, call));
+        }
+    }
+
+    private boolean identify(KvCall call) throws RefusedException {
+        Caller known = callers.known(call.call());
+        if (known == null) {
+            callers.identify(
+                    call,
+                    late -> {
+                        call.caller = late;
+                        proceed(call);
+                    });
+            return false;
+        }
+        call.caller = known;
+        call.madeBy(known.user());
+        return true;
+    }
+
+    private boolean checkRanges(KvCall call) throws RefusedException {
+        try {
+            rangeGate.check((TxnRequest) call.message(), call.caller);
+            return true;
+        } catch (RefusedException refused) {
+            return catchUpOrRefuse(Step.OLD_MEMBERS, call, refused);
+        }
+    }
+
+    /** Only an early check, which keeps the log from filling. Applying the write decides. */
+    private boolean checkQuotas(KvCall call) throws RefusedException {
+        // The view and the usage counts must belong to the same revision.
+        long counted = store.quotas().settledRevision();
+        RefusedException refusal;
+        try (ReadView view = store.read()) {
+            if (view.revision() == counted && call.message() instanceof PutRequest put) {
+                rights.check(put, call.caller);
+                namespaces.check(put, view);
+            } else if (view.revision() == counted && call.message() instanceof TxnRequest txn) {
+                rights.check(txn, call.caller);
+                namespaces.check(txn, view);
+            }
+            return true;
+        } catch (RefusedException refused) {
+            refusal = refused;
+        }
+        if (store.quotas().settledRevision() != counted) {
+            return true;
+        }
+        if (call.isCaughtUp && refusal.error() == EtcdError.NAMESPACE_QUOTA_EXCEEDED) {
+            store.quotas().refused();
+        }
+        return catchUpOrRefuse(Step.QUOTAS, call, refusal);
+    }
+
+    /**
+     * This member may be behind, and somebody may just have raised a limit or granted a permission.
+     * So a refusal counts only after everything that was committed before the request arrived.
+     */
+    private boolean catchUpOrRefuse(Step step, KvCall call, RefusedException refusal)
+            throws RefusedException {
+        if (call.isCaughtUp) {
+            throw refusal;
+        }
+        call.isCaughtUp = true;
+        member.readBarrier(new CallBarrier(call, () -> repeat(step, call)));
+        return false;
+    }
+}

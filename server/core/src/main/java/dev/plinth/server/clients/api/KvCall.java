@@ -1,0 +1,186 @@
+package dev.plinth.server.clients.api;
+
+import com.google.protobuf.Message;
+import dev.plinth.api.etcdserverpb.InternalRaftRequest;
+import dev.plinth.api.etcdserverpb.KVGrpc;
+import dev.plinth.api.etcdserverpb.PutRequest;
+import dev.plinth.api.etcdserverpb.TxnRequest;
+import dev.plinth.server.clients.activity.KeptRequest;
+import dev.plinth.server.clients.call.UnaryCall;
+import dev.plinth.server.clients.encoding.PlainEncoding;
+import dev.plinth.server.clients.encoding.RequestDecoder;
+import dev.plinth.server.clients.encoding.UsualWrite;
+import dev.plinth.server.replication.member.Proposal;
+import dev.plinth.server.rpc.Call;
+import dev.plinth.server.state.apply.EntryWriter;
+import dev.plinth.server.state.apply.RequestValidator;
+import dev.plinth.server.state.auth.Caller;
+import dev.plinth.server.state.result.ApplyResult;
+import dev.plinth.server.state.result.RefusedException;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * A range, put, deletion or transaction on its way through {@link Admission}. A write arrives in
+ * the array that becomes its log entry, and this object is also its proposal. A {@link UsualWrite}
+ * is not decoded, unless a step or an observer needs that.
+ *
+ * <p>One thread at a time works on it.
+ */
+final class KvCall extends UnaryCall implements Proposal, KeptRequest {
+    enum Kind {
+        RANGE(0, RequestDecoder.of(KVGrpc.getRangeMethod())),
+        PUT(InternalRaftRequest.PUT_FIELD_NUMBER, RequestDecoder.of(KVGrpc.getPutMethod())),
+        DELETE(
+                InternalRaftRequest.DELETE_RANGE_FIELD_NUMBER,
+                RequestDecoder.of(KVGrpc.getDeleteRangeMethod())),
+        TXN(InternalRaftRequest.TXN_FIELD_NUMBER, RequestDecoder.of(KVGrpc.getTxnMethod()));
+
+        /** The request's field in a log entry. */
+        private final int field;
+
+        @SuppressWarnings("ImmutableEnumChecker") // a parser has no state
+        private final RequestDecoder<? extends Message> decoder;
+
+        Kind(int field, RequestDecoder<? extends Message> decoder) {
+            this.field = field;
+            this.decoder = decoder;
+        }
+    }
+
+    private final Admission admission;
+    private final Kind kind;
+    private long facts = UsualWrite.UNUSUAL;
+    private @Nullable Message message;
+    private boolean isRead;
+    private long requestId;
+    private int entryLength;
+
+    // What admission has found out so far.
+    int nextStep;
+    Caller caller = Caller.NOBODY;
+    boolean hasManyOperations;
+    boolean isOnPool;
+    boolean isCaughtUp;
+    boolean hasBegunToRead;
+
+    KvCall(Call call, Shared shared, Admission admission, Kind kind) {
+        super(call, shared, null);
+        this.admission = admission;
+        this.kind = kind;
+    }
+
+    @Override
+    public byte[] arrayFor(int bytes) {
+        return kind == Kind.RANGE
+                ? new byte[bytes]
+                : EntryWriter.reserve(kind.field, bytes, admission.hasUsers());
+    }
+
+    @Override
+    public int offsetFor(int bytes) {
+        return kind == Kind.RANGE ? 0 : EntryWriter.bodyOffset(kind.field, bytes);
+    }
+
+    @Override
+    protected void run() throws RefusedException {
+        if (kind == Kind.PUT) {
+            facts = UsualWrite.put(array, offset, offset + length);
+        } else if (kind == Kind.TXN) {
+            facts = UsualWrite.txn(array, offset, offset + length, admission.txnOperationsMax());
+        }
+        if (!isUsual()) {
+            decode();
+        }
+        asks(isRead ? message() : this);
+        admission.proceed(this);
+    }
+
+    private void decode() throws RefusedException {
+        if (kind == Kind.TXN) {
+            new EncodedTxnCheck(admission.txnOperationsMax()).check(array, offset, length);
+        }
+        Message decoded = message();
+        isRead =
+                kind == Kind.RANGE
+                        || (decoded instanceof TxnRequest txn && RequestValidator.isReadOnly(txn));
+        if (!isRead && !PlainEncoding.isUsedBy(decoded, length)) {
+            // Other members might not decode these bytes like we do.
+            length = decoded.getSerializedSize();
+            array = arrayFor(length);
+            offset = offsetFor(length);
+            decoded.toByteString().copyTo(array, offset);
+        }
+    }
+
+    /** The request. Decodes it if necessary. */
+    @Override
+    public Message message() {
+        Message decoded = message;
+        if (decoded == null) {
+            decoded = kind.decoder.decode(array, offset, length);
+            message = decoded;
+        }
+        return decoded;
+    }
+
+    @Override
+    public int bytes() {
+        return length;
+    }
+
+    boolean isRead() {
+        return isRead;
+    }
+
+    boolean isUsual() {
+        return facts != UsualWrite.UNUSUAL;
+    }
+
+    /** See {@link UsualWrite}. */
+    long facts() {
+        return facts;
+    }
+
+    /** Whether the response may be more than a few numbers. */
+    boolean returnsPairs() {
+        return isUsual()
+                ? UsualWrite.hasGet(facts)
+                : !(message() instanceof PutRequest put) || put.getPrevKv();
+    }
+
+    /** Completes the entry. */
+    void finishEntry(long id) {
+        requestId = id;
+        entryLength = EntryWriter.length(offset + length, id, caller);
+        array = EntryWriter.finish(array, offset + length, id, caller);
+        // Each young collection would have to copy its objects while the call waits for the log.
+        message = null;
+    }
+
+    @Override
+    public long requestId() {
+        return requestId;
+    }
+
+    @Override
+    public byte[] entry() {
+        return array;
+    }
+
+    @Override
+    public int entryLength() {
+        return entryLength;
+    }
+
+    @Override
+    public void applied(ApplyResult result) {
+        admission.proposer().release(array, null);
+        Proposer.respond(this, result);
+    }
+
+    @Override
+    public void failed(RefusedException reason) {
+        admission.proposer().release(array, reason);
+        refuse(reason);
+    }
+}

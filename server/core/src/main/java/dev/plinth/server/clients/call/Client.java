@@ -1,0 +1,58 @@
+package dev.plinth.server.clients.call;
+
+import dev.plinth.server.clients.activity.Origin;
+import dev.plinth.server.rpc.Call;
+import java.net.SocketAddress;
+import java.util.concurrent.atomic.AtomicLong;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * The other end of a connection, which all of its calls share.
+ *
+ * @param address null for a caller in this process
+ * @param certificateUser the user of calls without a token; null unless certificates name users
+ * @param unread null for a caller in this process, which takes one response at a time
+ * @param abandonedBytes the memory of its cancelled calls that still wait for a thread
+ */
+public record Client(
+        Origin origin,
+        @Nullable SocketAddress address,
+        @Nullable String certificateUser,
+        @Nullable UnreadResponses unread,
+        AtomicLong abandonedBytes) {
+    /**
+     * A client of gRPC.
+     *
+     * @param commonName that of its certificate; null if it has none
+     */
+    public static Client connected(
+            SocketAddress address, @Nullable String commonName, boolean certificatesNameUsers) {
+        return new Client(
+                Origin.of(address, commonName == null ? "" : commonName),
+                address,
+                certificatesNameUsers ? commonName : null,
+                new UnreadResponses(),
+                new AtomicLong());
+    }
+
+    /** A client for which the JSON gateway or another service makes a call. */
+    public static Client local(Origin origin, @Nullable String certificateUser) {
+        return new Client(origin, null, certificateUser, null, new AtomicLong());
+    }
+
+    public static Client of(Call call) {
+        return (Client) call.client();
+    }
+
+    /**
+     * The user whom the certificate of a call names, or null. One without a common name names the
+     * empty user, who has no rights. As in etcd, its reads then get "permission denied" instead of
+     * "user name is empty", and health checks count that as healthy.
+     *
+     * <p>A gateway's certificate is its own, not that of its clients. Every gateway for gRPC sends
+     * the header that this looks for.
+     */
+    public static @Nullable String certificateUser(Call call) {
+        return call.headers().get("grpcgateway-accept") == null ? of(call).certificateUser : null;
+    }
+}

@@ -1,0 +1,41 @@
+package dev.plinth.server.clients.call;
+
+import dev.plinth.server.clients.budget.MemoryBudget;
+import dev.plinth.server.clients.encoding.RequestDecoder;
+import dev.plinth.server.rpc.Call;
+import dev.plinth.server.shared.observe.Log;
+import java.util.concurrent.Executor;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Runs a method that observers and the log of slow calls do not see: one that makes further calls
+ * for its client, or only reports the member's health.
+ *
+ * @param executor runs the method; null for the call's event loop
+ */
+public record SimpleHandler<Q>(
+        MemoryBudget memory,
+        Log log,
+        @Nullable Executor executor,
+        RequestDecoder<Q> decoder,
+        Method<Q> method)
+        implements Call.Handler {
+    /** Starts a method. It may respond immediately or later. */
+    public interface Method<Q> {
+        void start(Q request, SingleRequest call);
+    }
+
+    @Override
+    public Call.Listener start(Call begun) {
+        return new SingleRequest(begun, memory, executor) {
+            @Override
+            protected void start() {
+                try {
+                    method.start(take(decoder), this);
+                } catch (RuntimeException | Error fault) {
+                    fail(CallGuard.status(call, fault, log));
+                }
+            }
+        };
+    }
+}

@@ -1,0 +1,137 @@
+package dev.plinth.server.clients.concurrency;
+
+import static java.util.Objects.requireNonNull;
+
+import com.google.protobuf.MessageLite;
+import dev.plinth.server.clients.call.Client;
+import dev.plinth.server.clients.call.SingleRequest;
+import dev.plinth.server.clients.encoding.EncodedResponse;
+import dev.plinth.server.clients.local.LocalCall;
+import dev.plinth.server.clients.local.LocalServices;
+import dev.plinth.server.rpc.Call;
+import dev.plinth.server.rpc.Headers;
+import io.grpc.Deadline;
+import io.grpc.MethodDescriptor;
+import io.grpc.Status;
+import io.grpc.StatusException;
+import java.io.ByteArrayInputStream;
+import java.io.IOException;
+import java.util.List;
+import java.util.concurrent.BlockingQueue;
+import java.util.concurrent.LinkedBlockingQueue;
+import java.util.concurrent.TimeUnit;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Calls the member's own services for the client of a lock or an election, with its credentials.
+ * The thread that waits for a response also runs the events of these calls.
+ */
+final class OwnCalls {
+    private static final List<String> FORWARDED = List.of("token", "authorization", "hasleader");
+
+    private final LocalServices services;
+    private final Call outer;
+    private final Headers headers;
+    private final Client client;
+    private final BlockingQueue<Runnable> events = new LinkedBlockingQueue<>();
+
+    /** Whether the calls go on when their client has gone. */
+    boolean isDetached;
+
+    OwnCalls(LocalServices services, SingleRequest request) {
+        this.services = services;
+        this.outer = request.call();
+        this.headers = outer.headers().only(FORWARDED);
+        this.client = Client.local(Client.of(outer).origin(), Client.certificateUser(outer));
+        request.whenEnded(() -> events.add(() -> {}));
+    }
+
+    /** Whether the client has cancelled its call, or its deadline has passed. */
+    boolean isCallerGone() {
+        return outer.isCancelled() || outer.nanosLeft() <= 0;
+    }
+
+    <R> R call(MethodDescriptor<?, R> method, MessageLite request) throws StatusException {
+        try (Open open = open(method, request)) {
+            open.call.halfClose();
+            EncodedResponse response = requireNonNull(open.next());
+            try {
+                return method.parseResponse(new ByteArrayInputStream(response.toByteArray()));
+            } finally {
+                response.release();
+            }
+        } catch (IOException e) {
+            throw Status.INTERNAL.withDescription(e.getMessage()).asException();
+        } catch (InterruptedException _) {
+            Thread.currentThread().interrupt();
+            throw Status.CANCELLED.asException();
+        }
+    }
+
+    /** Starts a call with its first request. */
+    Open open(MethodDescriptor<?, ?> method, MessageLite request) throws StatusException {
+        checkCaller();
+        Open open = new Open(method);
+        open.call.sendRequest(request);
+        return open;
+    }
+
+    private void checkCaller() throws StatusException {
+        if (!isDetached && isCallerGone()) {
+            throw Status.CANCELLED.asException();
+        }
+    }
+
+    /** A call whose responses are read one by one. */
+    final class Open implements LocalCall.Caller, AutoCloseable {
+        private final LocalCall call;
+        private @Nullable EncodedResponse unread;
+        private @Nullable Status end;
+        private boolean hasRead;
+
+        private Open(MethodDescriptor<?, ?> method) {
+            long nanos = isDetached ? Long.MAX_VALUE : outer.nanosLeft();
+            Deadline deadline =
+                    nanos == Long.MAX_VALUE ? null : Deadline.after(nanos, TimeUnit.NANOSECONDS);
+            call = services.call(method, headers, client, deadline, events::add, this);
+        }
+
+        /** Waits for a response; null if the call has ended with success. */
+        @Nullable EncodedResponse next() throws StatusException, InterruptedException {
+            if (hasRead) {
+                call.readResponse();
+            }
+            hasRead = true;
+            // A single response counts only with the call's end, which closing must not overtake.
+            boolean awaitsEnd = call.method().getType().serverSendsOneMessage();
+            while (end == null && (unread == null || awaitsEnd)) {
+                checkCaller();
+                events.take().run();
+            }
+            EncodedResponse response = unread;
+            unread = null;
+            if (response == null && end != null && !end.isOk()) {
+                throw end.asException();
+            }
+            return response;
+        }
+
+        @Override
+        public void response(EncodedResponse response) {
+            unread = response;
+        }
+
+        @Override
+        public void closed(Status status) {
+            end = status;
+        }
+
+        @Override
+        public void close() {
+            call.cancel();
+            if (unread != null) {
+                unread.release();
+            }
+        }
+    }
+}

@@ -1,0 +1,61 @@
+package dev.plinth.server.clients.encoding;
+
+import static java.util.Objects.requireNonNull;
+
+import com.google.protobuf.CodedInputStream;
+import com.google.protobuf.DiscardUnknownFieldsParser;
+import com.google.protobuf.Message;
+import com.google.protobuf.Parser;
+import com.google.protobuf.UnsafeByteOperations;
+import dev.plinth.server.state.apply.RequestValidator;
+import io.grpc.MethodDescriptor;
+import io.grpc.Status;
+import io.grpc.StatusRuntimeException;
+import java.io.IOException;
+
+/**
+ * Decodes the requests of a method, without their unknown fields. A known field of the wrong type
+ * also counts as unknown, and etcd members cannot read a log entry with one.
+ */
+public final class RequestDecoder<Q> {
+    private final Parser<Q> parser;
+
+    private RequestDecoder(Parser<Q> parser) {
+        this.parser = parser;
+    }
+
+    @SuppressWarnings("unchecked") // A message's parser returns messages of its type.
+    public static <Q extends Message> RequestDecoder<Q> of(MethodDescriptor<Q, ?> method) {
+        var marshaller = (MethodDescriptor.PrototypeMarshaller<Q>) method.getRequestMarshaller();
+        Parser<Q> parser =
+                (Parser<Q>) requireNonNull(marshaller.getMessagePrototype()).getParserForType();
+        return new RequestDecoder<>(DiscardUnknownFieldsParser.wrap(parser));
+    }
+
+    /**
+     * The message shares the array, which must not change.
+     *
+     * @throws StatusRuntimeException if it is malformed
+     */
+    public Q decode(byte[] array, int offset, int length) {
+        // The decoder ignores aliasing for a plain array, because that might change.
+        CodedInputStream in =
+                UnsafeByteOperations.unsafeWrap(array, offset, length).newCodedInput();
+        in.enableAliasing(true);
+        in.setRecursionLimit(RequestValidator.NESTED_MESSAGES_MAX);
+        try {
+            Q message = parser.parseFrom(in);
+            // The parser also stops at the end of a group that never began.
+            in.checkLastTagWas(0);
+            return message;
+        } catch (IOException e) {
+            throw malformed(e);
+        }
+    }
+
+    public static StatusRuntimeException malformed(IOException cause) {
+        return Status.INTERNAL
+                .withDescription("grpc: error unmarshalling request: " + cause.getMessage())
+                .asRuntimeException();
+    }
+}

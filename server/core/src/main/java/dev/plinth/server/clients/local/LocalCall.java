@@ -1,0 +1,299 @@
+package dev.plinth.server.clients.local;
+
+import com.google.protobuf.CodedOutputStream;
+import com.google.protobuf.MessageLite;
+import dev.plinth.server.clients.call.Client;
+import dev.plinth.server.clients.encoding.EncodedResponse;
+import dev.plinth.server.rpc.Call;
+import dev.plinth.server.rpc.EncodableMessage;
+import dev.plinth.server.rpc.Headers;
+import dev.plinth.server.rpc.Meter;
+import dev.plinth.server.rpc.MethodTable;
+import io.grpc.Deadline;
+import io.grpc.Status;
+import java.io.IOException;
+import java.io.UncheckedIOException;
+import java.util.ArrayDeque;
+import java.util.List;
+import java.util.concurrent.Executor;
+import java.util.concurrent.Future;
+import java.util.concurrent.RejectedExecutionException;
+import java.util.concurrent.ScheduledExecutorService;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicInteger;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * A call from within the process. Its caller's thread takes the place of a connection's event loop:
+ * it runs the service's listener, and is the only one to use the methods that {@link Call} lacks.
+ */
+public final class LocalCall extends Call {
+    /** Receives the responses, on the call's loop. */
+    public interface Caller {
+        /**
+         * Takes over a response, and must release it. The next one needs {@link
+         * LocalCall#readResponse}.
+         */
+        void response(EncodedResponse response);
+
+        /** The call is over. Called once, after the last response. */
+        void closed(Status status);
+
+        /** {@link LocalCall#takesRequest} has become true. */
+        default void readOn() {}
+    }
+
+    private final MethodTable.Entry entry;
+    private final Meter meter;
+    private final @Nullable Deadline deadline;
+    private final Executor loop;
+    private final Caller caller;
+    private final AtomicInteger wanted = new AtomicInteger();
+
+    // For the loop.
+    private final ArrayDeque<MessageLite> requests = new ArrayDeque<>(1);
+    private Listener listener = Listener.NONE;
+    private @Nullable Future<?> timer;
+    private boolean isEndPending;
+    private boolean isPassing = true;
+    private boolean hasServiceEnded;
+    private boolean hasCallerEnded;
+
+    // Guarded by this object's lock.
+    private final ArrayDeque<EncodedResponse> responses = new ArrayDeque<>(1);
+    private boolean wantsResponse = true;
+
+    /** How the call has ended; null while it goes on. Written with the lock held. */
+    private volatile @Nullable Status end;
+
+    private volatile boolean isCancelled;
+
+    LocalCall(
+            MethodTable.Entry entry,
+            Headers headers,
+            Client client,
+            @Nullable Deadline deadline,
+            Executor loop,
+            Caller caller) {
+        super(entry.descriptor(), headers, client);
+        this.entry = entry;
+        this.meter = entry.meter().started(headers);
+        this.deadline = deadline;
+        this.loop = loop;
+        this.caller = caller;
+    }
+
+    void start(ScheduledExecutorService timers) {
+        try {
+            listener = entry.handler().start(this);
+            if (deadline != null) {
+                Status late = Status.DEADLINE_EXCEEDED.withDescription("context deadline exceeded");
+                timer = deadline.runOnExpiration(() -> cancel(late), timers);
+            }
+        } catch (RejectedExecutionException _) {
+            cancel(Status.UNAVAILABLE.withDescription("the server is stopping"));
+        } finally {
+            isPassing = false;
+        }
+    }
+
+    /** Whether the service waits for a request. */
+    public boolean takesRequest() {
+        return requests.isEmpty() && wanted.get() > 0;
+    }
+
+    public void sendRequest(MessageLite request) {
+        if (request.getSerializedSize() > entry.messageBytesMax()) {
+            cancel(tooLarge(request.getSerializedSize(), entry.messageBytesMax()));
+        } else if (end == null) {
+            requests.add(request);
+            pass();
+        }
+    }
+
+    /** Tells the service that no more requests follow. */
+    public void halfClose() {
+        isEndPending = true;
+        pass();
+    }
+
+    /** Asks for one more response. The first one comes without this. */
+    public void readResponse() {
+        synchronized (this) {
+            wantsResponse = true;
+        }
+        pass();
+        if (isReady()) {
+            listener.ready();
+        }
+    }
+
+    /** Ends the call at once, and drops the responses that wait. */
+    public void cancel() {
+        cancel(Status.CANCELLED);
+        pass();
+    }
+
+    /** Any thread. */
+    private void cancel(Status status) {
+        List<EncodedResponse> dropped;
+        synchronized (this) {
+            if (end == null || !responses.isEmpty()) {
+                end = status;
+                isCancelled = true;
+            }
+            dropped = List.copyOf(responses);
+            responses.clear();
+        }
+        dropped.forEach(EncodedResponse::release);
+        later(this::pass);
+    }
+
+    /** Tells the service and the caller all that is due, but not within one of their own events. */
+    private void pass() {
+        if (isPassing) {
+            return;
+        }
+        isPassing = true;
+        try {
+            while (passToService() || passToCaller()) {
+                // One event may cause the next.
+            }
+        } catch (RuntimeException | Error fault) {
+            cancel(Status.UNKNOWN.withDescription("Application error processing RPC"));
+            throw fault;
+        } finally {
+            isPassing = false;
+        }
+    }
+
+    private boolean passToService() {
+        Status status = end;
+        if (status != null && !hasServiceEnded) {
+            hasServiceEnded = true;
+            requests.clear();
+            if (timer != null) {
+                timer.cancel(false);
+            }
+            meter.ended(status);
+            listener.ended();
+        } else if (status == null && !requests.isEmpty() && wanted.get() > 0) {
+            wanted.decrementAndGet();
+            passRequest(requests.remove());
+        } else if (status == null && requests.isEmpty() && isEndPending) {
+            isEndPending = false;
+            listener.halfClosed();
+        } else {
+            return false;
+        }
+        return true;
+    }
+
+    private void passRequest(MessageLite request) {
+        int length = request.getSerializedSize();
+        byte[] array = listener.arrayFor(length);
+        int offset = listener.offsetFor(length);
+        try {
+            request.writeTo(CodedOutputStream.newInstance(array, offset, length));
+        } catch (IOException e) {
+            throw new UncheckedIOException(e);
+        }
+        meter.announced();
+        meter.received(length);
+        listener.message(array, offset, length);
+    }
+
+    private boolean passToCaller() {
+        EncodedResponse next;
+        Status status;
+        synchronized (this) {
+            next = wantsResponse ? responses.poll() : null;
+            wantsResponse &= next == null;
+            status = responses.isEmpty() && hasServiceEnded ? end : null;
+        }
+        if (next != null) {
+            caller.response(next);
+        } else if (status != null && !hasCallerEnded) {
+            hasCallerEnded = true;
+            caller.closed(status);
+        } else {
+            return false;
+        }
+        return true;
+    }
+
+    @Override
+    public Executor loop() {
+        return loop;
+    }
+
+    @Override
+    public void request(int messages) {
+        wanted.addAndGet(messages);
+        // A method with one request asks for it at its start, before there is one.
+        if (!method().getType().clientSendsOneMessage()) {
+            later(() -> {
+                pass();
+                if (takesRequest()) {
+                    caller.readOn();
+                }
+            });
+        }
+    }
+
+    @Override
+    public void sendMessage(EncodableMessage message) {
+        if (add((EncodedResponse) message)) {
+            later(this::pass);
+        }
+    }
+
+    @Override
+    public void respond(EncodableMessage message) {
+        if (add((EncodedResponse) message)) {
+            close(Status.OK);
+        }
+    }
+
+    private boolean add(EncodedResponse response) {
+        EncodedResponse kept;
+        try {
+            kept = response.kept();
+        } catch (IOException | RuntimeException fault) {
+            cancel(Status.INTERNAL.withDescription("grpc: error while marshaling: " + fault));
+            return false;
+        }
+        synchronized (this) {
+            if (end == null) {
+                responses.add(kept);
+                meter.sent(kept.size());
+                return true;
+            }
+        }
+        kept.release();
+        return false;
+    }
+
+    @Override
+    public void close(Status status) {
+        synchronized (this) {
+            end = end == null ? status : end;
+        }
+        later(this::pass);
+    }
+
+    @Override
+    public synchronized boolean isReady() {
+        return end == null && wantsResponse && responses.isEmpty();
+    }
+
+    @Override
+    public boolean isCancelled() {
+        return isCancelled;
+    }
+
+    @Override
+    public long nanosLeft() {
+        return deadline == null ? Long.MAX_VALUE : deadline.timeRemaining(TimeUnit.NANOSECONDS);
+    }
+}

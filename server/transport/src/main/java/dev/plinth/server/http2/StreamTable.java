@@ -1,0 +1,84 @@
+package dev.plinth.server.http2;
+
+import static java.util.Objects.requireNonNull;
+
+import java.util.ArrayList;
+import java.util.Comparator;
+import java.util.List;
+import java.util.concurrent.ThreadLocalRandom;
+import org.jspecify.annotations.Nullable;
+
+/** The open streams of a connection, by their numbers. A stream costs no allocation. */
+final class StreamTable {
+    /** Clients choose the numbers, so they must not know which ones share a bucket. */
+    private final int scatter = ThreadLocalRandom.current().nextInt() | 1;
+
+    private @Nullable ServerStream[] buckets = new ServerStream[8];
+    private int size;
+
+    int size() {
+        return size;
+    }
+
+    boolean isEmpty() {
+        return size == 0;
+    }
+
+    private int bucketOf(int id) {
+        return (id * scatter) >>> Integer.numberOfLeadingZeros(buckets.length - 1);
+    }
+
+    @Nullable ServerStream get(int id) {
+        ServerStream stream = buckets[bucketOf(id)];
+        while (stream != null && stream.id != id) {
+            stream = stream.sameBucket;
+        }
+        return stream;
+    }
+
+    void add(ServerStream stream) {
+        if (size == buckets.length) {
+            List<ServerStream> all = all();
+            buckets = new ServerStream[2 * size];
+            all.forEach(this::link);
+        }
+        link(stream);
+        size++;
+    }
+
+    private void link(ServerStream stream) {
+        int bucket = bucketOf(stream.id);
+        stream.sameBucket = buckets[bucket];
+        buckets[bucket] = stream;
+    }
+
+    /** The stream must be in the table. */
+    void remove(ServerStream stream) {
+        int bucket = bucketOf(stream.id);
+        ServerStream before = null;
+        for (ServerStream at = buckets[bucket];
+                requireNonNull(at).id != stream.id;
+                at = at.sameBucket) {
+            before = at;
+        }
+        if (before == null) {
+            buckets[bucket] = stream.sameBucket;
+        } else {
+            before.sameBucket = stream.sameBucket;
+        }
+        stream.sameBucket = null;
+        size--;
+    }
+
+    /** A copy, with the oldest stream first. */
+    List<ServerStream> all() {
+        List<ServerStream> all = new ArrayList<>(size);
+        for (ServerStream first : buckets) {
+            for (ServerStream stream = first; stream != null; stream = stream.sameBucket) {
+                all.add(stream);
+            }
+        }
+        all.sort(Comparator.comparingInt(ServerStream::id));
+        return all;
+    }
+}

@@ -1,0 +1,94 @@
+package dev.plinth.server.rpc;
+
+import io.netty.channel.Channel;
+import io.netty.channel.EventLoop;
+import io.netty.util.concurrent.Ticker;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.concurrent.Future;
+import java.util.concurrent.TimeUnit;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Ends the calls of a connection at their deadlines, with one timer for all of them. The timer is
+ * not moved when a call ends, so calls with the usual timeout set it once per timeout. For the
+ * connection's event loop.
+ */
+final class Deadlines implements Runnable {
+    /**
+     * The pause after a look at all calls, for each of them. So looking takes little of the time.
+     */
+    private static final long PAUSE_NANOS_PER_CALL = 1000;
+
+    private final EventLoop loop;
+    private final Ticker clock;
+
+    /** In no order. Each call knows its place. */
+    private final List<GrpcCall> calls = new ArrayList<>();
+
+    private @Nullable Future<?> timer;
+    private long timerNanos;
+    private long pauseEndNanos;
+
+    Deadlines(Channel connection) {
+        loop = connection.eventLoop();
+        clock = loop.ticker();
+        pauseEndNanos = clock.nanoTime();
+        connection.closeFuture().addListener(_ -> stopTimer());
+    }
+
+    /** Any thread. */
+    long nowNanos() {
+        return clock.nanoTime();
+    }
+
+    void add(GrpcCall call) {
+        call.deadlinePlace = calls.size();
+        calls.add(call);
+        lookAt(call.deadlineNanos);
+    }
+
+    void remove(GrpcCall call) {
+        GrpcCall last = calls.removeLast();
+        if (call.deadlinePlace < calls.size()) {
+            last.deadlinePlace = call.deadlinePlace;
+            calls.set(call.deadlinePlace, last);
+        }
+    }
+
+    private void lookAt(long deadlineNanos) {
+        long nanos = Math.max(deadlineNanos, pauseEndNanos);
+        if (timer == null || nanos < timerNanos) {
+            stopTimer();
+            timerNanos = nanos;
+            timer = loop.schedule(this, nanos - nowNanos(), TimeUnit.NANOSECONDS);
+        }
+    }
+
+    private void stopTimer() {
+        if (timer != null) {
+            timer.cancel(false);
+            timer = null;
+        }
+    }
+
+    @Override
+    public void run() {
+        timer = null;
+        long now = nowNanos();
+        pauseEndNanos = now + PAUSE_NANOS_PER_CALL * calls.size();
+        long next = Long.MAX_VALUE;
+        List<GrpcCall> late = new ArrayList<>();
+        for (GrpcCall call : calls) {
+            if (call.deadlineNanos <= now) {
+                late.add(call);
+            } else {
+                next = Math.min(next, call.deadlineNanos);
+            }
+        }
+        if (next != Long.MAX_VALUE) {
+            lookAt(next);
+        }
+        late.forEach(GrpcCall::expire);
+    }
+}

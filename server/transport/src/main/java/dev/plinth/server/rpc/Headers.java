@@ -1,0 +1,100 @@
+package dev.plinth.server.rpc;
+
+import dev.plinth.server.http2.RequestHead;
+import io.netty.util.AsciiString;
+import java.util.ArrayList;
+import java.util.Collections;
+import java.util.List;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * The headers of a call, without its method and its timeout. Immutable. A client mostly sends the
+ * same ones with each call, and these calls share one object.
+ */
+public final class Headers {
+    public static final Headers NONE = new Headers(new AsciiString[0]);
+
+    /** Names and values in turn. */
+    private final AsciiString[] texts;
+
+    private Headers(AsciiString[] texts) {
+        this.texts = texts;
+    }
+
+    /** Takes names and values in turn. Names are in lower case. */
+    public static Headers of(List<String> texts) {
+        return new Headers(texts.stream().map(AsciiString::of).toArray(AsciiString[]::new));
+    }
+
+    /**
+     * Copies the headers of a request.
+     *
+     * @throws IllegalArgumentException if a binary header is not in base64
+     */
+    static Headers of(RequestHead head) {
+        List<AsciiString> texts = new ArrayList<>(2 * head.size());
+        for (int i = 0; i < head.size(); i++) {
+            if (isKept(head.name(i))) {
+                CallHeaders.checkBinary(head.name(i), head.value(i));
+                texts.add(head.name(i));
+                texts.add(head.value(i));
+            }
+        }
+        return new Headers(texts.toArray(new AsciiString[0]));
+    }
+
+    private static boolean isKept(AsciiString name) {
+        return !name.isEmpty()
+                && name.byteAt(0) != ':'
+                && !(name.length() == CallHeaders.TIMEOUT.length()
+                        && name.equals(CallHeaders.TIMEOUT));
+    }
+
+    /** Whether a request has just these headers. */
+    boolean areThoseOf(RequestHead head) {
+        int at = 0;
+        for (int i = 0; i < head.size(); i++) {
+            AsciiString name = head.name(i);
+            if (isKept(name)) {
+                if (at == texts.length
+                        || !texts[at].equals(name)
+                        || !texts[at + 1].equals(head.value(i))) {
+                    return false;
+                }
+                at += 2;
+            }
+        }
+        return at == texts.length;
+    }
+
+    /** The last value with this name, with one character for each byte; null if there is none. */
+    public @Nullable String get(String name) {
+        for (int at = texts.length - 2; at >= 0; at -= 2) {
+            if (texts[at].length() == name.length() && texts[at].toString().equals(name)) {
+                return texts[at + 1].toString();
+            }
+        }
+        return null;
+    }
+
+    /** The headers with these names, for a call that is made for the same client. */
+    public Headers only(List<String> names) {
+        List<String> kept = new ArrayList<>();
+        for (String name : names) {
+            String value = get(name);
+            if (value != null) {
+                Collections.addAll(kept, name, value);
+            }
+        }
+        return of(kept);
+    }
+
+    /** About how much memory they take. */
+    public int bytes() {
+        int bytes = 0;
+        for (AsciiString text : texts) {
+            bytes += 16 + text.length();
+        }
+        return bytes;
+    }
+}

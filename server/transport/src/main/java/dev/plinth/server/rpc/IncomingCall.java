@@ -1,0 +1,339 @@
+package dev.plinth.server.rpc;
+
+import dev.plinth.server.http2.ServerStream;
+import dev.plinth.server.http2.StreamListener;
+import io.grpc.MethodDescriptor.MethodType;
+import io.grpc.Status;
+import io.netty.buffer.ByteBuf;
+import io.netty.buffer.Unpooled;
+import io.netty.channel.EventLoop;
+import java.io.ByteArrayInputStream;
+import java.io.IOException;
+import java.io.InputStream;
+import java.lang.System.Logger;
+import java.lang.System.Logger.Level;
+import java.util.zip.GZIPInputStream;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * The half of a {@link GrpcCall} that reads. It cuts the body into messages, and passes on as many
+ * as the handler has asked for. The client may send more only for the bytes of those, and not while
+ * a message waits for memory. The state belongs to the connection's event loop.
+ *
+ * <pre>
+ *  +----------------+------------+---------+
+ *  | compressed (1) | length (4) | message |
+ *  +----------------+------------+---------+
+ * </pre>
+ *
+ * <p>A message that is complete or has its memory goes from the socket's buffer to its final array.
+ * Only other bytes are copied twice.
+ */
+abstract class IncomingCall extends Call implements StreamListener {
+    static final int PREFIX_BYTES = 5;
+    static final Logger LOG = System.getLogger(GrpcCall.class.getName());
+
+    final ServerStream stream;
+    final Meter meter;
+    final boolean isGzip;
+    private final MethodTable.Entry entry;
+    private Listener listener = Listener.NONE;
+
+    // What is not read yet: first the bytes that had to wait, then the frame that has just arrived.
+    private @Nullable KeptBytes kept;
+    private ByteBuf frame = Unpooled.EMPTY_BUFFER;
+
+    private long wanted;
+    private boolean isEndPending;
+    private boolean isReading;
+
+    /** The length of the message whose prefix has been read; otherwise -1. */
+    private int length = -1;
+
+    private boolean isCompressed;
+    private Memory memory = Memory.UNRESERVED;
+
+    /** How many bytes of that message the window and the listener know about. */
+    private int countedBytes;
+
+    // Where that message goes, and how much of it is there.
+    private byte @Nullable [] array;
+    private int offset;
+    private int filledBytes;
+
+    IncomingCall(
+            MethodTable.Entry entry,
+            Headers headers,
+            Object client,
+            ServerStream stream,
+            boolean isGzip) {
+        super(entry.descriptor(), headers, client);
+        this.entry = entry;
+        this.stream = stream;
+        this.isGzip = isGzip;
+        this.meter = entry.meter().started(headers);
+    }
+
+    abstract boolean isOpen();
+
+    /** Ends the call against its handler's will. Any thread. */
+    abstract void abort(Status status);
+
+    /** Starts the handler. */
+    final void start() {
+        try {
+            listener = entry.handler().start(this);
+        } catch (RuntimeException | Error fault) {
+            failed(fault);
+        }
+        if (method().getType() != MethodType.UNARY) {
+            ready();
+        }
+    }
+
+    private void failed(Throwable fault) {
+        LOG.log(Level.ERROR, "request failed: " + method().getFullMethodName(), fault);
+        abort(Status.UNKNOWN.withDescription("Application error processing RPC"));
+    }
+
+    @Override
+    public final EventLoop loop() {
+        return stream.channel().eventLoop();
+    }
+
+    @Override
+    public final void request(int messages) {
+        if (!loop().inEventLoop()) {
+            later(() -> {
+                wanted += messages;
+                read();
+            });
+            return;
+        }
+        wanted += messages;
+        if (!isReading && unreadBytes() > 0) {
+            // Not now, because the caller may be within another event of this call.
+            later(this::read);
+        }
+    }
+
+    @Override
+    public final void memoryChanged(Memory now) {
+        later(() -> {
+            if (isOpen() && length >= 0) {
+                memory = now;
+                if (now == Memory.UNRESERVED) {
+                    giveUpArray();
+                }
+                stream.expect(length - filledBytes - unreadBytes());
+                read();
+            }
+        });
+    }
+
+    /** Keeps only what has arrived of the message. Nothing is behind it, since it is incomplete. */
+    private void giveUpArray() {
+        if (array != null) {
+            keep(Unpooled.wrappedBuffer(array, offset, filledBytes));
+            array = null;
+            filledBytes = 0;
+        }
+    }
+
+    @Override
+    public final void data(ByteBuf bytes, boolean isLast) {
+        isEndPending = isLast;
+        frame = bytes;
+        try {
+            read();
+            keep(frame);
+        } finally {
+            frame = Unpooled.EMPTY_BUFFER;
+        }
+    }
+
+    private void keep(ByteBuf bytes) {
+        if (bytes.isReadable()) {
+            if (kept == null) {
+                kept = new KeptBytes();
+            }
+            kept.add(bytes, stream.channel().alloc());
+        }
+    }
+
+    private int unreadBytes() {
+        return (kept == null ? 0 : kept.size()) + frame.readableBytes();
+    }
+
+    /** Passes on the messages that are both complete and wanted. */
+    private void read() {
+        try {
+            isReading = true;
+            while (wanted > 0 && isOpen() && readMessage()) {
+                wanted--;
+            }
+            isReading = false;
+            if (!isOpen()) {
+                release();
+            } else if (isEndPending && unreadBytes() == 0 && length < 0) {
+                isEndPending = false;
+                listener.halfClosed();
+            } else if (isEndPending && wanted > 0 && memory != Memory.AWAITED) {
+                abort(Status.INTERNAL.withDescription("unexpected EOF"));
+            }
+        } catch (RuntimeException | Error fault) {
+            failed(fault);
+            release();
+        }
+    }
+
+    private boolean readMessage() {
+        if (length < 0 && !readPrefix()) {
+            return false;
+        }
+        int arrived = Math.min(length, filledBytes + unreadBytes());
+        if (arrived > countedBytes) {
+            int more = arrived - countedBytes;
+            countedBytes = arrived;
+            stream.consumed(more);
+            listener.arrived(more);
+        }
+        boolean mayFill = memory == Memory.RESERVED && !isCompressed;
+        // The listener may have refused the message.
+        if (memory == Memory.AWAITED || !isOpen() || (arrived < length && !mayFill)) {
+            return false;
+        }
+        byte[] message = fill(arrived);
+        if (arrived < length) {
+            return false;
+        }
+        array = null;
+        length = -1;
+        filledBytes = 0;
+        countedBytes = 0;
+        if (isCompressed) {
+            unpack(message);
+        } else {
+            meter.received(arrived);
+            listener.message(message, offset, arrived);
+        }
+        return true;
+    }
+
+    private byte[] fill(int arrived) {
+        byte[] target = array;
+        if (target == null) {
+            target = isCompressed ? new byte[length] : listener.arrayFor(length);
+            offset = isCompressed ? 0 : listener.offsetFor(length);
+            array = target;
+        }
+        if (kept != null) {
+            filledBytes += kept.take(target, offset + filledBytes, arrived - filledBytes);
+        }
+        if (filledBytes < arrived) {
+            frame.readBytes(target, offset + filledBytes, arrived - filledBytes);
+            filledBytes = arrived;
+        }
+        return target;
+    }
+
+    private int takeByte() {
+        return kept != null && kept.size() > 0 ? kept.takeByte() : frame.readUnsignedByte();
+    }
+
+    private boolean readPrefix() {
+        if (unreadBytes() < PREFIX_BYTES) {
+            return false;
+        }
+        int format = takeByte();
+        long announced = 0;
+        for (int i = 1; i < PREFIX_BYTES; i++) {
+            announced = announced << Byte.SIZE | takeByte();
+        }
+        stream.consumed(PREFIX_BYTES);
+        if (format > 1) {
+            abort(
+                    Status.INTERNAL.withDescription(
+                            "grpc: received unexpected payload format " + format));
+            return false;
+        }
+        if (announced > entry.messageBytesMax()) {
+            abort(tooLarge(announced, entry.messageBytesMax()));
+            return false;
+        }
+        isCompressed = format == 1;
+        length = (int) announced;
+        int missing = length - unreadBytes();
+        meter.announced();
+        memory = listener.announced(length, missing > 0 ? stream.connectionBytes() : null);
+        if (memory == Memory.AWAITED) {
+            stream.holdRequest();
+        } else if (missing > 0) {
+            stream.expect(missing);
+        }
+        return true;
+    }
+
+    private void unpack(byte[] packed) {
+        if (!isGzip) {
+            abort(
+                    Status.INTERNAL.withDescription(
+                            "grpc: compressed flag set with identity or empty encoding"));
+            return;
+        }
+        int bytesMax = entry.messageBytesMax();
+        byte[] bytes;
+        try (InputStream in = new GZIPInputStream(new ByteArrayInputStream(packed))) {
+            bytes = in.readNBytes(bytesMax);
+            if (in.read() >= 0) {
+                abort(tooLarge(bytesMax + 1L, bytesMax));
+                return;
+            }
+        } catch (IOException e) {
+            String text = "grpc: failed to decompress the received message: " + e.getMessage();
+            abort(Status.INTERNAL.withDescription(text));
+            return;
+        }
+        byte[] target = listener.arrayFor(bytes.length);
+        int at = listener.offsetFor(bytes.length);
+        System.arraycopy(bytes, 0, target, at, bytes.length);
+        meter.received(bytes.length);
+        listener.message(target, at, bytes.length);
+    }
+
+    /**
+     * Drops what has not been passed on, and lets the client use that part of its windows again.
+     */
+    private void release() {
+        stream.consumed(filledBytes + unreadBytes() - countedBytes);
+        countedBytes = 0;
+        filledBytes = 0;
+        array = null;
+        frame = Unpooled.EMPTY_BUFFER;
+        if (kept != null) {
+            kept.release();
+        }
+    }
+
+    @Override
+    public final void ready() {
+        try {
+            if (!isCancelled()) {
+                listener.ready();
+            }
+        } catch (RuntimeException | Error fault) {
+            failed(fault);
+        }
+    }
+
+    /** Call this once, when the stream has closed. */
+    final void ended(Status status) {
+        release();
+        meter.ended(status);
+        try {
+            listener.ended();
+        } catch (RuntimeException | Error fault) {
+            failed(fault);
+        }
+    }
+}

@@ -1,0 +1,69 @@
+package dev.plinth.server.rpc;
+
+import io.netty.buffer.ByteBuf;
+import io.netty.buffer.ByteBufAllocator;
+import java.util.ArrayDeque;
+
+/**
+ * Bytes of requests that have to wait. They are packed into buffers of their own, because a slice
+ * would keep the frames of other requests in memory.
+ */
+final class KeptBytes {
+    private static final int CHUNK_BYTES_MIN = 256;
+    private static final int CHUNK_BYTES_MAX = 16 << 10;
+
+    private final ArrayDeque<ByteBuf> chunks = new ArrayDeque<>(1);
+    private int size;
+
+    int size() {
+        return size;
+    }
+
+    /** Copies all that is left of a buffer. */
+    void add(ByteBuf bytes, ByteBufAllocator allocator) {
+        int capacity =
+                Math.clamp((long) size + bytes.readableBytes(), CHUNK_BYTES_MIN, CHUNK_BYTES_MAX);
+        while (bytes.isReadable()) {
+            ByteBuf chunk = chunks.peekLast();
+            if (chunk == null || !chunk.isWritable()) {
+                chunk = allocator.ioBuffer(capacity);
+                chunks.add(chunk);
+            }
+            int part = Math.min(chunk.writableBytes(), bytes.readableBytes());
+            chunk.writeBytes(bytes, part);
+            size += part;
+        }
+    }
+
+    int takeByte() {
+        int value = chunks.getFirst().readUnsignedByte();
+        taken(1);
+        return value;
+    }
+
+    /** Moves up to {@code length} bytes to an array, and returns how many. */
+    int take(byte[] target, int offset, int length) {
+        int moved = 0;
+        while (moved < length && size > 0) {
+            int part = Math.min(length - moved, chunks.getFirst().readableBytes());
+            chunks.getFirst().readBytes(target, offset + moved, part);
+            taken(part);
+            moved += part;
+        }
+        return moved;
+    }
+
+    private void taken(int bytes) {
+        size -= bytes;
+        if (!chunks.getFirst().isReadable()) {
+            chunks.remove().release();
+        }
+    }
+
+    void release() {
+        while (!chunks.isEmpty()) {
+            chunks.remove().release();
+        }
+        size = 0;
+    }
+}
