@@ -32,6 +32,8 @@ public final class Counters implements AutoCloseable {
     private static final List<Class<?>> AGENT =
             List.of(CountingAgent.class, CopyCalls.class, CopyCounter.class, Sites.class);
 
+    private static final String ONLY_ONCE = "preparing code";
+
     private final Path folder;
 
     /**
@@ -101,7 +103,7 @@ public final class Counters implements AutoCloseable {
         var _ = request(pid, CountingAgent.END_RECORDING);
     }
 
-    /** The recorded objects of each time span, except for those of the counting itself. */
+    /** The recorded objects of each time span, except for those of counting and class loading. */
     public Map<Span, Tally> objects(long pid, Span... spans) throws IOException {
         Map<Span, Tally> objects = new HashMap<>();
         for (Span span : spans) {
@@ -119,7 +121,7 @@ public final class Counters implements AutoCloseable {
                     String site = sites.computeIfAbsent(event.getStackTrace(), Counters::site);
                     String line = site + ": " + name(event.getClass("objectClass"));
                     objects.forEach((span, tally) -> {
-                        if (span.contains(event.getStartTime())) {
+                        if (!site.equals(ONLY_ONCE) && span.contains(event.getStartTime())) {
                             tally.bySite().merge(line, 1.0, Double::sum);
                         }
                     });
@@ -136,11 +138,21 @@ public final class Counters implements AutoCloseable {
 
     private static String site(@Nullable RecordedStackTrace stack) {
         List<RecordedFrame> frames = stack == null ? List.of() : stack.getFrames();
-        return Sites.of(
+        List<String> methods =
                 frames.stream()
                         .map(RecordedFrame::getMethod)
                         .map(method -> method.getType().getName() + "." + method.getName())
-                        .toList());
+                        .toList();
+        return methods.stream().anyMatch(Counters::preparesCode) ? ONLY_ONCE : Sites.of(methods);
+    }
+
+    /** One class that is loaded during a count would add thousands of objects. */
+    private static boolean preparesCode(String method) {
+        return method.endsWith(".<clinit>")
+                || method.equals("java.lang.ClassLoader.loadClass")
+                || method.startsWith("java.lang.invoke.MethodHandleNatives.")
+                || method.startsWith("sun.instrument.")
+                || method.startsWith(CopyCalls.class.getName());
     }
 
     /** The name of a class as in source code, without its package. */

@@ -1,6 +1,7 @@
 package dev.plinth.lab.counts;
 
 import com.google.protobuf.ByteString;
+import com.google.protobuf.TextFormat;
 import io.netty.buffer.ByteBuf;
 import io.netty.buffer.Unpooled;
 import java.io.IOException;
@@ -38,6 +39,8 @@ final class KnownWork {
         }
         allocate(0);
         awaitStep();
+        // Loads and initializes classes, which must not count.
+        KEPT[0] = TextFormat.printer();
         for (int i = 0; i < ROUNDS; i++) {
             allocate(i);
         }
