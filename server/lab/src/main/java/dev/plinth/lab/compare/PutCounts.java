@@ -54,7 +54,7 @@ record PutCounts(
     /** Members pack and flush a value many entries after its put. */
     private static final int SETTLING_PUTS = 90;
 
-    /** A new cluster packs the first MiB of its log, which it does not do with later entries. */
+    /** A new cluster keeps the first MiB of its log in memory, unlike later entries. */
     private static final int WARM_UP_PUTS = 300;
 
     /** After the last put, members are not idle until all have applied it. */
