@@ -2,10 +2,12 @@ package dev.plinth.server.insight;
 
 import dev.plinth.server.insight.Diagnosis.Severity;
 import dev.plinth.server.insight.MetricsPage.Reading;
+import dev.plinth.server.insight.latency.SlowCallReport;
 import dev.plinth.server.shared.observe.SafeText;
 import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.List;
+import org.jspecify.annotations.Nullable;
 
 /** Applies all rules to one member. A topic without a fault gets a finding that says so. */
 public final class Examination {
@@ -16,6 +18,7 @@ public final class Examination {
                     "leader",
                     "alarms",
                     "disk",
+                    "slow calls",
                     "quota",
                     "compaction",
                     "peers",
@@ -41,8 +44,16 @@ public final class Examination {
         this.metrics = vitals.metrics();
     }
 
+    /** Examines a server that keeps no record of slow calls. */
     public static Checkup of(Vitals vitals) {
+        return of(vitals, null);
+    }
+
+    static Checkup of(Vitals vitals, @Nullable SlowCallReport slowCalls) {
         Examination examination = new Examination(vitals);
+        if (slowCalls != null) {
+            SlowCallRules.apply(examination, slowCalls);
+        }
         StorageRules.apply(examination);
         ClusterRules.apply(examination);
         examination.certificates();
@@ -52,7 +63,8 @@ public final class Examination {
                 vitals.member(),
                 vitals.version(),
                 examination.findings,
-                vitals.metrics().value("plinth_server_is_replica") > 0);
+                vitals.metrics().value("plinth_server_is_replica") > 0,
+                slowCalls);
     }
 
     /** Orders findings by their level, then by their topic. */

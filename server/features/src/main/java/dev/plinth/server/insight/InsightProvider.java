@@ -4,10 +4,15 @@ import dev.plinth.server.boot.extension.ExtensionProvider;
 import dev.plinth.server.boot.extension.MemberExtension;
 import dev.plinth.server.boot.extension.RunningMember;
 import dev.plinth.server.clients.api.InsightCalls;
+import dev.plinth.server.insight.latency.SlowCallRecord;
 import dev.plinth.server.shared.config.ServerConfig;
 import dev.plinth.server.shared.observe.Log;
+import dev.plinth.server.timeline.Timeline;
+import dev.plinth.server.timeline.Track;
+import dev.plinth.walio.WriteAheadLog;
 import dev.plinth.walio.io.Clock;
 import java.util.Map;
+import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
 
 /** Gives each member the calls behind {@code du}, {@code top} and {@code doctor}. */
@@ -23,11 +28,30 @@ public final class InsightProvider implements ExtensionProvider {
         return new MemberExtension() {
             @Override
             public void attach(RunningMember member) {
-                InsightService service = new InsightService(member.services());
+                InsightService service =
+                        new InsightService(member.services(), recordSlowCalls(member, clock, log));
                 member.serve(InsightCalls.DU, service::du);
                 member.serve(InsightCalls.TOP, service::top);
                 member.serve(InsightCalls.DOCTOR, service::doctor);
             }
         };
+    }
+
+    private static SlowCallRecord recordSlowCalls(RunningMember member, Clock clock, Log log) {
+        Timeline timeline = member.opened().consensus().timeline();
+        WriteAheadLog wal = member.opened().wal();
+        if (wal != null) {
+            Track filling = timeline.filling();
+            wal.observeFiller(filling::begin, nanos -> filling.end(0, nanos));
+        }
+        SlowCallRecord record = new SlowCallRecord(timeline, clock, log);
+        member.services().measurements().slowCalls().recordWith(record);
+        long pause = SlowCallRecord.TURN_NANOS;
+        var _ =
+                member.services()
+                        .threads()
+                        .timer()
+                        .scheduleWithFixedDelay(record::turn, pause, pause, TimeUnit.NANOSECONDS);
+        return record;
     }
 }

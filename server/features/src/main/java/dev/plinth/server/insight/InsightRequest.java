@@ -1,18 +1,23 @@
 package dev.plinth.server.insight;
 
 import dev.plinth.mvcc.usage.PrefixLevels;
+import dev.plinth.server.insight.latency.SlowCallReport;
 import dev.plinth.server.shared.observe.SafeText;
 import org.jspecify.annotations.Nullable;
 
 /**
- * What {@code du} or {@code top} is to measure. A field that is absent or 0 has its default.
+ * What {@code du}, {@code top} or {@code doctor} is to measure. A field that is absent or 0 has its
+ * default.
  *
  * @param prefix as {@link SafeText}; by default all keys
  * @param depth how many levels below the prefix to tell apart; by default {@value #DEFAULT_DEPTH}
  * @param limit how many rows to return; by default {@value #DEFAULT_LIMIT}
  * @param millis the interval of {@code top}; by default {@value #DEFAULT_MILLIS}
+ * @param recentSeconds how far {@code doctor} looks back for slow calls; by default {@value
+ *     SlowCallReport#DEFAULT_SECONDS}
  */
-public record InsightRequest(@Nullable String prefix, int depth, int limit, int millis) {
+public record InsightRequest(
+        @Nullable String prefix, int depth, int limit, int millis, int recentSeconds) {
     /** Shows the kinds of objects of Kubernetes, such as {@code /registry/pods/}. */
     public static final int DEFAULT_DEPTH = 2;
 
@@ -35,6 +40,12 @@ public record InsightRequest(@Nullable String prefix, int depth, int limit, int 
         depth = depth == 0 ? DEFAULT_DEPTH : depth;
         limit = limit == 0 ? DEFAULT_LIMIT : limit;
         millis = millis == 0 ? DEFAULT_MILLIS : millis;
+        recentSeconds = recentSeconds == 0 ? SlowCallReport.DEFAULT_SECONDS : recentSeconds;
+    }
+
+    /** A request for {@code du} or {@code top}. */
+    public InsightRequest(@Nullable String prefix, int depth, int limit, int millis) {
+        this(prefix, depth, limit, millis, 0);
     }
 
     public byte[] prefixBytes() {
@@ -49,6 +60,11 @@ public record InsightRequest(@Nullable String prefix, int depth, int limit, int 
     public PrefixLevels levels() {
         require("the limit", limit, 1, LIMIT_MAX);
         require("the interval in ms", millis, MILLIS_MIN, MILLIS_MAX);
+        require(
+                "the period in seconds",
+                recentSeconds,
+                SlowCallReport.SECONDS_MIN,
+                SlowCallReport.SECONDS_MAX);
         byte[] bytes = prefixBytes();
         require("the length of the prefix", bytes.length, 0, PREFIX_BYTES_MAX);
         return new PrefixLevels(bytes, depth);

@@ -10,6 +10,7 @@ import dev.plinth.server.clients.call.MemberState;
 import dev.plinth.server.clients.call.UnaryCall;
 import dev.plinth.server.clients.context.ServiceContext;
 import dev.plinth.server.error.EtcdError;
+import dev.plinth.server.insight.latency.SlowCallRecord;
 import dev.plinth.server.replication.member.LocalMember;
 import dev.plinth.server.shared.config.Build;
 import dev.plinth.server.shared.observe.SafeText;
@@ -42,12 +43,14 @@ final class InsightService {
 
     private final ServiceContext context;
     private final MemberState state;
+    private final SlowCallRecord slowCalls;
 
     private final Semaphore scans = new Semaphore(CONCURRENT_MAX);
     private final Semaphore intervals = new Semaphore(CONCURRENT_MAX);
     private final Semaphore examinations = new Semaphore(CONCURRENT_MAX);
 
-    InsightService(ServiceContext context) {
+    InsightService(ServiceContext context, SlowCallRecord slowCalls) {
+        this.slowCalls = slowCalls;
         this.context = context;
         this.state = context.state();
     }
@@ -75,7 +78,7 @@ final class InsightService {
                 call,
                 examinations,
                 context.threads().background(),
-                (_, _, _) -> Examination.of(vitals()));
+                (asked, _, _) -> Examination.of(vitals(), slowCalls.report(asked.recentSeconds())));
     }
 
     private void serve(

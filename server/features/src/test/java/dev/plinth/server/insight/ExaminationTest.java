@@ -3,6 +3,8 @@ package dev.plinth.server.insight;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.plinth.server.insight.Diagnosis.Severity;
+import dev.plinth.server.insight.latency.SlowCallReport;
+import dev.plinth.server.insight.latency.SlowCallReport.Row;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
@@ -58,6 +60,34 @@ class ExaminationTest {
         MetricsPage page = new MetricsPage(String.join("\n", lines.values()));
         return Examination.of(new Vitals("a", "v", page, Map.of("b", "m2\033"), alarms, 1, NOW))
                 .findings();
+    }
+
+    @Test
+    void causesOfSlowCallsAreNotedOnlyIfTheyMatter() {
+        assertThat(slowCalls(99, 80)).isEmpty();
+        assertThat(slowCalls(5000, 4))
+                .containsExactly(Diagnosis.fine("slow calls", "p99 4.0 ms in the last 5 min", 4));
+        assertThat(slowCalls(5000, 80))
+                .containsExactly(
+                        Diagnosis.of(
+                                Severity.NOTE,
+                                "slow calls",
+                                "p99 80.0 ms in the last 5 min; the slowest: disk (70 %), pause (30 %)",
+                                "Buy one. plinth ctl doctor --slow-calls has the details."));
+    }
+
+    private static List<Diagnosis> slowCalls(int calls, double p99Millis) {
+        List<Row> causes =
+                List.of(
+                        new Row("disk", 0.7, 90, 85, List.of(), "Buy one."),
+                        new Row("pause", 0.3, 90, 85, List.of(), ""));
+        return Examination.of(
+                        new Vitals("a", "v", new MetricsPage(HEALTHY), Map.of(), Set.of(), 1, NOW),
+                        new SlowCallReport(300, calls, 1, p99Millis, 50, causes, List.of()))
+                .findings()
+                .stream()
+                .filter(finding -> finding.topic().equals("slow calls"))
+                .toList();
     }
 
     @Test

@@ -71,9 +71,17 @@ record InsightCommands(CtlContext context) implements Command.Action {
         return command("doctor", "Examines all members, and names a remedy for each finding")
                 .describe(
                         """
-                        Examines members, leader, alarms, disks, quota, compaction, peers, clocks, certificates, versions and backup.
+                        Examines members, leader, alarms, disks, slow calls, quota, compaction, peers, clocks, certificates, versions and backup.
                         The exit code is 0 if all is well, 1 for warnings, 2 for errors, and 3 if no member could be examined.
-                        """);
+                        """)
+                .flags(
+                        Flag.bool(
+                                "slow-calls",
+                                "print only the causes of each member's slowest 1 % of reads and writes"),
+                        Flag.duration(
+                                "since",
+                                "5m",
+                                "how far to look back for slow calls, from 10s to 10m"));
     }
 
     Command console() {

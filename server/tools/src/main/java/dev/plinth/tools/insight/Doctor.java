@@ -4,9 +4,12 @@ import dev.plinth.api.etcdserverpb.Member;
 import dev.plinth.server.insight.Checkup;
 import dev.plinth.server.insight.Diagnosis;
 import dev.plinth.server.insight.Diagnosis.Severity;
+import dev.plinth.server.insight.InsightRequest;
+import dev.plinth.server.insight.latency.SlowCallReport;
 import dev.plinth.server.outbound.Endpoint;
 import dev.plinth.server.shared.observe.SafeText;
 import dev.plinth.server.state.cluster.MemberIds;
+import dev.plinth.tools.cli.CommandFailure;
 import dev.plinth.tools.cli.ParsedFlags;
 import dev.plinth.tools.cli.ToolFailure;
 import dev.plinth.tools.client.ClientSettings;
@@ -17,6 +20,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.Set;
+import java.util.concurrent.TimeUnit;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
 
@@ -33,15 +37,22 @@ public final class Doctor {
     private final Console console;
     private final ClientSettings settings;
     private final Layout layout;
+    private final InsightRequest request;
     private final Map<String, Visit> visits = new LinkedHashMap<>();
     private final Map<String, Checkup> examined = new LinkedHashMap<>();
 
     /** Checks the flags. */
-    public Doctor(ParsedFlags flags, Console console, ClientSettings settings) throws ToolFailure {
+    public Doctor(ParsedFlags flags, Console console, ClientSettings settings)
+            throws ToolFailure, CommandFailure {
         this.flags = flags;
         this.console = console;
         this.settings = settings;
         this.layout = Layout.of(flags);
+        long seconds = TimeUnit.NANOSECONDS.toSeconds(flags.nanos("since"));
+        if (seconds < SlowCallReport.SECONDS_MIN || seconds > SlowCallReport.SECONDS_MAX) {
+            throw new CommandFailure("--since must be between 10s and 10m");
+        }
+        this.request = new InsightRequest(null, 0, 0, 0, (int) seconds);
     }
 
     /** Prints the findings, and fails if there is a warning or an error. */
@@ -66,6 +77,11 @@ public final class Doctor {
                                                     + visit.failure()))
                             .collect(Collectors.joining("\n")));
         }
+        if (flags.isOn("slow-calls")) {
+            SlowCallTables tables = SlowCallTables.of(members, examined.values(), missing(members));
+            console.print(layout == Layout.JSON ? Layout.json(tables) + "\n" : tables.text(layout));
+            return;
+        }
         Findings findings = Findings.of(members, examined, missing(members));
         console.print(layout == Layout.JSON ? Layout.json(findings) + "\n" : findings.text());
         if (findings.level().compareTo(Severity.WARNING) >= 0) {
@@ -84,7 +100,8 @@ public final class Doctor {
                         .filter(endpoint -> !visits.containsKey(address(endpoint)))
                         .toList();
         for (Visit visit :
-                Questions.inParallel(fresh, endpoint -> Visit.to(endpoint, settings, flags))) {
+                Questions.inParallel(
+                        fresh, endpoint -> Visit.to(endpoint, settings, flags, request))) {
             visits.put(address(visit.endpoint()), visit);
             if (visit.checkup() != null) {
                 examined.putIfAbsent(visit.checkup().member(), visit.checkup());

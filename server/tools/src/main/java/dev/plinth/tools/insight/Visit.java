@@ -9,6 +9,7 @@ import dev.plinth.api.etcdserverpb.StatusResponse;
 import dev.plinth.server.clients.api.InsightCalls;
 import dev.plinth.server.insight.Checkup;
 import dev.plinth.server.insight.Examination;
+import dev.plinth.server.insight.InsightRequest;
 import dev.plinth.server.insight.MetricsPage;
 import dev.plinth.server.insight.Vitals;
 import dev.plinth.server.state.cluster.MemberIds;
@@ -21,7 +22,6 @@ import io.grpc.Status;
 import java.io.IOException;
 import java.time.Instant;
 import java.util.List;
-import java.util.Map;
 import java.util.regex.Pattern;
 import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
@@ -46,7 +46,8 @@ record Visit(
     private static final Pattern ALARM = Pattern.compile("alarm:(\\w+)");
 
     /** Examines the member at an endpoint. Any thread. */
-    static Visit to(String endpoint, ClientSettings settings, ParsedFlags flags) {
+    static Visit to(
+            String endpoint, ClientSettings settings, ParsedFlags flags, InsightRequest request) {
         List<Member> members = List.of();
         try (EtcdClient client = EtcdClient.connect(settings.withEndpoints(List.of(endpoint)))) {
             StatusResponse status = Questions.status(client, flags);
@@ -57,7 +58,7 @@ record Visit(
                     Questions.ask(
                             client,
                             InsightCalls.DOCTOR,
-                            Map.of(),
+                            request,
                             Questions.deadline(flags, 0),
                             Checkup.class);
             if (checkup == null) {

@@ -30,6 +30,7 @@ class InsightCommandsTest {
                 "du --file nowhere.db | nowhere.db: no such file",
                 "top --interval 1ms | --interval must be between 100ms and 1m",
                 "top --sort size | share",
+                "doctor --since 1h | --since must be between 10s and 10m",
                 "console --port 70000 | --port",
             })
     void wrongArgumentsAreNamedBeforeAnyConnection(String words, String message) {

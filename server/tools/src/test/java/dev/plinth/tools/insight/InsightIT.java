@@ -253,6 +253,8 @@ class InsightIT {
                                     .prefixes())
                     .containsExactly(new Share("/shop/a/", 2, 6018, 1, 3009));
 
+            assertThat(Ctl.run(ctl, "doctor", "--slow-calls").text())
+                    .contains(": no record of slow calls");
             assertThat(Ctl.run(ctl, "top").err()).contains("top needs a member that runs Plinth");
             assertThat(Ctl.run(ctl, "doctor").text())
                     .contains(

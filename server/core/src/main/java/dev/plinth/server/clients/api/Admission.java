@@ -180,6 +180,7 @@ final class Admission {
     private void propose(KvCall call) throws RefusedException {
         call.finishEntry(member.nextRequestId());
         proposer.charge(call.entry(), call.entryLength());
+        call.proposing();
         member.propose(call);
         call.proposed();
     }

@@ -12,6 +12,7 @@ import dev.plinth.server.shared.config.GoDuration;
 import dev.plinth.server.shared.observe.Log;
 import dev.plinth.server.shared.observe.Metrics;
 import dev.plinth.server.state.apply.RequestText;
+import dev.plinth.server.timeline.CallRecord;
 import dev.plinth.walio.io.Clock;
 import io.grpc.Status;
 import java.time.Instant;
@@ -51,6 +52,7 @@ public final class SlowCalls {
     private final RequestSeconds seconds;
     private final Allowance traces = new Allowance();
     private final Allowance warnings = new Allowance();
+    private volatile @Nullable CallRecord record;
 
     /** Counts the lines of one kind. */
     private static final class Allowance {
@@ -75,6 +77,11 @@ public final class SlowCalls {
         this.log = log;
     }
 
+    /** Passes reads and writes on to a record, which adds the field {@code breakdown} to lines. */
+    public void recordWith(CallRecord newRecord) {
+        record = newRecord;
+    }
+
     /** The time on the clock that measures calls. */
     long nowNanos() {
         return clock.monotonicNanos();
@@ -96,6 +103,10 @@ public final class SlowCalls {
         long now = clock.monotonicNanos();
         long nanos = now - startNanos;
         seconds.ended(call.method(), request, status, nanos);
+        CallRecord causes = record;
+        if (causes != null && readableNanos != 0) {
+            causes.ended(startNanos, readableNanos, foundNanos, now, status.isOk());
+        }
         boolean isTraced = nanos > TRACE_NANOS && traces.take(now);
         boolean isWarned = nanos > thresholdNanos && warnings.take(now);
         if ((!isTraced && !isWarned) || !log.isLoggable(System.Logger.Level.WARNING)) {
@@ -104,8 +115,12 @@ public final class SlowCalls {
         Instant start = Instant.ofEpochMilli(clock.wallMillis() - nanos / 1_000_000);
         Object message = request instanceof KeptRequest kept ? kept.message() : request;
         CallTimes times = new CallTimes(startNanos, readableNanos, foundNanos);
+        String breakdown =
+                causes == null
+                        ? ""
+                        : causes.explain(startNanos, readableNanos, foundNanos, now, status.isOk());
         if (isTraced) {
-            trace(call.method().getFullMethodName(), message, start, times, now);
+            trace(call.method().getFullMethodName(), message, start, times, now, breakdown);
         }
         if (!isWarned) {
             return;
@@ -127,7 +142,9 @@ public final class SlowCalls {
                 "response size",
                 response == null ? -1 : response.size(),
                 "request content",
-                message == null ? "" : RequestText.oneLine(message));
+                message == null ? "" : RequestText.oneLine(message),
+                "breakdown",
+                breakdown);
     }
 
     /**
@@ -148,7 +165,8 @@ public final class SlowCalls {
             @Nullable Object message,
             Instant start,
             CallTimes times,
-            long endNanos) {
+            long endNanos,
+            String breakdown) {
         String operation = OPERATIONS.get(method);
         if (operation == null) {
             return;
@@ -185,7 +203,9 @@ public final class SlowCalls {
                 "steps",
                 steps,
                 "step_count",
-                steps.size());
+                steps.size(),
+                "breakdown",
+                breakdown);
     }
 
     private static String step(String name, String what, long nanos) {

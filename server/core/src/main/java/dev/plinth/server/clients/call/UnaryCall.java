@@ -129,6 +129,11 @@ public abstract class UnaryCall extends SingleRequest implements ArrivingRequest
         foundNanos = doneNanos;
     }
 
+    /** Records that a write is about to be proposed, for the same purpose. */
+    public void proposing() {
+        readableNanos = shared.slowCalls().nowNanos();
+    }
+
     /**
      * Makes sure that the call holds this much memory for its response, until that is sent.
      *

@@ -32,7 +32,8 @@ class SlowCallsTest {
                 RangeRequest.newBuilder().setKey(ByteString.copyFromUtf8("k")).build(),
                 Instant.EPOCH,
                 new CallTimes(7, 7 + 20 * MILLI, 7 + 110 * MILLI),
-                7 + 150 * MILLI);
+                7 + 150 * MILLI,
+                "the disk");
         assertThat(log.text())
                 .contains("\"level\":\"info\"")
                 .contains("\"msg\":\"trace[7] range\"")
@@ -45,7 +46,7 @@ class SlowCallsTest {
                                 + " 20ms)")
                 .contains("trace[7] 'range keys from index and store'  (duration: 90ms)")
                 .contains("trace[7] 'send answer'  (duration: 40ms)")
-                .contains("\"step_count\":3");
+                .contains("\"step_count\":3,\"breakdown\":\"the disk\"");
     }
 
     @Test
@@ -58,7 +59,8 @@ class SlowCallsTest {
                         .build(),
                 Instant.EPOCH,
                 new CallTimes(7, 0, 0),
-                7 + 150 * MILLI);
+                7 + 150 * MILLI,
+                "the disk");
         assertThat(log.text())
                 .contains("trace[7] put")
                 .contains("'process raft request'  (duration: 150ms)")
@@ -114,7 +116,8 @@ class SlowCallsTest {
                 null,
                 Instant.EPOCH,
                 new CallTimes(7, 0, 0),
-                7 + 150 * MILLI);
+                7 + 150 * MILLI,
+                "the disk");
         assertThat(log.text()).isEmpty();
     }
 }
