@@ -62,7 +62,7 @@ class SlowCallsIT {
 
         List<String> ctl = List.of("--endpoints=" + follower.endpoint());
         assertThat(Ctl.run(ctl, "doctor", "--slow-calls").text())
-                .contains("m1: ", "m2: ", "SHARE", "the member did not run (late timers 100 %");
+                .contains("m1: ", "m2: ", "SHARE", "  the member did not run", "late timers");
         SlowCallTables tables =
                 Ctl.run(ctl, "doctor", "--slow-calls", "-w", "json").json(SlowCallTables.class);
         SlowCallReport report =

@@ -24,6 +24,7 @@ final class History {
 
     private static final class Slice {
         final long beginNanos;
+        long endNanos;
         final Durations durations = new Durations();
         final List<Verdict> verdicts = new ArrayList<>();
 
@@ -35,6 +36,10 @@ final class History {
 
         Slice(long beginNanos) {
             this.beginNanos = beginNanos;
+        }
+
+        double shareOfTime(Activity activity) {
+            return presentNanos[activity.ordinal()] / (double) Math.max(1, busyNanos);
         }
     }
 
@@ -60,6 +65,7 @@ final class History {
         if (slice.verdicts.size() > VERDICTS_PER_SLICE_MAX) {
             thin(slice.verdicts);
         }
+        slice.endNanos = toNanos;
         slice.busyNanos += toNanos - fromNanos;
         for (Activity activity : Activity.values()) {
             int at = activity.ordinal();
@@ -95,11 +101,14 @@ final class History {
         verdicts.set(best, kept.times(faster.weight() + slower.weight()));
     }
 
-    /** Reports the slices that began in the last seconds. */
+    /** Reports the slices that began in the last seconds, which may be a shorter period. */
     SlowCallReport report(int seconds, long nowNanos) {
         Slice sum = new Slice(Math.max(startNanos, nowNanos - TimeUnit.SECONDS.toNanos(seconds)));
+        long beginNanos = sum.beginNanos;
         for (Slice slice : slices) {
-            if (slice.beginNanos >= sum.beginNanos) {
+            if (slice.beginNanos < sum.beginNanos) {
+                beginNanos = Math.max(beginNanos, slice.endNanos);
+            } else {
                 sum.durations.add(slice.durations);
                 sum.verdicts.addAll(slice.verdicts);
                 sum.busyNanos += slice.busyNanos;
@@ -120,16 +129,16 @@ final class History {
             }
         }
         return new SlowCallReport(
-                TimeUnit.NANOSECONDS.toSeconds(nowNanos - sum.beginNanos),
+                TimeUnit.NANOSECONDS.toSeconds(nowNanos - beginNanos),
                 Math.round(sum.durations.count()),
                 sum.durations.slowestNanos(0.5) / MILLI,
                 p99 / MILLI,
                 slowest.size(),
-                causes(slowest),
+                causes(slowest, sum),
                 overlaps(slowest, sum));
     }
 
-    private static List<Row> causes(List<Verdict> slowest) {
+    private static List<Row> causes(List<Verdict> slowest, Slice sum) {
         List<Row> rows = new ArrayList<>();
         for (Cause cause : Cause.values()) {
             List<Verdict> own = slowest.stream().filter(call -> call.cause() == cause).toList();
@@ -138,7 +147,7 @@ final class History {
             }
             List<Share> meanwhile = new ArrayList<>();
             for (Activity activity : Activity.values()) {
-                if (share(own, activity) >= MENTIONED_SHARE) {
+                if (share(own, activity) - sum.shareOfTime(activity) >= MENTIONED_SHARE) {
                     meanwhile.add(new Share(activity.text, share(own, activity)));
                 }
             }
@@ -159,12 +168,12 @@ final class History {
         List<Overlap> rows = new ArrayList<>();
         double busyNanos = (double) Math.max(1, sum.busyNanos);
         for (Activity activity : Activity.values()) {
-            if (sum.activeNanos[activity.ordinal()] > 0) {
+            if (sum.activeNanos[activity.ordinal()] > 0 || share(slowest, activity) > 0) {
                 rows.add(
                         new Overlap(
                                 activity.text,
                                 share(slowest, activity),
-                                sum.presentNanos[activity.ordinal()] / busyNanos,
+                                sum.shareOfTime(activity),
                                 1000 * (sum.activeNanos[activity.ordinal()] / busyNanos),
                                 activity.isSampled));
             }

@@ -31,7 +31,7 @@ public record SlowCallReport(
      *
      * @param callMillis the median of their times
      * @param causeMillis the median of the parts that the cause accounts for
-     * @param meanwhile what overlapped at least a quarter of them
+     * @param meanwhile what overlapped them more often than chance, by a quarter of them
      */
     public record Row(
             String cause,

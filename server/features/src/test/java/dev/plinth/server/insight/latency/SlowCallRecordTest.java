@@ -219,6 +219,9 @@ class SlowCallRecordTest {
         Row first = report.causes().getFirst();
         assertThat(first.cause()).isEqualTo(Cause.LOG_SYNC.text());
         assertThat(first.share()).isCloseTo(0.75, within(0.03));
+        assertThat(first.meanwhile())
+                .extracting(SlowCallReport.Share::activity)
+                .containsExactly("segment filling");
         assertThat(first.callMillis()).isEqualTo(30);
         assertThat(report.causes().getLast())
                 .extracting(Row::cause, Row::callMillis, Row::causeMillis)
@@ -245,6 +248,9 @@ class SlowCallRecordTest {
         assertThat(record.report(15).causes())
                 .extracting(Row::cause)
                 .containsExactly(Cause.MEMBERS.text());
+        assertThat(record.report(15))
+                .extracting(SlowCallReport::seconds, SlowCallReport::calls)
+                .containsExactly(11L, 2200L);
         var _ = after(700_000);
         assertThat(record.report(600))
                 .isEqualTo(new SlowCallReport(600, 0, 0, 0, 0, List.of(), List.of()));
