@@ -25,7 +25,7 @@ public abstract class Call {
     public enum Memory {
         /** The client must not send more of it, until {@link Call#memoryChanged}. */
         AWAITED,
-        /** Its array may be allocated at once, and is filled as the bytes arrive. */
+        /** Its array may be allocated early, and is filled as the bytes arrive. */
         RESERVED,
         /** It may arrive, but takes only as much as has arrived. */
         UNRESERVED

@@ -26,12 +26,18 @@ import org.jspecify.annotations.Nullable;
  *  +----------------+------------+---------+
  * </pre>
  *
- * <p>A message that is complete or has its memory goes from the socket's buffer to its final array.
- * Only other bytes are copied twice.
+ * <p>A complete message goes from the socket's buffer to its final array, and so does most of one
+ * that has its memory. Only other bytes are copied twice.
  */
 abstract class IncomingCall extends Call implements StreamListener {
     static final int PREFIX_BYTES = 5;
     static final Logger LOG = System.getLogger(GrpcCall.class.getName());
+
+    /**
+     * A message gets its array when one part in this many has arrived. Otherwise, a few bytes and a
+     * reset would make the event loop allocate and clear megabytes.
+     */
+    private static final int ARRAY_PARTS = 8;
 
     final ServerStream stream;
     final Meter meter;
@@ -198,7 +204,8 @@ abstract class IncomingCall extends Call implements StreamListener {
             stream.consumed(more);
             listener.arrived(more);
         }
-        boolean mayFill = memory == Memory.RESERVED && !isCompressed;
+        boolean mayFill =
+                memory == Memory.RESERVED && !isCompressed && arrived >= length / ARRAY_PARTS;
         // The listener may have refused the message.
         if (memory == Memory.AWAITED || !isOpen() || (arrived < length && !mayFill)) {
             return false;

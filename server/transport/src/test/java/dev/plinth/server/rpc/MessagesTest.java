@@ -191,6 +191,22 @@ final class MessagesTest extends OpenCalls {
     }
 
     @Test
+    void longMessageGetsNoArrayForItsFirstFewBytes() {
+        Begun call = start(UNARY);
+        call.memory = Call.Memory.RESERVED;
+        call.server.request(1);
+        String text = "0123456789".repeat(4000);
+        byte[] message = framed(text);
+
+        client.data(1, Arrays.copyOf(message, 100), false).exchange();
+        assertThat(call.arrays).isEmpty();
+
+        client.data(1, Arrays.copyOfRange(message, 100, message.length), true).exchange();
+        assertThat(call.arrays).hasSize(1);
+        assertThat(call.events).containsExactly("message " + text, "half close");
+    }
+
+    @Test
     void messageWithoutMemoryTakesOnlyWhatHasArrived() {
         Begun call = start(UNARY);
         call.memory = Call.Memory.AWAITED;
