@@ -11,6 +11,7 @@ import dev.plinth.server.clients.budget.StoreMemory;
 import dev.plinth.server.clients.call.CallGuard;
 import dev.plinth.server.clients.call.Callers;
 import dev.plinth.server.clients.context.ServiceContext;
+import dev.plinth.server.clients.context.ServiceLimits;
 import dev.plinth.server.clients.encoding.UsualWrite;
 import dev.plinth.server.error.EtcdError;
 import dev.plinth.server.replication.member.Barrier;
@@ -42,8 +43,7 @@ final class Admission {
         ROOM,
         /** The request is valid. */
         FORM,
-        // A transaction with very many operations gets further only on the pool, and with its
-        // rights.
+        // A transaction with very many operations goes on only on the pool, and with its rights.
         EARLY_USER,
         EARLY_POOL,
         EARLY_RIGHTS,
@@ -68,7 +68,7 @@ final class Admission {
     private static final List<Step> STEPS = List.of(Step.values());
 
     /** Nested transactions may contain far more operations than {@code --max-txn-ops}. */
-    private static final int SHORT_TXN_OPERATIONS = 1024;
+    static final int SHORT_TXN_OPERATIONS = 1024;
 
     /** Responses whose size is not estimated could at worst take such a part of the budget. */
     private static final int UNESTIMATED_BUDGET_PARTS = 4;
@@ -120,10 +120,12 @@ final class Admission {
         this.namespaces = new NamespaceCheck(store.quotas());
         this.proposer = proposer;
         this.reads = reads;
-        long pairs =
-                memory.limitBytes()
-                        / UNESTIMATED_BUDGET_PARTS
-                        / (context.limits().requestBytesMax() + 1L);
+        // Values may be older than a limit that was lowered.
+        int pairBytes =
+                Math.max(
+                        context.limits().requestBytesMax(),
+                        ServiceLimits.DEFAULT.requestBytesMax());
+        long pairs = memory.limitBytes() / UNESTIMATED_BUDGET_PARTS / pairBytes;
         this.unestimated = new Semaphore(Math.clamp(pairs, 0, Integer.MAX_VALUE));
         this.endUnestimated = unestimated::release;
     }

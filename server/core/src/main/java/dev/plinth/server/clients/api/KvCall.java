@@ -86,7 +86,10 @@ final class KvCall extends UnaryCall implements Proposal, KeptRequest {
         if (kind == Kind.PUT) {
             facts = UsualWrite.put(array, offset, offset + length);
         } else if (kind == Kind.TXN) {
-            facts = UsualWrite.txn(array, offset, offset + length, admission.txnOperationsMax());
+            // Each of the two branches may add an operation to the compares.
+            int compares =
+                    Math.min(admission.txnOperationsMax(), Admission.SHORT_TXN_OPERATIONS - 2);
+            facts = UsualWrite.txn(array, offset, offset + length, compares);
         }
         if (!isUsual()) {
             decode();

@@ -79,7 +79,7 @@ public final class UsualWrite {
     /**
      * The facts about a {@code TxnRequest}.
      *
-     * @param operationsMax value of {@code --max-txn-ops}
+     * @param operationsMax at most {@code --max-txn-ops}
      */
     public static long txn(byte[] array, int start, int end, int operationsMax) {
         int at = start;

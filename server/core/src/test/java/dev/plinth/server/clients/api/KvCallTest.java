@@ -18,6 +18,7 @@ import dev.plinth.mvcc.WriteView;
 import dev.plinth.server.clients.budget.MemoryBudget;
 import dev.plinth.server.clients.budget.MemoryBudget.Use;
 import dev.plinth.server.clients.call.FakeCall;
+import dev.plinth.server.clients.context.ServiceLimits;
 import dev.plinth.server.clients.encoding.PlainEncoding;
 import dev.plinth.server.clients.encoding.RequestDecoder;
 import dev.plinth.server.state.apply.EntryWriter;
@@ -26,8 +27,11 @@ import io.grpc.Status;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.file.Path;
+import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.HexFormat;
+import java.util.List;
+import java.util.concurrent.Executor;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
@@ -94,9 +98,32 @@ final class KvCallTest {
                 .isEqualTo(nameBytes <= 100);
     }
 
-    /** This budget has room for one response of unknown size. */
+    private void restart(int requestBytesMax, int txnOperationsMax, Executor threads) {
+        around.close();
+        ServiceLimits limits = new ServiceLimits(requestBytesMax, txnOperationsMax, 0, 1L << 40, 1);
+        around = new ServiceSurroundings(folder, memory, threads, limits);
+    }
+
     @Test
-    void onlyAFewGuardedUpdatesGoWithoutAnEstimate() {
+    void updateWithVeryManyComparesLeavesTheEventLoop() {
+        List<Runnable> pool = new ArrayList<>();
+        restart(1 << 20, 2000, pool::add);
+        ByteString compares = hex("0a031a016b".repeat(1024));
+
+        FakeCall call = txn(compares.concat(success(operation("k", "v"))).toByteArray());
+
+        assertThat(pool).hasSize(1);
+        assertThat(memory.chargedBytes(Use.WRITES)).isZero();
+        pool.removeFirst().run();
+        assertThat(decoded(logged(call)).getCompareCount()).isEqualTo(1024);
+        assertThat(memory.chargedBytes(Use.WRITES)).isPositive();
+    }
+
+    /** This budget has room for one response of unknown size, also after the limit was lowered. */
+    @ParameterizedTest
+    @ValueSource(ints = {1536 << 10, 1000})
+    void onlyAFewGuardedUpdatesGoWithoutAnEstimate(int requestBytesMax) {
+        restart(requestBytesMax, 128, Runnable::run);
         try (WriteView view = around.store.write()) {
             view.put(new byte[] {'k'}, new byte[100_000], 0);
             view.end();

@@ -91,6 +91,10 @@ final class ServiceSurroundings implements AutoCloseable {
      * @param threads runs everything that may take long
      */
     ServiceSurroundings(Path folder, MemoryBudget memory, Executor threads) {
+        this(folder, memory, threads, ServiceLimits.DEFAULT);
+    }
+
+    ServiceSurroundings(Path folder, MemoryBudget memory, Executor threads, ServiceLimits limits) {
         file = folder.resolve("db");
         backend =
                 Backend.open(
@@ -135,7 +139,7 @@ final class ServiceSurroundings implements AutoCloseable {
                                 new Upgrades(member, _ -> null, Runnable::run, null)),
                         new CallThreads(
                                 threads, threads, new Semaphore(1), threads, threads, timer),
-                        ServiceLimits.DEFAULT,
+                        limits,
                         memory,
                         new Measurements(
                                 TestClock.ofNanos(() -> clock.getAsLong()),
