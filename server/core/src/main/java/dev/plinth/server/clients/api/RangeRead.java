@@ -59,8 +59,7 @@ final class RangeRead {
         try {
             while (!read()) {
                 // The revision was compacted before the response could begin. If the request names
-                // this
-                // revision, the next round fails.
+                // this revision, the next round fails.
             }
         } catch (MvccException e) {
             long nanos = context.measurements().clock().monotonicNanos() - startNanos;

@@ -89,20 +89,19 @@ public final class Services {
                         log);
         this.context = context;
         this.guard = new CallGuard(context.state().member(), context.state().servesAsLearner());
-        Callers identities =
+        this.callers =
                 new Callers(
                         context.state(),
                         context.limits().requestTimeoutNanos(),
                         context.threads().background(),
                         log);
-        this.callers = identities;
-        this.kv = new KvService(context, proposer, identities);
-        this.admission = new Admission(context, guard, space, identities, proposer, kv);
-        this.lease = new LeaseService(context, proposer, space, identities);
-        this.cluster = new ClusterService(context.state(), context.cluster().members(), identities);
+        this.kv = new KvService(context, proposer, callers);
+        this.admission = new Admission(context, guard, space, callers, proposer, kv);
+        this.lease = new LeaseService(context, proposer, space, callers);
+        this.cluster = new ClusterService(context.state(), context.cluster().members(), callers);
         this.serving = new ServingState(stopsOnDefrag);
-        this.maintenance = new MaintenanceService(context, proposer, identities, serving);
-        this.auth = new AuthService(context.state(), context.passwords(), proposer, identities);
+        this.maintenance = new MaintenanceService(context, proposer, callers, serving);
+        this.auth = new AuthService(context.state(), context.passwords(), proposer, callers);
         this.insightCalls = insightCalls;
         this.leaderWatch = new LeaderWatch(context.state().member(), log);
         this.shared =

@@ -5,7 +5,7 @@
  * through {@link dev.plinth.server.replication.member.LocalMember}, and read from the store.
  *
  * <p>Frequent calls (put, range, txn, keep-alive) run on the socket's event loop up to the proposal
- * or the read barrier. The thread that completes them sends the response. Hashes and
+ * or the read barrier, and a single key is also read there. Any thread may respond. Hashes and
  * defragmentation, which go through the whole database, run on a few threads of their own, and all
  * other calls on virtual threads.
  */

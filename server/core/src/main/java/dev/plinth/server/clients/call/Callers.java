@@ -150,22 +150,13 @@ public final class Callers {
     /** Also reports unexpected errors, because no one else would end the call. */
     private void lookUpLate(String token, Action action, Refusal refusal) {
         try {
-            lookUp(token, action, refusal);
+            run(action, auth.caller(token), refusal);
+        } catch (RefusedException refused) {
+            refusal.refuse(refused);
         } catch (RuntimeException | Error fault) {
             log.error("request failed after waiting for its token", fault);
             refusal.refuse(RefusedException.of(fault));
         }
-    }
-
-    private void lookUp(String token, Action action, Refusal refusal) {
-        Caller caller;
-        try {
-            caller = auth.caller(token);
-        } catch (RefusedException refused) {
-            refusal.refuse(refused);
-            return;
-        }
-        run(action, caller, refusal);
     }
 
     /** Reports all expected errors, because no one else would after a wait. */

@@ -4,18 +4,11 @@ package dev.plinth.server.replication.member;
 public abstract class EntryProposal implements Proposal {
     private final long requestId;
     private final byte[] entry;
-    private final int entryLength;
 
     /** Uses the whole array. Do not change it afterwards. */
     protected EntryProposal(long requestId, byte[] entry) {
-        this(requestId, entry, entry.length);
-    }
-
-    /** Uses the start of the array. Do not change it afterwards. */
-    protected EntryProposal(long requestId, byte[] entry, int entryLength) {
         this.requestId = requestId;
         this.entry = entry;
-        this.entryLength = entryLength;
     }
 
     @Override
@@ -30,6 +23,6 @@ public abstract class EntryProposal implements Proposal {
 
     @Override
     public final int entryLength() {
-        return entryLength;
+        return entry.length;
     }
 }
