@@ -8,8 +8,8 @@ import java.util.concurrent.locks.LockSupport;
  *
  * <p>Waking costs a volatile read unless the thread is parked. Wake-ups cannot be lost: the thread
  * sets {@code isParked} before its last look at the queues, and producers enqueue before they read
- * the flag. The thread also checks the flag again just before parking. If the agent waited for a
- * lock during its last turn, that wait may have consumed the permit of a wake-up.
+ * the flag. The thread also checks the flag again just before parking. If the agent has waited for
+ * a lock in either of its methods, that wait may have consumed the permit of a wake-up.
  */
 public final class AgentThread implements AutoCloseable {
     /** Handles the failure of an agent. It must end the process. */
@@ -88,8 +88,9 @@ public final class AgentThread implements AutoCloseable {
 
     private void park() {
         isParked = true;
-        if (agent.doWork() == 0 && !isStopping && isParked) {
-            LockSupport.parkNanos(agent, Math.max(1, agent.idleNanosMax()));
+        long idleNanos = agent.doWork() == 0 ? Math.max(1, agent.idleNanosMax()) : 0;
+        if (idleNanos > 0 && !isStopping && isParked) {
+            LockSupport.parkNanos(agent, idleNanos);
         }
         isParked = false;
     }

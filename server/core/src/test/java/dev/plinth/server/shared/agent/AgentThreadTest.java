@@ -71,6 +71,39 @@ final class AgentThreadTest {
         }
     }
 
+    /** The watch syncer takes the hub's lock to find out how long it may sleep. */
+    @Test
+    void wakeUpIsNotLostWhenItsPermitIsConsumedForTheDeadline() throws Exception {
+        CompletableFuture<AgentThread> self = new CompletableFuture<>();
+        CountDownLatch lookedAgain = new CountDownLatch(1);
+        Agent agent =
+                new SleepyAgent() {
+                    private boolean isWoken;
+
+                    @Override
+                    public int doWork() {
+                        if (isWoken) {
+                            lookedAgain.countDown();
+                        }
+                        return 0;
+                    }
+
+                    @Override
+                    public long idleNanosMax() {
+                        if (!isWoken) {
+                            isWoken = true;
+                            self.join().wake();
+                            LockSupport.park(this);
+                        }
+                        return Long.MAX_VALUE;
+                    }
+                };
+        try (AgentThread thread = started(agent)) {
+            self.complete(thread);
+            assertThat(lookedAgain.await(LIMIT_SECONDS, TimeUnit.SECONDS)).isTrue();
+        }
+    }
+
     @Test
     void everyHandOverWakesTheOtherThread() throws Exception {
         AtomicInteger ball = new AtomicInteger();
