@@ -134,7 +134,7 @@ final class Recovery {
         }
     }
 
-    /** Prepares the last segment for appending. This is the first change to any file. */
+    /** Prepares the last segment for appending. This is the first change to any segment. */
     void clearTail(long segmentBytes) throws IOException {
         new TailRepair(disk, last(), end).clearSpaceBehindEnd(isTorn, segmentBytes);
     }

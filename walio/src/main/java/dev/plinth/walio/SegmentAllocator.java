@@ -31,8 +31,8 @@ import org.jspecify.annotations.Nullable;
  * blocks stay allocated, so the log keeps its space even when the disk fills up. They need zeros
  * too: only by these can a reader tell a torn write from damage.
  *
- * <p>{@link #step} does one piece of work. One thread calls it: the log's filler thread, or the
- * caller of {@link #take} if there is no filler. Any thread may call the other methods.
+ * <p>One thread prepares the segments: the log's filler thread, or the caller of {@link #take} if
+ * there is no filler. Any thread may call the other methods.
  */
 final class SegmentAllocator implements AutoCloseable {
     private static final System.Logger LOG = System.getLogger("dev.plinth.walio");
@@ -125,7 +125,7 @@ final class SegmentAllocator implements AutoCloseable {
     }
 
     /** Removes temporary files that a crashed process left behind. */
-    void removeLeftovers() throws IOException {
+    static void removeLeftovers(Disk disk, Path directory) throws IOException {
         for (String name : disk.list(directory)) {
             if (name.matches("[01]\\.tmp|(recycled|probe)-.*\\.tmp")) {
                 disk.unlink(directory.resolve(name));
@@ -217,7 +217,7 @@ final class SegmentAllocator implements AutoCloseable {
         return pieceBytes == 0 ? null : () -> prepare(false, pieceBytes);
     }
 
-    /** Does the next piece of work. Returns false if none is due. */
+    /** Does one piece of the filler's work, for tests. Returns false if none is due. */
     boolean step() throws IOException {
         Chore work;
         lock.lock();
@@ -278,24 +278,21 @@ final class SegmentAllocator implements AutoCloseable {
     }
 
     private Draft openDraft() throws IOException {
-        Path reused = spares.poll();
         // Two names take turns: the log may not have renamed the segment that it took last. So a
         // failed attempt must not use up a name.
         Path name = directory.resolve(published % 2 + ".tmp");
-        if (reused != null) {
-            disk.rename(reused, name);
-        }
+        boolean isRecycled = spares.takeAs(name);
         SegmentFile file = SegmentFile.create(disk, name, choice.path(), options.sync());
         try {
             DiskFile writer = file.writer();
-            if (reused == null) {
+            if (!isRecycled) {
                 // A leftover file of a crashed process may still contain a segment's head.
                 writer.ftruncate(0);
             } else if (writer.size() > options.segmentBytes()) {
                 writer.ftruncate(options.segmentBytes());
             }
             reserve(writer);
-            return new Draft(name, file, reused != null);
+            return new Draft(name, file, isRecycled);
         } catch (IOException | RuntimeException e) {
             file.close();
             disk.unlink(name);
@@ -494,15 +491,24 @@ final class SegmentAllocator implements AutoCloseable {
         }
     }
 
-    /** Whether purged segments should go to {@link #recycle}. */
+    /** Whether the next purged segment should go to {@link #recycle}. */
     boolean wantsRecycled() {
-        return options.zeroAhead();
+        return options.zeroAhead() && spares.hasRoom();
     }
 
     /** Call this before each purge, even if it finds nothing. */
     void beginPurge() throws IOException {
-        spares.beginPurge();
+        spares.beginPurge(isOutOfSpace() || !hasSpaceForSpares());
         sparesChanged(false);
+    }
+
+    private boolean hasSpaceForSpares() throws IOException {
+        try {
+            return disk.fileSystem(directory).availableBytes()
+                    >= SpareSegments.FILES_MAX * options.segmentBytes();
+        } catch (PosixException _) {
+            return false; // The purge works without this figure.
+        }
     }
 
     /** Reuses or deletes a purged segment, see {@link SpareSegments#offer}. */

@@ -2,6 +2,7 @@ package dev.plinth.walio;
 
 import dev.plinth.walio.io.Disk;
 import dev.plinth.walio.io.DiskFile;
+import dev.plinth.walio.io.Errno;
 import dev.plinth.walio.io.OpenFlag;
 import dev.plinth.walio.io.PosixException;
 import java.io.IOException;
@@ -16,7 +17,8 @@ import org.jspecify.annotations.Nullable;
  * need shrink in small steps.
  *
  * <p>Under a steady load, the log needs as many files until the next purge as the last one gave it.
- * It keeps these and one more. Any thread.
+ * It keeps these and one more. On a nearly full disk it keeps only one, because the database may
+ * need the space. An operator may delete any of them. Any thread.
  */
 final class SpareSegments {
     static final int KEPT_MAX = 4;
@@ -32,6 +34,7 @@ final class SpareSegments {
     private final Deque<Path> files = new ArrayDeque<>();
 
     private int kept = 1;
+    private int filesMax = FILES_MAX;
     private boolean isClosed;
 
     SpareSegments(Disk disk) {
@@ -43,9 +46,21 @@ final class SpareSegments {
         return segment.resolveSibling("recycled-" + segment.getFileName() + ".tmp");
     }
 
-    /** Gives up all but one of the files that the log has not needed since the last purge. */
-    synchronized void beginPurge() {
-        kept = 1;
+    /**
+     * Gives up all but one of the files that the log has not needed since the last purge.
+     *
+     * @param isSpaceShort whether to delete them at once, and to accept no more than one
+     */
+    void beginPurge(boolean isSpaceShort) throws IOException {
+        synchronized (this) {
+            kept = 1;
+            filesMax = isSpaceShort ? 1 : FILES_MAX;
+        }
+        deleteExcess();
+    }
+
+    synchronized boolean hasRoom() {
+        return !isClosed && files.size() < filesMax;
     }
 
     /**
@@ -55,7 +70,7 @@ final class SpareSegments {
      *     bring back a segment that is partly overwritten or too short
      */
     synchronized boolean offer(Path file) {
-        if (isClosed || files.size() >= FILES_MAX) {
+        if (!hasRoom()) {
             return false;
         }
         files.addFirst(file);
@@ -63,8 +78,20 @@ final class SpareSegments {
         return true;
     }
 
-    /** Hands out a file of any length, if there is one. */
-    synchronized @Nullable Path poll() {
+    /** Gives this name to a file of any length. Returns false if there is none. */
+    boolean takeAs(Path name) throws IOException {
+        for (Path file = poll(); file != null; file = poll()) {
+            try {
+                disk.rename(file, name);
+                return true;
+            } catch (PosixException e) {
+                requireMissing(e);
+            }
+        }
+        return false;
+    }
+
+    private synchronized @Nullable Path poll() {
         return files.pollFirst();
     }
 
@@ -81,8 +108,8 @@ final class SpareSegments {
             }
             file = files.removeLast(); // so that it cannot become a segment meanwhile
         }
-        if (!(shorten(file) && putBack(file)) && disk.exists(file)) {
-            disk.unlink(file);
+        if (!(shorten(file) && putBack(file))) {
+            delete(file);
         }
         return true;
     }
@@ -100,7 +127,7 @@ final class SpareSegments {
     }
 
     private synchronized boolean putBack(Path file) {
-        return !isClosed && files.offerLast(file);
+        return hasRoom() && files.offerLast(file);
     }
 
     /** Deletes all files, and accepts no more. */
@@ -108,8 +135,30 @@ final class SpareSegments {
         synchronized (this) {
             isClosed = true;
         }
-        for (Path file = poll(); file != null; file = poll()) {
+        deleteExcess();
+    }
+
+    private void deleteExcess() throws IOException {
+        for (Path file = pollExcess(); file != null; file = pollExcess()) {
+            delete(file);
+        }
+    }
+
+    private synchronized @Nullable Path pollExcess() {
+        return isClosed || files.size() > filesMax ? files.pollLast() : null;
+    }
+
+    private void delete(Path file) throws IOException {
+        try {
             disk.unlink(file);
+        } catch (PosixException e) {
+            requireMissing(e);
+        }
+    }
+
+    private static void requireMissing(PosixException failure) throws PosixException {
+        if (failure.errno() != Errno.ENOENT) {
+            throw failure;
         }
     }
 }

@@ -220,9 +220,9 @@ public final class WriteAheadLog implements AutoCloseable {
         SegmentAllocator allocator = null;
         WriteAheadLog log = null;
         try {
+            SegmentAllocator.removeLeftovers(disk, directory); // first, in case the disk is full
             recovery.clearTail(options.segmentBytes());
             allocator = allocator(disk, clock, directory, options, timer);
-            allocator.removeLeftovers();
             held.adopt(disk, recovery, allocator.writePath().path(), options.sync());
             log =
                     new WriteAheadLog(

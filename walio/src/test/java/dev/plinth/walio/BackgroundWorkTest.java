@@ -189,6 +189,53 @@ class BackgroundWorkTest {
         }
     }
 
+    @Test
+    void aNearlyFullDiskGetsThePurgedSpaceAtOnce() throws IOException {
+        WalOptions small = OPTIONS.withSegmentBytes(16 << 10).withBackgroundFiller(false);
+        try (WriteAheadLog log = WriteAheadLog.create(disk, clock, WAL, METADATA, small)) {
+            for (int i = 1; i <= 6; i++) {
+                commit(log, i, 16 << 10);
+            }
+            log.releaseTo(6);
+            disk.faults().capacity(bytesOnDisk() + (32 << 10));
+            assertThat(log.purge(2)).hasSize(4);
+            assertThat(disk.list(WAL)).filteredOn(name -> name.endsWith(".tmp")).hasSize(1);
+        }
+    }
+
+    @Test
+    void aDiskThatHasFilledUpGetsTheSpareFilesWithTheNextPurge() throws IOException {
+        try (SegmentAllocator allocator = allocator()) {
+            addSpares(allocator, SpareSegments.KEPT_MAX);
+            disk.faults().capacity(bytesOnDisk());
+            allocator.beginPurge();
+            assertThat(bytesOnDisk()).isEqualTo(SEGMENT_BYTES);
+        }
+    }
+
+    /** That is what people do when a disk is full. */
+    @Test
+    void spareFilesMayBeDeletedByHand() throws IOException {
+        CountDownLatch complete = completion(NEXT);
+        try (SegmentAllocator allocator = allocator()) {
+            addSpares(allocator, 2);
+            deleteSpares();
+            allocator.committed(SEGMENT_BYTES);
+            doDueWork(allocator);
+            assertThat(complete.getCount()).isZero();
+            addSpares(allocator, 1);
+            deleteSpares();
+        }
+    }
+
+    private void deleteSpares() throws IOException {
+        for (String name : disk.list(WAL)) {
+            if (name.startsWith("recycled-")) {
+                disk.unlink(WAL.resolve(name));
+            }
+        }
+    }
+
     /** Two renames, a truncation and a removal, and each of them may be the last call. */
     @ParameterizedTest
     @ValueSource(booleans = {false, true})

@@ -201,6 +201,26 @@ class FullDiskTest {
     }
 
     @Test
+    void startFreesSpareFilesBeforeItNeedsSpace() throws IOException {
+        Path segment;
+        try (WriteAheadLog log =
+                WriteAheadLog.create(
+                        disk, clock, WAL, METADATA, options.withBackgroundFiller(false))) {
+            append(log, 1, 1000);
+            log.commit();
+            segment = log.segments().getLast();
+        }
+        try (DiskFile file = disk.open(segment, 0, OpenFlag.WRITE)) {
+            file.ftruncate(4096);
+        }
+        byte[] spare = new byte[SEGMENT_BYTES];
+        Arrays.fill(spare, (byte) 1);
+        disk.putDurableFile(SpareSegments.nameFor(segment), spare);
+        disk.faults().capacity(SEGMENT_BYTES + 4096);
+        assertThat(read(disk, WAL, options)).isEqualTo(List.of(1L));
+    }
+
+    @Test
     void fullRealFileSystemLosesNothing(@TempDir Path directory) throws Exception {
         String mount = directory.toString();
         assumeTrue(
