@@ -72,6 +72,15 @@ final class SharedValueTest {
     }
 
     @Test
+    void flushedValuesAreNotKeptUntilTheNextWrite() {
+        try (TestMember member = new TestMember(dir.resolve("db"))) {
+            putShared(member, KEY, new byte[5000], 0, 4096, 0);
+            var _ = member.backend().flush();
+            assertThat(member.backend().revisions().lastSegment().bytes()).isZero();
+        }
+    }
+
+    @Test
     void smallPartOfAnArrayIsCopied() {
         try (TestMember member = new TestMember(dir.resolve("db"))) {
             putShared(member, KEY, new byte[100_000], 0, 4096, 0);

@@ -13,6 +13,7 @@ import java.util.Arrays;
  */
 public final class RevisionBuffer {
     private static final RevisionSegment[] NONE = {};
+    private static final RevisionSegment NO_ROOM = new RevisionSegment(0, 0, 0, 0);
     private static final int ENTRIES_MIN = 16;
     private static final int DATA_BYTES_MIN = 2 << 10;
 
@@ -33,10 +34,12 @@ public final class RevisionBuffer {
 
     private volatile RevisionSegment[] segments = NONE;
 
-    /** The last segment. It gets more entries as long as {@link #isOpen} is set. */
-    private RevisionSegment open = new RevisionSegment(0, 0, 0, 0);
+    /** The segment that gets the next entries, if it has room. */
+    private RevisionSegment open = NO_ROOM;
 
-    private boolean isOpen;
+    // What the last closed segment has got.
+    private int usedBytes;
+    private int usedEntries;
 
     // Each of these has a single writer: the apply thread or the committer.
     private volatile long appendedBytes;
@@ -50,7 +53,8 @@ public final class RevisionBuffer {
      * @return the array in which the caller must write the encoded pair at {@link #lastOffset}
      */
     public byte[] append(long main, int sub, boolean tombstone, int bytes) {
-        if (!isOpen || !open.hasRoom(bytes)) {
+        if (!open.hasRoom(bytes)) {
+            closeSegment();
             openSegment(new RevisionSegment(main, sub, segmentBytes(bytes), segmentEntries()));
         }
         lastOffset = open.append(main, tombstone, bytes);
@@ -84,14 +88,14 @@ public final class RevisionBuffer {
         if (firstPairBytes > RevisionSegment.DATA_BYTES / 4) {
             return firstPairBytes;
         }
-        long used = open.dataBytes();
-        long wanted = open.entries() == RevisionSegment.ENTRIES ? used * 17 / 16 : 2 * used;
+        long wanted =
+                usedEntries == RevisionSegment.ENTRIES ? usedBytes * 17L / 16 : 2L * usedBytes;
         return Math.clamp(
                 wanted, Math.max(firstPairBytes, DATA_BYTES_MIN), RevisionSegment.DATA_BYTES);
     }
 
     private int segmentEntries() {
-        return Math.clamp(2L * open.entries(), ENTRIES_MIN, RevisionSegment.ENTRIES);
+        return Math.clamp(2L * usedEntries, ENTRIES_MIN, RevisionSegment.ENTRIES);
     }
 
     /** Index of the last appended entry in its segment. */
@@ -115,7 +119,6 @@ public final class RevisionBuffer {
 
     private synchronized void openSegment(RevisionSegment segment) {
         open = segment;
-        isOpen = true;
         // Readers take the array without a lock, so it must be complete before they can see it.
         RevisionSegment[] longer = Arrays.copyOf(segments, segments.length + 1);
         longer[longer.length - 1] = open;
@@ -132,8 +135,17 @@ public final class RevisionBuffer {
      * apply lock held.
      */
     public RevisionSegment[] seal() {
-        isOpen = false;
+        closeSegment();
         return segments;
+    }
+
+    /** Keeps only its sizes. Its shared arrays may take many megabytes. */
+    private void closeSegment() {
+        if (open.entries() > 0) {
+            usedBytes = open.dataBytes();
+            usedEntries = open.entries();
+            open = NO_ROOM;
+        }
     }
 
     /** Drops the first {@code count} segments, because the page store has them now. */

@@ -15,8 +15,8 @@ import org.jspecify.annotations.Nullable;
  * <p>The apply thread writes to it in place. Others only read up to the revision that was published
  * to them, so plain memory accesses are sufficient, except for the two counters: the apply thread
  * changes them while others look for the end of a published revision. It is full when it runs out
- * of either entries or bytes, and never grows. It takes up to {@value #DATA_BYTES} bytes of heap,
- * which are garbage collected when no reader and no watch event uses them.
+ * of either entries or bytes, and never grows. Its own data takes up to {@value #DATA_BYTES} bytes,
+ * unless it is a single long pair.
  *
  * <p>A value may be <em>shared</em>: it stays in the array in which it came, and the segment has
  * only the fields around it. A flush copies the pieces straight into the page. The first reader
@@ -49,14 +49,24 @@ public final class RevisionSegment implements ValueSource {
     private final boolean[] tombstones;
 
     /**
-     * For an entry with a shared value: its array, or later the joined pair as a memory segment.
+     * The shared values, by entry. The fields are final, so the reader of an earlier entry may see
+     * this object while it is new.
+     *
+     * @param outside the value's array, or later the joined pair as a memory segment
+     * @param offsets where the value is in its array
+     * @param lengths 0 for an entry without a shared value
+     * @param gaps where the value belongs in the data
      */
-    private final @Nullable Object[] outside;
+    private record Shared(@Nullable Object[] outside, int[] offsets, int[] lengths, int[] gaps) {
+        Shared(int entries) {
+            this(new Object[entries], new int[entries], new int[entries], new int[entries]);
+        }
+    }
 
-    // Where a shared value is in its array, and where it belongs in the data. Others have length 0.
-    private final int[] sharedOffsets;
-    private final int[] sharedLengths;
-    private final int[] gaps;
+    private static final Shared NOTHING_SHARED = new Shared(ENTRIES);
+
+    /** Made with the first shared value, because it would be larger than most tombstones. */
+    private @Nullable Shared shared;
 
     private int entries;
     private int mains;
@@ -70,10 +80,6 @@ public final class RevisionSegment implements ValueSource {
         this.entryOfMain = new int[entriesMax + 1];
         this.offsets = new int[entriesMax + 1];
         this.tombstones = new boolean[entriesMax];
-        this.outside = new Object[entriesMax];
-        this.sharedOffsets = new int[entriesMax];
-        this.sharedLengths = new int[entriesMax];
-        this.gaps = new int[entriesMax];
     }
 
     boolean hasRoom(int bytes) {
@@ -82,12 +88,20 @@ public final class RevisionSegment implements ValueSource {
 
     /** Gives the last entry a value that is not in the data, and belongs at {@code gap} there. */
     void share(int gap, byte[] array, int offset, int length) {
+        if (shared == null) {
+            shared = new Shared(tombstones.length);
+        }
         int entry = entries - 1;
-        outside[entry] = array;
-        sharedOffsets[entry] = offset;
-        sharedLengths[entry] = length;
-        gaps[entry] = gap;
+        shared.outside[entry] = array;
+        shared.offsets[entry] = offset;
+        shared.lengths[entry] = length;
+        shared.gaps[entry] = gap;
         sharedBytes += array.length;
+    }
+
+    private Shared shared() {
+        Shared values = shared;
+        return values == null ? NOTHING_SHARED : values;
     }
 
     /** Number of entries. Only for the apply thread. */
@@ -131,42 +145,44 @@ public final class RevisionSegment implements ValueSource {
 
     /** The memory that has an entry's pair in one piece, at {@link #offset}. */
     public MemorySegment memory(int entry) {
-        if (sharedLengths[entry] == 0) {
+        Shared values = shared();
+        if (values.lengths[entry] == 0) {
             return memory;
         }
-        if ((Object) OUTSIDE.getAcquire(outside, entry) instanceof MemorySegment joined) {
+        if ((Object) OUTSIDE.getAcquire(values.outside, entry) instanceof MemorySegment joined) {
             return joined;
         }
         // If several readers get here, each makes the same bytes.
         MemorySegment joined = MemorySegment.ofArray(new byte[length(entry)]);
         copyTo(entry, joined, 0);
-        OUTSIDE.setRelease(outside, entry, (Object) joined);
+        OUTSIDE.setRelease(values.outside, entry, (Object) joined);
         return joined;
     }
 
     public int offset(int entry) {
-        return sharedLengths[entry] == 0 ? offsets[entry] : 0;
+        return shared().lengths[entry] == 0 ? offsets[entry] : 0;
     }
 
     @Override
     public int length(int entry) {
-        return offsets[entry + 1] - offsets[entry] + sharedLengths[entry];
+        return offsets[entry + 1] - offsets[entry] + shared().lengths[entry];
     }
 
     @Override
     public void copyTo(int entry, MemorySegment target, long offset) {
         int start = offsets[entry];
-        int valueLength = sharedLengths[entry];
+        Shared values = shared();
+        int valueLength = values.lengths[entry];
         if (valueLength == 0) {
             copy(data, start, target, offset, length(entry));
             return;
         }
-        Object held = OUTSIDE.getAcquire(outside, entry);
+        Object held = OUTSIDE.getAcquire(values.outside, entry);
         if (held instanceof byte[] array) {
-            int gap = gaps[entry];
+            int gap = values.gaps[entry];
             long valueAt = offset + gap - start;
             copy(data, start, target, offset, gap - start);
-            copy(array, sharedOffsets[entry], target, valueAt, valueLength);
+            copy(array, values.offsets[entry], target, valueAt, valueLength);
             copy(data, gap, target, valueAt + valueLength, offsets[entry + 1] - gap);
         } else {
             MemorySegment.copy((MemorySegment) held, 0, target, offset, length(entry));
@@ -211,8 +227,9 @@ public final class RevisionSegment implements ValueSource {
         return dataBytes() + sharedBytes;
     }
 
-    /** Size of the segment's own array for pairs, used or not. */
+    /** Size of the segment's own arrays, used or not. */
     public int capacityBytes() {
-        return data.length;
+        int perEntry = 1 + (shared == null ? 2 : 6) * Integer.BYTES;
+        return data.length + tombstones.length * perEntry;
     }
 }
