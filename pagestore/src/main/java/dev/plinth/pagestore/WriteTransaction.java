@@ -131,18 +131,24 @@ public final class WriteTransaction extends Transaction {
      * last leaf with long values is not written again; so the file may differ from bbolt's.
      *
      * @param number which of the source's values it is
-     * @throws IllegalArgumentException if the key is empty or too long, or names a nested bucket
+     * @throws DatabaseException for the same keys and values as {@link Bucket#put(byte[], byte[])}
      */
     public void append(Bucket bucket, byte[] key, ValueSource source, int number) {
         requireOpen();
         if (!equals(bucket.transaction())) {
             throw new IllegalArgumentException("the bucket belongs to another transaction");
         }
-        if (key.length == 0 || key.length > Bucket.KEY_BYTES_MAX) {
-            throw new IllegalArgumentException("a key of " + key.length + " bytes");
+        if (key.length == 0) {
+            throw new DatabaseException.KeyRequired();
+        }
+        if (key.length > Bucket.KEY_BYTES_MAX) {
+            throw new DatabaseException.KeyTooLarge();
+        }
+        if (source.length(number) > Bucket.VALUE_BYTES_MAX) {
+            throw new DatabaseException.ValueTooLarge();
         }
         if (bucket.tree().kindOf(key, key.length) == BucketTree.Kind.BUCKET) {
-            throw new IllegalArgumentException("the key names a nested bucket");
+            throw new DatabaseException.IncompatibleValue();
         }
         bucket.tree().append(key, source, number);
     }

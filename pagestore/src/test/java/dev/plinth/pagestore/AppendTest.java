@@ -2,8 +2,10 @@ package dev.plinth.pagestore;
 
 import static java.lang.foreign.ValueLayout.JAVA_BYTE;
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import dev.plinth.pagestore.check.CheckOptions;
+import dev.plinth.pagestore.error.DatabaseException;
 import dev.plinth.pagestore.format.ValueSource;
 import dev.plinth.pagestore.options.Options;
 import dev.plinth.walio.io.LinuxDisk;
@@ -104,6 +106,21 @@ final class AppendTest {
                     requireContent(read, model);
                 }
             }
+        }
+    }
+
+    @Test
+    void refusesWhatAPutRefuses() {
+        Values values = new Values();
+        values.all.add(NAME);
+        try (Database database = open();
+                WriteTransaction write = database.beginWrite()) {
+            Bucket bucket = write.createBucketIfMissing(NAME);
+            bucket.createBucket(NAME);
+            assertThatThrownBy(() -> write.append(bucket, new byte[0], values, 0))
+                    .isInstanceOf(DatabaseException.KeyRequired.class);
+            assertThatThrownBy(() -> write.append(bucket, NAME, values, 0))
+                    .isInstanceOf(DatabaseException.IncompatibleValue.class);
         }
     }
 
