@@ -81,10 +81,9 @@ public final class EntryWriter {
 
     /** Adds the header. Returns the entry: the same array, unless the header does not fit. */
     public static byte[] finish(byte[] array, int bodyEnd, long requestId, Caller caller) {
-        int size = headerSize(requestId, caller);
-        int length = bodyEnd + bodyOffset(HEADER, size) + size;
+        int length = length(bodyEnd, requestId, caller);
         byte[] entry = length <= array.length ? array : Arrays.copyOf(array, length);
-        int at = WireFields.putLength(entry, bodyEnd, HEADER, size);
+        int at = WireFields.putLength(entry, bodyEnd, HEADER, headerSize(requestId, caller));
         at = WireFields.putNumber(entry, at, RequestHeader.ID_FIELD_NUMBER, requestId);
         if (!caller.user().isEmpty()) {
             byte[] user = caller.user().getBytes(UTF_8);
@@ -99,7 +98,6 @@ public final class EntryWriter {
     }
 
     public static byte[] encode(int field, MessageLite request, RequestHeader header) {
-
         byte[] entry =
                 new byte
                         [CodedOutputStream.computeMessageSize(field, request)

@@ -41,34 +41,26 @@ public final class RequestRights {
     /** Throws unless the caller may execute the put. */
     public void check(PutRequest request, Caller caller) throws RefusedException {
         if (auth.isEnabled()) {
-            check(request, caller, new HashSet<>(0));
+            checkPut(request.getKey(), request.getLease(), request.getPrevKv(), caller);
         }
     }
 
     /** Throws unless the caller may put the key with this lease, and read it if it must. */
     public void checkPut(byte[] key, long lease, boolean isRead, Caller caller)
             throws RefusedException {
-        if (!auth.isEnabled()) {
-            return;
-        }
-        ByteString wrapped = UnsafeByteOperations.unsafeWrap(key);
-        if (isRead) {
-            auth.checkRead(caller, wrapped, ByteString.EMPTY);
-        }
-        auth.checkWrite(caller, wrapped, ByteString.EMPTY);
-        if (lease != 0) {
-            checkLease(lease, caller);
+        if (auth.isEnabled()) {
+            checkPut(UnsafeByteOperations.unsafeWrap(key), lease, isRead, caller);
         }
     }
 
-    private void check(PutRequest request, Caller caller, Set<Long> checkedLeases)
+    private void checkPut(ByteString key, long lease, boolean isRead, Caller caller)
             throws RefusedException {
-        auth.checkWrite(caller, request.getKey(), ByteString.EMPTY);
-        if (request.getLease() != 0 && checkedLeases.add(request.getLease())) {
-            checkLease(request.getLease(), caller);
+        auth.checkWrite(caller, key, ByteString.EMPTY);
+        if (lease != 0) {
+            checkLease(lease, caller);
         }
-        if (request.getPrevKv()) {
-            auth.checkRead(caller, request.getKey(), ByteString.EMPTY);
+        if (isRead) {
+            auth.checkRead(caller, key, ByteString.EMPTY);
         }
     }
 
@@ -102,7 +94,11 @@ public final class RequestRights {
         for (RequestOp op : branch) {
             switch (op.getRequestCase()) {
                 case REQUEST_RANGE -> check(op.getRequestRange(), caller);
-                case REQUEST_PUT -> check(op.getRequestPut(), caller, checkedLeases);
+                case REQUEST_PUT -> {
+                    PutRequest put = op.getRequestPut();
+                    long lease = checkedLeases.add(put.getLease()) ? put.getLease() : 0;
+                    checkPut(put.getKey(), lease, put.getPrevKv(), caller);
+                }
                 case REQUEST_DELETE_RANGE -> check(op.getRequestDeleteRange(), caller);
                 case REQUEST_TXN -> check(op.getRequestTxn(), caller, checkedLeases);
                 case REQUEST_NOT_SET -> {}
