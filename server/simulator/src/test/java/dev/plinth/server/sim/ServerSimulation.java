@@ -85,7 +85,7 @@ final class ServerSimulation {
         this.network = new SimulatedNetwork(time, options, members);
         later[0] = network;
         this.history = new History(committed);
-        Workload workload = new Workload(options, history);
+        Workload workload = new Workload(options, history, options.isLikeKubernetes());
         for (int i = 0; i < options.clients(); i++) {
             clients.add(new SimulatedClient(i, time, options, members, workload, history, false));
         }

@@ -166,6 +166,11 @@ public record SimulationOptions(
         return random.nextDouble() < slow ? 2 + random.nextInt(4) : 1;
     }
 
+    /** Whether clients write long values and guarded puts. */
+    boolean isLikeKubernetes() {
+        return seed % 4 == 2;
+    }
+
     long electionNanos() {
         return electionMillis * MILLI;
     }

@@ -28,15 +28,28 @@ public final class Workload {
     private static final long KEYS_PER_REQUEST_MAX = 6;
     private static final int VALUE_BYTES_MAX = 600;
 
+    /** Makes values so long that the write buffer refers to their entries. */
+    private static final int LONG_VALUE_FACTOR = 10;
+
     private static final ByteString[] REGISTER_KEYS = keys("r%d", REGISTERS);
 
     private final ByteString[] keys;
     private final History history;
+    private final boolean isLikeKubernetes;
     private final List<Long> leases = new ArrayList<>();
     private long values;
     private long leaseIds = 1000;
 
     public Workload(SimulationOptions options, History history) {
+        this(options, history, false);
+    }
+
+    /**
+     * @param isLikeKubernetes whether there are values of several KiB, and guarded puts. That takes
+     *     no extra random numbers
+     */
+    Workload(SimulationOptions options, History history, boolean isLikeKubernetes) {
+        this.isLikeKubernetes = isLikeKubernetes;
         this.keys = keys("k%02d", options.keys());
         if (options.longKeyBytes() > 0) {
             String prefix = "k00" + ".".repeat(options.longKeyBytes());
@@ -56,7 +69,8 @@ public final class Workload {
 
     /** No request takes more in the log. */
     static long entryBytesMax(SimulationOptions options) {
-        return 3L * VALUE_BYTES_MAX + KEYS_PER_REQUEST_MAX * options.longKeyBytes();
+        long factor = options.isLikeKubernetes() ? LONG_VALUE_FACTOR : 1;
+        return 3 * factor * VALUE_BYTES_MAX + KEYS_PER_REQUEST_MAX * options.longKeyBytes();
     }
 
     static ByteString register(int number) {
@@ -73,8 +87,13 @@ public final class Workload {
 
     private ByteString value(RandomGenerator random) {
         String text = "v" + ++values;
-        return ByteString.copyFromUtf8(
-                random.nextInt(4) == 0 ? text + ".".repeat(random.nextInt(VALUE_BYTES_MAX)) : text);
+        int padding = random.nextInt(4) == 0 ? random.nextInt(VALUE_BYTES_MAX) : 0;
+        // Unlike dots, the text shows bytes that come from another value or offset.
+        String rest =
+                isLikeKubernetes
+                        ? text.repeat(LONG_VALUE_FACTOR * padding / text.length())
+                        : ".".repeat(padding);
+        return ByteString.copyFromUtf8(text + rest);
     }
 
     Operation next(int client, RandomGenerator random, long now) {
@@ -238,7 +257,18 @@ public final class Workload {
         if (random.nextBoolean()) {
             txn.addFailure(RequestOp.newBuilder().setRequestDeleteRange(delete(random)));
         }
-        return txn.build();
+        return isLikeKubernetes && compare.getResult() == Compare.CompareResult.EQUAL
+                ? guardedPut(txn.getCompare(0), txn.getSuccess(0).getRequestPut())
+                : txn.build();
+    }
+
+    private static TxnRequest guardedPut(Compare compare, PutRequest put) {
+        RangeRequest get = RangeRequest.newBuilder().setKey(put.getKey()).build();
+        return TxnRequest.newBuilder()
+                .addCompare(compare)
+                .addSuccess(RequestOp.newBuilder().setRequestPut(put.toBuilder().clearPrevKv()))
+                .addFailure(RequestOp.newBuilder().setRequestRange(get))
+                .build();
     }
 
     private RangeRequest currentRange(RandomGenerator random) {
