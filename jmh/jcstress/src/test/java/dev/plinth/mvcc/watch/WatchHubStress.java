@@ -48,7 +48,7 @@ public class WatchHubStress {
     private void commit(long revision) {
         Changes changes = new Changes();
         buffer.append(revision, 0, true, 0);
-        changes.add(KEY, true, 0, buffer.lastSegment(), buffer.lastOffset(), 0);
+        changes.add(KEY, true, 0, buffer.lastSegment(), buffer.lastEntry());
         visible = revision;
         hub.committed(revision, changes);
     }

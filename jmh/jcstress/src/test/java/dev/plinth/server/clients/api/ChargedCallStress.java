@@ -3,13 +3,7 @@ package dev.plinth.server.clients.api;
 import dev.plinth.server.clients.budget.ArrivingRequest;
 import dev.plinth.server.clients.budget.MemoryBudget;
 import dev.plinth.server.clients.budget.MemoryBudget.Use;
-import dev.plinth.server.clients.call.SlowCalls;
 import dev.plinth.server.clients.call.UnaryCall;
-import dev.plinth.server.shared.observe.Metrics;
-import dev.plinth.walio.io.SystemClock;
-import io.grpc.Metadata;
-import io.grpc.ServerStreamTracer;
-import io.grpc.Status;
 import org.openjdk.jcstress.annotations.Actor;
 import org.openjdk.jcstress.annotations.Arbiter;
 import org.openjdk.jcstress.annotations.Expect;
@@ -32,9 +26,9 @@ public class ChargedCallStress {
 
     private final MemoryBudget memory = new MemoryBudget(1 << 20);
     private final ArrivingRequest received = new ArrivingRequest(memory, null);
-private final UnaryCall call = new RecordedCall().unary(memory);
+    private final UnaryCall call = new RecordedCall().unary(memory);
 
-/** The call's work. */
+    /** The call's work. */
     @Actor
     public void work() {
         received.received(BYTES);

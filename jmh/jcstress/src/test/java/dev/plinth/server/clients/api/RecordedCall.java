@@ -1,59 +1,84 @@
 package dev.plinth.server.clients.api;
 
-import dev.plinth.server.clients.call.UnaryCall;
-import dev.plinth.server.shared.observe.Metrics;
-import dev.plinth.server.rpc.EncodableMessage;
-import dev.plinth.server.clients.activity.Origin;
+import dev.plinth.api.etcdserverpb.KVGrpc;
 import dev.plinth.server.clients.activity.CallObservers;
-import dev.plinth.server.clients.call.SlowCalls;
-import java.util.concurrent.Executor;
+import dev.plinth.server.clients.activity.Origin;
 import dev.plinth.server.clients.budget.MemoryBudget;
 import dev.plinth.server.clients.call.Client;
+import dev.plinth.server.clients.call.SlowCalls;
+import dev.plinth.server.clients.call.UnaryCall;
+import dev.plinth.server.replication.member.LocalMember;
 import dev.plinth.server.rpc.Call;
-import dev.plinth.api.etcdserverpb.KVGrpc;
+import dev.plinth.server.rpc.EncodableMessage;
 import dev.plinth.server.rpc.Headers;
-import dev.plinth.walio.io.SystemClock;
-import dev.plinth.server.clients.encoding.EncodedResponse;
-import io.grpc.Metadata;
-import io.grpc.MethodDescriptor;
-import io.grpc.ServerCall;
+import dev.plinth.server.shared.observe.Metrics;
+import dev.plinth.walio.io.Clock;
 import io.grpc.Status;
+import java.lang.reflect.Proxy;
+import java.util.concurrent.Executor;
 
 /** A call whose client accepts everything and counts what it received. Not thread-safe. */
 public final class RecordedCall extends Call {
-public int messages;
-public int ends;
+    /** Calls only ask the member for numbers, such as those in the header of a response. */
+    static final LocalMember MEMBER = returningOnes(LocalMember.class);
 
-public RecordedCall() { super(KVGrpc.getPutMethod(), Headers.NONE, Client.local(new Origin("", 0, ""), null)); }
+    /** It stands still, so no call is slow enough for the log. */
+    private static final Clock CLOCK = returningOnes(Clock.class);
 
-/** The call as a method gets it. It never reaches the member or the log. */
-@SuppressWarnings("NullAway")
-public UnaryCall unary(MemoryBudget memory) {
-    SlowCalls slowCalls = new SlowCalls(new SystemClock(), Long.MAX_VALUE, new Metrics(), null);
-    return new UnaryCall(this, new UnaryCall.Shared(null, slowCalls, new CallObservers(_ -> "", null), memory), null) {
-        @Override
-        protected void run() {}
-    };
-}
+    public int messages;
+    public int ends;
 
-@Override
-public Executor loop() { return Runnable::run; }
+    public RecordedCall() {
+        super(KVGrpc.getPutMethod(), Headers.NONE, Client.local(new Origin("", 0, ""), null));
+    }
 
-@Override
-public void request(int messages) {}
+    private static <T> T returningOnes(Class<T> type) {
+        Class<?>[] types = {type};
+        return type.cast(Proxy.newProxyInstance(type.getClassLoader(), types, (_, _, _) -> 1L));
+    }
 
-@Override
-public void sendMessage(EncodableMessage message) {messages++;}
+    /** The call as a method gets it. It never reaches the log. */
+    @SuppressWarnings("NullAway")
+    public UnaryCall unary(MemoryBudget memory) {
+        SlowCalls slowCalls = new SlowCalls(CLOCK, Long.MAX_VALUE, new Metrics(), null);
+        CallObservers observers = new CallObservers(_ -> "", null);
+        UnaryCall.Shared shared = new UnaryCall.Shared(MEMBER, slowCalls, observers, memory);
+        return new UnaryCall(this, shared, null) {
+            @Override
+            protected void run() {}
+        };
+    }
 
-@Override
-public void close(Status status) {ends++;}
+    @Override
+    public Executor loop() {
+        return Runnable::run;
+    }
 
-@Override
-public boolean isReady() { return true; }
+    @Override
+    public void request(int count) {}
 
-@Override
-public boolean isCancelled() { return false; }
+    @Override
+    public void sendMessage(EncodableMessage message) {
+        messages++;
+    }
 
-@Override
-public long nanosLeft() { return Long.MAX_VALUE; }
+    @Override
+    public void close(Status status) {
+        ends++;
+    }
+
+    @Override
+    public boolean isReady() {
+        return true;
+    }
+
+    @Override
+    public boolean isCancelled() {
+        return false;
+    }
+
+    @Override
+    public long nanosLeft() {
+        return Long.MAX_VALUE;
+    }
 }

@@ -2,10 +2,8 @@ package dev.plinth.server.clients.api;
 
 import dev.plinth.api.etcdserverpb.WatchResponse;
 import dev.plinth.server.clients.budget.MemoryBudget;
-import dev.plinth.server.replication.member.LocalMember;
 import dev.plinth.server.shared.observe.Metrics;
 import dev.plinth.walio.io.SystemClock;
-import java.lang.reflect.Proxy;
 import org.openjdk.jcstress.annotations.Actor;
 import org.openjdk.jcstress.annotations.Arbiter;
 import org.openjdk.jcstress.annotations.Expect;
@@ -23,21 +21,13 @@ import org.openjdk.jcstress.infra.results.I_Result;
 @Outcome(expect = Expect.FORBIDDEN, desc = "a message waits for ever, or two threads send at once")
 @State
 public class WatchOutboxStress {
-    /** The outbox only asks the member for numbers that go into the header of a response. */
-    private static final LocalMember MEMBER =
-            (LocalMember)
-                    Proxy.newProxyInstance(
-                            LocalMember.class.getClassLoader(),
-                            new Class<?>[] {LocalMember.class},
-                            (member, method, arguments) -> 1L);
-
     private final RecordedCall call = new RecordedCall();
 
     @SuppressWarnings("NullAway") // Only watchers of previous values need the store.
     private final WatchOutbox outbox =
             new WatchOutbox(
                     call,
-                    MEMBER,
+                    RecordedCall.MEMBER,
                     null,
                     1 << 20,
                     Runnable::run,
