@@ -269,7 +269,9 @@ final class RaftLog {
                     return index;
                 }
             } catch (StorageException e) {
-                return index;
+                if (U64.le(storage.olderTerm(index), term)) {
+                    return index;
+                }
             }
         }
         return 0;

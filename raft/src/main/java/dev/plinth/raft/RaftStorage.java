@@ -64,4 +64,12 @@ public interface RaftStorage {
     default @Nullable OlderEntries olderEntries(long follower, long lo, long sizeMax) {
         return null;
     }
+
+    /**
+     * Term of a compacted entry; 0 if it is unknown. Without it, a leader probes a follower's
+     * divergent tail entry by entry, and asks for {@link #olderEntries} each time.
+     */
+    default long olderTerm(long index) {
+        return 0;
+    }
 }

@@ -100,6 +100,7 @@ public final class SnapshotKeeper {
     /** Size of the log in memory after the last trim. */
     private long keptBytes;
 
+    private long restoredAt;
     private long packedAt;
     private boolean isLowered;
 
@@ -207,6 +208,7 @@ public final class SnapshotKeeper {
 
     /** Call this when a leader's snapshot has replaced the state. */
     void restored(long index) {
+        restoredAt = index;
         trimmedAt = index;
     }
 
@@ -219,6 +221,10 @@ public final class SnapshotKeeper {
      * @param confirmedIndex the last entry that raft knows to be applied; it may read later ones
      */
     void trim(long appliedIndex, long confirmedIndex) {
+        if (appliedIndex == restoredAt) {
+            // The log in memory is still the old one, or the log writer is just replacing it.
+            return;
+        }
         dropUnneeded(appliedIndex, confirmedIndex);
         long tailBytes = Math.min(TAIL_BYTES, settings.spareBytes() / SLACK_SHARE);
         long now = tiers.nowNanos();
@@ -284,8 +290,7 @@ public final class SnapshotKeeper {
         boolean isTooLarge = bytes > bytesMax + bytesMax / SLACK_SHARE;
         boolean hasGrown = bytes > Math.max(spareBytes, keptBytes) + spareBytes / SLACK_SHARE;
         long step = settings.isExact() ? settings.snapshotCount() : TRIM_STEP;
-        if (appliedIndex == trimmedAt
-                || (appliedIndex - trimmedAt < step && !isTooLarge && !hasGrown)) {
+        if (appliedIndex - trimmedAt < step && !isTooLarge && !hasGrown) {
             return;
         }
         trimmedAt = appliedIndex;
@@ -316,10 +321,7 @@ public final class SnapshotKeeper {
             }
             tiers.compact(compactIndex);
         } catch (StorageException e) {
-            // The log writer may just have replaced all entries with a leader's snapshot.
-            if (storage.snapshot().index() <= appliedIndex) {
-                throw new IllegalStateException("log in memory: " + e.getMessage(), e);
-            }
+            throw new IllegalStateException("log in memory: " + e.getMessage(), e);
         }
     }
 

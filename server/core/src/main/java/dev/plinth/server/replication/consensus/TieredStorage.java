@@ -118,6 +118,11 @@ public final class TieredStorage implements RaftStorage {
     }
 
     @Override
+    public synchronized long olderTerm(long index) {
+        return index < floor || index > dropped ? 0 : termOf(terms, index);
+    }
+
+    @Override
     public synchronized @Nullable OlderEntries olderEntries(long follower, long lo, long sizeMax) {
         if (files == null || lo <= floor || lo > dropped) {
             readings.remove(follower);

@@ -200,9 +200,7 @@ public final class OneMember implements AutoCloseable {
                                     backend,
                                     log,
                                     snapshotFiles::add,
-                                    snapshot -> {
-                                        throw new AssertionError("nobody sends " + snapshot);
-                                    },
+                                    this::install,
                                     () -> null),
                             hooks(),
                             new Consensus.Surroundings(clock, new Random(index + 1), quiet));
@@ -242,6 +240,13 @@ public final class OneMember implements AutoCloseable {
             @Override
             public void synced(long nanos, boolean isSlow) {}
         };
+    }
+
+    /** The entries of these tests leave nothing in the database but their index. */
+    private Backend install(Snapshot snapshot) {
+        backend.beginEntry(snapshot.index(), snapshot.term());
+        backend.endEntry();
+        return backend;
     }
 
     private void apply(byte[] data, int offset, int length, boolean isNewer) {
