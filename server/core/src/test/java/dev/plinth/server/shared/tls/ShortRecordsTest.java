@@ -13,6 +13,7 @@ import io.netty.channel.ChannelInboundHandlerAdapter;
 import io.netty.channel.ChannelOutboundHandlerAdapter;
 import io.netty.channel.ChannelPromise;
 import io.netty.channel.embedded.EmbeddedChannel;
+import io.netty.handler.ssl.ClientAuth;
 import io.netty.handler.ssl.SslContextBuilder;
 import io.netty.handler.ssl.SslHandler;
 import io.netty.handler.ssl.SslProvider;
@@ -84,13 +85,28 @@ class ShortRecordsTest {
     }
 
     private void connect(String version) throws Exception {
+        begin(version, SslProvider.OPENSSL);
+        for (End end : List.of(server, client)) {
+            // This has to wait for the handshake, and nothing may overtake it.
+            end.send(new byte[] {1});
+            end.channel.flush();
+        }
+        exchange();
+        server.channel.flush();
+        client.channel.flush();
+    }
+
+    private void begin(String version, SslProvider dialer) throws Exception {
         var own = new TestAuthority(dir, "one").issue("server", "a", "localhost");
         var accepting =
                 SslContextBuilder.forServer(own.certificate().toFile(), own.key().toFile())
-                        .sslProvider(SslProvider.OPENSSL);
+                        .sslProvider(SslProvider.OPENSSL)
+                        .clientAuth(ClientAuth.REQUIRE)
+                        .trustManager(InsecureTrustManagerFactory.INSTANCE);
         var dialing =
                 SslContextBuilder.forClient()
-                        .sslProvider(SslProvider.OPENSSL)
+                        .sslProvider(dialer)
+                        .keyManager(own.certificate().toFile(), own.key().toFile())
                         .endpointIdentificationAlgorithm("")
                         .trustManager(InsecureTrustManagerFactory.INSTANCE)
                         .protocols(version);
@@ -107,16 +123,14 @@ class ShortRecordsTest {
                                     end.received.writeBytes(drain((ByteBuf) bytes));
                                 }
                             });
-            // This has to wait for the handshake, and nothing may overtake it.
-            end.send(new byte[] {1});
-            end.channel.flush();
         }
+    }
+
+    private void exchange() {
         for (int round = 0; round < 3; round++) {
             server.receive(client.takeWire());
             client.receive(server.takeWire());
         }
-        server.channel.flush();
-        client.channel.flush();
     }
 
     @AfterEach
@@ -153,6 +167,35 @@ class ShortRecordsTest {
                 .isEqualTo(-1);
         assertThat(Arrays.mismatch(client.received.toByteArray(), server.sent.toByteArray()))
                 .isEqualTo(-1);
+    }
+
+    /** The engine puts the session tickets, with the client's certificate, before that message. */
+    @ParameterizedTest
+    @ValueSource(ints = {14_000, 15_872})
+    void firstResponseArrivesWholeAfterTheTickets(int bytes) throws Exception {
+        begin("TLSv1.3", SslProvider.OPENSSL);
+        client.channel.flush();
+        exchange();
+        server.send(new byte[bytes]);
+        server.channel.flush();
+        client.receive(server.takeWire());
+        assertThat(client.received.size()).isEqualTo(bytes);
+    }
+
+    @Test
+    void clientMayChangeTheKeys() throws Exception {
+        begin("TLSv1.3", SslProvider.JDK);
+        client.channel.flush();
+        exchange();
+        for (int i = 0; i < 2; i++) {
+            client.tls().engine().beginHandshake();
+            client.channel.flush();
+            server.receive(client.takeWire());
+            server.receive(record(client));
+            client.receive(record(server));
+        }
+        assertThat(server.received.toByteArray()).containsExactly(2, 3, 2, 3);
+        assertThat(client.received.toByteArray()).containsExactly(2, 3, 2, 3);
     }
 
     @Test
