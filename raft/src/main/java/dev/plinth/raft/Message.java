@@ -309,9 +309,13 @@ public final class Message {
         /** Builds the message and forgets its fields, so that the builder can be used again. */
         Message buildAndClear() {
             Message message = build();
+            clear();
+            return message;
+        }
+
+        void clear() {
             to(0).from(0).term(0).logTerm(0).index(0).commit(0).vote(0).reject(false).rejectHint(0);
             entries(List.of()).responses(List.of()).snapshot(null).context(Bytes.EMPTY);
-            return message;
         }
 
         /** For the decoder, which learns the type only after it has created the builder. */

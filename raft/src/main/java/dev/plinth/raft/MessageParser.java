@@ -1,7 +1,5 @@
 package dev.plinth.raft;
 
-import java.util.List;
-
 /**
  * Decodes one message after another from the same array, and makes no other objects than those
  * messages. Not thread-safe.
@@ -25,9 +23,7 @@ public final class MessageParser {
      */
     public Message parse(int length) throws RaftDecodeException {
         in.restart(length);
-        builder.to(0).from(0).term(0).logTerm(0).index(0).commit(0).vote(0);
-        builder.reject(false).rejectHint(0).context(Bytes.EMPTY).snapshot(null);
-        builder.entries(List.of()).responses(List.of());
+        builder.clear();
         return MessageCodec.decode(in, array, builder, 0);
     }
 }

@@ -5,12 +5,11 @@ import java.util.function.BooleanSupplier;
 import java.util.function.IntSupplier;
 
 /**
- * Lets either of two threads run an agent, its own thread or the raft loop, but only one at a time.
+ * Lets several threads run an agent, but only one at a time.
  *
- * <p>On an idle member, handing work to another thread costs more than the work itself. So if this
- * member is the only voter, the raft loop runs the log writer and the apply loop itself. The order
- * stays correct, because both use first-in, first-out queues and only the holder of the baton takes
- * from them.
+ * <p>On an idle member, handing work to another thread costs more than the work itself. So the
+ * thread that brings the work may run the agent's turn. The order stays correct, because agents use
+ * first-in, first-out queues and only the holder of the baton takes from them.
  *
  * <p>Work that arrives while another thread holds the baton must not be forgotten. So after
  * releasing the baton, the holder checks the queue again, and wakes the agent's thread if it is not

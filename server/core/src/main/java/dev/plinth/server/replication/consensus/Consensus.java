@@ -124,7 +124,7 @@ public final class Consensus implements AutoCloseable {
         /** A heartbeat was sent too late. Called on the raft loop. */
         void heartbeatLate();
 
-        /** Entries were applied. Called on the apply loop. */
+        /** Entries were applied that may have changed more than keys. Called on the apply loop. */
         void batchApplied();
 
         /**

@@ -82,7 +82,11 @@ final class RaftInbox {
     /** Reports applied entries, and may run the turn within this call. Hold no lock. */
     void applied(List<Entry> entries) {
         put(entries);
-        policy.workerResponded(waker);
+        if (policy == TurnPolicy.ALONE) {
+            wake();
+        } else {
+            waker.runNow();
+        }
     }
 
     /** Returns whether this thread will try a turn of the apply loop. */

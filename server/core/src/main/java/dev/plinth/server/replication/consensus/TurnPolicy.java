@@ -18,11 +18,6 @@ enum TurnPolicy {
         }
 
         @Override
-        void workerResponded(RaftWaker raft) {
-            raft.wake();
-        }
-
-        @Override
         boolean runs(Agent worker) {
             return worker.doWork() > 0;
         }
@@ -33,11 +28,6 @@ enum TurnPolicy {
         @Override
         void requestArrived(RaftWaker raft) {
             raft.runSoon();
-        }
-
-        @Override
-        void workerResponded(RaftWaker raft) {
-            raft.runNow();
         }
 
         @Override
@@ -55,9 +45,6 @@ enum TurnPolicy {
 
     /** Arranges a turn for a proposal, a read, or messages from a peer. */
     abstract void requestArrived(RaftWaker raft);
-
-    /** Arranges a turn for the report of the apply loop. */
-    abstract void workerResponded(RaftWaker raft);
 
     /** May run the worker's turn. If this returns false, its own thread must be woken. */
     abstract boolean runs(Agent worker);
