@@ -140,7 +140,8 @@ final class PeriodicTasks {
         FilePurge databases = new FilePurge(disk, dir.snap(), "snap.db", snapshotsMax, log);
         corruption.addTo(timers, services.threads().computations());
         timers.every(30 * SECOND, () -> purge(snapshots, databases));
-        OldGenerationWatch.ofProcess().ifPresent(watch -> timers.every(SECOND, watch::turn));
+        OldGenerationWatch.ofProcess(services.measurements().recorder().operations()::count)
+                .ifPresent(watch -> timers.every(SECOND, watch::turn));
 
         return timers;
     }

@@ -17,14 +17,14 @@ import java.util.function.LongSupplier;
  * A pause takes time proportional to the live data, so pauses take only a limited share of the time
  * that it takes to produce this much garbage. Other collectors handle this themselves.
  *
- * <p>Once nothing has moved there for a while, the load is over, and less growth is enough. That
- * collection lets the JVM return the memory. One thread.
+ * <p>A collection stops the member for 50 ms or more. So it returns smaller amounts of memory only
+ * when no client has used a key for a while. One thread.
  */
 public final class OldGenerationWatch {
     /** How much the old generation may always grow before we collect it. */
     static final long GROWTH_BYTES_MIN = 256L << 20;
 
-    /** The same after {@link #QUIET_TURNS} turns without growth. */
+    /** The same after {@link #QUIET_TURNS} turns without an operation. */
     static final long QUIET_GROWTH_BYTES_MIN = 64L << 20;
 
     static final int QUIET_TURNS = 10;
@@ -34,31 +34,41 @@ public final class OldGenerationWatch {
 
     private final LongSupplier usedBytes;
     private final LongSupplier aliveBytes;
+    private final LongSupplier operations;
     private final Runnable collection;
 
-    private long lastUsed;
+    private long lastOperations;
     private int quietTurns;
 
     /**
      * Watches a memory pool.
      *
      * @param aliveBytes its size after the last collection
+     * @param operations counts what clients have done
      * @param collection runs a collection
      */
-    OldGenerationWatch(LongSupplier usedBytes, LongSupplier aliveBytes, Runnable collection) {
+    OldGenerationWatch(
+            LongSupplier usedBytes,
+            LongSupplier aliveBytes,
+            LongSupplier operations,
+            Runnable collection) {
         this.usedBytes = usedBytes;
         this.aliveBytes = aliveBytes;
+        this.operations = operations;
         this.collection = collection;
     }
 
     /** The watch for this JVM, if its collector needs one. */
-    public static Optional<OldGenerationWatch> ofProcess() {
+    public static Optional<OldGenerationWatch> ofProcess(LongSupplier operations) {
         return ManagementFactory.getMemoryPoolMXBeans().stream()
                 .filter(pool -> pool.getName().equals(SERIAL_POOL))
                 .findAny()
                 .map(pool ->
                         new OldGenerationWatch(
-                                () -> pool.getUsage().getUsed(), () -> alive(pool), System::gc));
+                                () -> pool.getUsage().getUsed(),
+                                () -> alive(pool),
+                                operations,
+                                System::gc));
     }
 
     private static long alive(MemoryPoolMXBean pool) {
@@ -70,8 +80,9 @@ public final class OldGenerationWatch {
     public void turn() {
         long alive = aliveBytes.getAsLong();
         long used = usedBytes.getAsLong();
-        quietTurns = used == lastUsed ? Math.min(quietTurns + 1, QUIET_TURNS) : 0;
-        lastUsed = used;
+        long done = operations.getAsLong();
+        quietTurns = done == lastOperations ? Math.min(quietTurns + 1, QUIET_TURNS) : 0;
+        lastOperations = done;
         long allowed =
                 quietTurns == QUIET_TURNS
                         ? Math.max(QUIET_GROWTH_BYTES_MIN, alive / 4)

@@ -35,6 +35,11 @@ public final class OperationMetrics {
                         "The total size of put kv pairs seen by this member.");
     }
 
+    /** All operations so far. */
+    public long count() {
+        return ranges.value() + puts.value() + deletes.value();
+    }
+
     public void range() {
         ranges.increment();
     }

@@ -10,12 +10,18 @@ class OldGenerationWatchTest {
 
     private long used;
     private long alive;
+    private long operations;
     private final AtomicInteger collections = new AtomicInteger();
+
+    private OldGenerationWatch watch() {
+        return new OldGenerationWatch(
+                () -> used, () -> alive, () -> operations, collections::incrementAndGet);
+    }
 
     private int collectionsAfterTurnWith(long usedMib, long aliveMib) {
         used = usedMib * MIB;
         alive = aliveMib * MIB;
-        new OldGenerationWatch(() -> used, () -> alive, collections::incrementAndGet).turn();
+        watch().turn();
         return collections.getAndSet(0);
     }
 
@@ -32,13 +38,12 @@ class OldGenerationWatchTest {
     }
 
     @Test
-    void garbageOfALoadIsCollectedWhenItHasEnded() {
-        OldGenerationWatch watch =
-                new OldGenerationWatch(() -> used, () -> alive, collections::incrementAndGet);
+    void garbageOfALoadIsCollectedOnlyWhenNoClientWouldWait() {
+        OldGenerationWatch watch = watch();
         alive = 40 * MIB;
         used = 140 * MIB;
         for (int turn = 0; turn < 3 * OldGenerationWatch.QUIET_TURNS; turn++) {
-            used += MIB;
+            operations++;
             watch.turn();
         }
         for (int turn = 1; turn < OldGenerationWatch.QUIET_TURNS; turn++) {
