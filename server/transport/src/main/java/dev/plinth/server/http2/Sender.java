@@ -22,6 +22,7 @@ final class Sender implements Runnable {
 
     private final Channel channel;
     private final Http2FrameWriter out;
+    private final BandwidthPings pings;
     private final Consumer<ServerStream> onResponseEnd;
     private final Consumer<ServerStream> onStall;
 
@@ -50,10 +51,12 @@ final class Sender implements Runnable {
     Sender(
             Channel channel,
             Http2FrameWriter out,
+            BandwidthPings pings,
             Consumer<ServerStream> onResponseEnd,
             Consumer<ServerStream> onStall) {
         this.channel = channel;
         this.out = out;
+        this.pings = pings;
         this.onResponseEnd = onResponseEnd;
         this.onStall = onStall;
     }
@@ -204,6 +207,7 @@ final class Sender implements Runnable {
         int allowed = Math.clamp(Math.min(window, window(stream)), 0, ServerStream.CHUNK_BYTES_MAX);
         SendQueue.Rest rest = stream.drain(out, stream.id, allowed);
         int sent = stream.drainedBytes;
+        pings.sent(sent);
         window -= sent;
         stream.sendCredit -= sent;
         if (rest == SendQueue.Rest.ENDED) {

@@ -53,6 +53,7 @@ final class ServerConnection implements Http2FrameReader.Listener {
     private final Sender sender;
     private final FloodGuard floodGuard;
     private final KeepAlive keepAlive;
+    private final BandwidthPings pings;
     private final RequestHead head = new RequestHead();
     private final StreamTable streams = new StreamTable();
     private final ReceiveWindow window = new ReceiveWindow(ReceiveWindow.CONNECTION_BYTES);
@@ -83,7 +84,8 @@ final class ServerConnection implements Http2FrameReader.Listener {
         this.requests = requests;
         this.in = new Http2FrameReader(ctx.alloc(), this);
         this.out = new Http2FrameWriter(ctx);
-        this.sender = new Sender(ctx.channel(), out, this::responseEnded, this::park);
+        this.pings = new BandwidthPings(ctx.executor(), clock, this::endMeasurement);
+        this.sender = new Sender(ctx.channel(), out, pings, this::responseEnded, this::park);
         this.floodGuard = new FloodGuard(clock);
         this.keepAlive = new KeepAlive(settings, ctx.executor(), clock, () -> ask(0), this::cut);
         out.settings(streamsMax, streamWindowBytes, RequestHead.BYTES_MAX);
@@ -345,12 +347,19 @@ final class ServerConnection implements Http2FrameReader.Listener {
         if (!isResponse) {
             keepAlive.pinged(!streams.isEmpty(), sender.turnsTaken());
             floodGuard.countResponse(channel().isWritable());
-            out.ping(true, content);
+            if (!pings.take(content)) {
+                out.ping(true, content);
+            }
         } else if (content == LAST_PING && state == State.WARNED) {
             state = State.DRAINING;
             out.goAway(acceptedStream, NO_ERROR, SHUTDOWN);
             closeIfDrained();
         }
+    }
+
+    private void endMeasurement() {
+        out.ping(true, BandwidthPings.CONTENT);
+        sender.writable();
     }
 
     private void ask(long content) {
@@ -459,6 +468,7 @@ final class ServerConnection implements Http2FrameReader.Listener {
         state = State.ENDED;
         streams.all().forEach(this::close);
         keepAlive.stop();
+        pings.stop();
         in.release();
         out.flush();
     }
