@@ -189,10 +189,11 @@ collector_flags() {
 #   ProfileInterpreter
 #                     The interpreter is faster if it collects no profiles. The AOT cache or compiled code provides them.
 #   NotifyFreqLog     How many calls or turns of a loop (as a power of two) pass until the JVM checks whether a method
-#                     needs better code. With the AOT cache, the first check always says yes. By default, the optimizing
-#                     compiler then takes a core during the start and the first requests, and the quick one compiles each
-#                     method with a loop twice. With these values, the most frequent methods come first. On one core or
-#                     less, the compilers take their time from the requests, so a method waits twice as long.
+#                     needs better code. With the AOT cache, the first check always says yes. By default, the loops of
+#                     the start would keep both compilers busy. The optimizing one begins after 2,048 calls, at a low
+#                     priority. On one core or less, it takes its time from the requests anyway, so it waits much longer.
+#   ProfileDelayFactor
+#                     A method for which the AOT cache has no usable profile gets one after 10,000 calls, not 50,000.
 #   CompactHeaders    Object headers of 8 instead of 12 bytes.
 #   unsafe access     Netty and protobuf still use sun.misc.Unsafe. Without the flag, each start prints warnings.
 server_flags() {
@@ -201,7 +202,8 @@ server_flags() {
   collector_flags
   later=$((millicores <= 1000))
   defaults -XX:Tier0InvokeNotifyFreqLog=$((8 + later)) -XX:Tier0BackedgeNotifyFreqLog=16 \
-    -XX:Tier2InvokeNotifyFreqLog=$((15 + later)) -XX:Tier2BackedgeNotifyFreqLog=$((17 + later)) \
+    -XX:Tier2InvokeNotifyFreqLog=$((later ? 16 : 11)) -XX:Tier2BackedgeNotifyFreqLog=$((later ? 18 : 17)) \
+    -XX:+UnlockDiagnosticVMOptions -XX:Tier2ProfileDelayFactor=$((later ? 250 : 50)) \
     -XX:FreqInlineSize=50 -XX:C1MaxInlineSize=$((later ? 10 : 35)) -XX:C1InlineStackLimit=$((later ? 5 : 20)) \
     -XX:-ProfileInterpreter \
     -XX:+UseCompactObjectHeaders -XX:+ExitOnOutOfMemoryError \

@@ -13,6 +13,10 @@ load_path() {
 # that. It would crash when a container image or a virtual machine moves to a processor with fewer instructions.
 any_processor="-XX:+UnlockDiagnosticVMOptions -XX:-AOTAdapterCaching"
 
+# A server optimizes a method early only if the training has done so. By default, the JVM stops to collect profiles and
+# raises its thresholds while methods wait for the optimizing compiler, which they do throughout such a short run.
+thorough="-XX:Tier3DelayOn=100000 -XX:Tier3DelayOff=99999 -XX:Tier4LoadFeedback=0 -XX:Tier4InvocationThreshold=4000"
+
 # Removes the variables that are meant for the user's member. With ETCD_CONFIG_FILE or ETCD_WAL_DIR, a member of a
 # training run would open that member's files. With NOTIFY_SOCKET, it would tell systemd that the service is ready.
 forget_settings() {
@@ -30,8 +34,9 @@ train() {
   cache=$folder/server.aot
   libraries >"$folder/libraries"
   # shellcheck disable=SC2046,SC2086  # split the flags into words
-  "$java" $tolerance $(server_flags) $any_processor "-XX:AOTCacheOutput=$cache" ${PLINTH_JAVA_OPTS:-} $(path_flags) \
-    --class-path "$(server_path)" $server_training "$folder/data" "$(load_path)" $load >"$folder/log" 2>&1 || {
+  "$java" $tolerance $(server_flags) $any_processor $thorough "-XX:AOTCacheOutput=$cache" ${PLINTH_JAVA_OPTS:-} \
+    $(path_flags) --class-path "$(server_path)" $server_training "$folder/data" "$(load_path)" $load \
+    >"$folder/log" 2>&1 || {
     tail -n 20 "$folder/log" >&2
     fail "the training run of the server failed; the server works, but starts more slowly"
   }

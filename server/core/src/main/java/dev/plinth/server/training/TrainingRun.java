@@ -7,6 +7,8 @@ import dev.plinth.server.shared.lifecycle.StartException;
 import dev.plinth.server.shared.observe.LogLevel;
 import dev.plinth.server.shared.observe.LogSink;
 import java.io.IOException;
+import java.lang.management.CompilationMXBean;
+import java.lang.management.ManagementFactory;
 import java.net.InetAddress;
 import java.net.Socket;
 import java.nio.charset.StandardCharsets;
@@ -32,6 +34,11 @@ import java.util.stream.IntStream;
  */
 public final class TrainingRun {
     private static final int MEMBERS = 3;
+    private static final int COMPILE_SECONDS_MAX = 60;
+
+    /** Compilers that work for less than this in a second have nothing waiting. */
+    private static final int IDLE_COMPILE_MILLIS = 50;
+
     private static final Duration START_LIMIT = Duration.ofMinutes(1);
 
     /** A member's name and ports. */
@@ -131,16 +138,35 @@ public final class TrainingRun {
         for (Address member : cluster) {
             var _ = start(member.flags(folder + "/" + member.name(), folder, cluster));
         }
-        return run(
-                loadPath,
-                loadClass,
-                List.of(
-                        folder + "/client.crt",
-                        folder + "/client.key",
-                        alone.client(),
-                        alone.tlsClient(),
-                        cluster.getFirst().client(),
-                        cluster.stream().map(Address::tlsClient).collect(Collectors.joining(","))));
+        int code =
+                run(
+                        loadPath,
+                        loadClass,
+                        List.of(
+                                folder + "/client.crt",
+                                folder + "/client.key",
+                                alone.client(),
+                                alone.tlsClient(),
+                                cluster.getFirst().client(),
+                                cluster.stream()
+                                        .map(Address::tlsClient)
+                                        .collect(Collectors.joining(","))));
+        awaitCompilers();
+        return code;
+    }
+
+    /** A server optimizes a method early only if this process has finished optimizing it. */
+    private static void awaitCompilers() throws InterruptedException {
+        CompilationMXBean compilers = ManagementFactory.getCompilationMXBean();
+        long millis = 0;
+        for (int second = 0; compilers != null && second < COMPILE_SECONDS_MAX; second++) {
+            long before = millis;
+            millis = compilers.getTotalCompilationTime();
+            if (millis - before < IDLE_COMPILE_MILLIS) {
+                return;
+            }
+            Thread.sleep(Duration.ofSeconds(1));
+        }
     }
 
     private static EmbeddedMember start(List<String> flags) throws StartException {

@@ -49,6 +49,9 @@ final class ApiServerCalls {
                 writers.add(CompletableFuture.runAsync(() -> write(kv, writer), threads));
             }
             writers.forEach(CompletableFuture::join);
+            // Without a queue, a write takes other ways through a member.
+            write(kv, WRITERS);
+            write(kv, WRITERS + 1);
             for (int i = 0; i < PAGES; i++) {
                 var _ = kv.range(Range.prefix(PREFIX).limit(PAGE_KEYS));
             }
