@@ -19,6 +19,7 @@ import java.util.Map;
 final class ProcessProbes implements Probes {
     private static final long MILLI = 1_000_000;
     private static final long SEARCH_NANOS = 10_000 * MILLI;
+    private static final int OFFSET_READINGS = 3;
 
     private final KernelCounters kernel = new KernelCounters(Path.of("/"));
     private final List<GarbageCollectorMXBean> collectors = new ArrayList<>();
@@ -37,7 +38,12 @@ final class ProcessProbes implements Probes {
     private boolean arePausesFrequent;
 
     ProcessProbes(Clock clock) {
-        this.wallOffsetNanos = clock.monotonicNanos() - clock.wallMillis() * MILLI;
+        // A thread that loses its core between the two readings gets too small a difference.
+        long offset = Long.MIN_VALUE;
+        for (int i = 0; i < OFFSET_READINGS; i++) {
+            offset = Math.max(offset, clock.monotonicNanos() - clock.wallMillis() * MILLI);
+        }
+        this.wallOffsetNanos = offset;
     }
 
     @Override

@@ -75,10 +75,28 @@ class ProbesTest {
         assertThat(counters.growth()).isEmpty();
     }
 
+    /** As if the thread had lost its core for a second between its first two readings. */
+    private static final class InterruptedClock implements Clock {
+        private final Clock real = new SystemClock();
+        private long earlierNanos = 1_000_000_000;
+
+        @Override
+        public long monotonicNanos() {
+            long nanos = real.monotonicNanos() - earlierNanos;
+            earlierNanos = 0;
+            return nanos;
+        }
+
+        @Override
+        public long wallMillis() {
+            return real.wallMillis();
+        }
+    }
+
     @Test
     void collectionIsPlacedOnTheMonotonicClock() {
         Clock clock = new SystemClock();
-        ProcessProbes probes = new ProcessProbes(clock);
+        ProcessProbes probes = new ProcessProbes(new InterruptedClock());
         Overlaps overlaps = new Overlaps(new Timeline());
         probes.sample(overlaps, clock.monotonicNanos(), true);
         long before = clock.monotonicNanos();
