@@ -339,7 +339,7 @@ public final class WriteAheadLog implements AutoCloseable {
      * Appends a hard state. If only its commit index changed, there is no need to call {@link
      * #commit} for it: the next batch will include it.
      *
-     * @param state encoded raftpb.HardState, stored unchanged
+     * @param state encoded raftpb.HardState, stored unchanged; the caller may reuse the array
      */
     public void appendState(byte[] state) throws IOException {
         makeRoom(state.length);

@@ -8,6 +8,7 @@ import java.lang.foreign.MemorySegment;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
+import java.util.zip.CRC32C;
 
 /**
  * The content of all pages of one commit, in native memory, until they are written. Runs (a page
@@ -114,8 +115,10 @@ public final class CommitBuffer {
 
     /** Computes the checksums of all pages. */
     void update(PageSums sums) {
+        CRC32C crc = new CRC32C();
         for (int run = 0; run < runs; run++) {
-            sums.update(pages[run], lengths[run], chunks.get(chunkOf[run]).segment, offsets[run]);
+            MemorySegment bytes = chunks.get(chunkOf[run]).segment;
+            sums.update(pages[run], lengths[run], bytes, offsets[run], crc);
         }
     }
 
@@ -186,8 +189,8 @@ public final class CommitBuffer {
                 file.pwritev(pieces, position);
             }
             calls++;
-            for (MemorySegment piece : pieces) {
-                waiting += piece.byteSize();
+            for (int i = 0; i < pieces.size(); i++) {
+                waiting += pieces.get(i).byteSize();
             }
             pieces.clear();
             from = to;

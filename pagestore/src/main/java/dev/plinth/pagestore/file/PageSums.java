@@ -84,8 +84,7 @@ public final class PageSums {
     }
 
     /** Takes the bytes at an offset as the right content of some pages. Writer-only. */
-    void update(long first, long count, MemorySegment bytes, long offset) {
-        CRC32C crc = new CRC32C();
+    void update(long first, long count, MemorySegment bytes, long offset, CRC32C crc) {
         for (long done = 0; done < count; done += PAGES_AT_ONCE) {
             int pages = (int) Math.min(PAGES_AT_ONCE, count - done);
             ByteBuffer part = readable(bytes, offset + done * pageSize, pages);

@@ -9,6 +9,7 @@ import java.nio.IntBuffer;
 import java.util.BitSet;
 import java.util.Queue;
 import java.util.concurrent.ConcurrentLinkedQueue;
+import java.util.zip.CRC32C;
 
 /**
  * Keeps the checksums of the durable state in {@code NAME.sums.N}. Each checkpoint appends the
@@ -136,8 +137,10 @@ public final class SavedSums {
         for (long page : freePages) {
             used.clear((int) page);
         }
-        used.stream()
-                .forEach(page -> sums.update(page, 1, pages.map(), (long) page * pages.pageSize()));
+        CRC32C crc = new CRC32C();
+        for (int page = used.nextSetBit(0); page >= 0; page = used.nextSetBit(page + 1)) {
+            sums.update(page, 1, pages.map(), (long) page * pages.pageSize(), crc);
+        }
     }
 
     /** Call this before a commit is published. */

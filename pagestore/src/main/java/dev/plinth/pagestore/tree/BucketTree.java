@@ -453,7 +453,8 @@ public final class BucketTree {
     }
 
     List<PageNode> takeUnbalanced() {
-        List<PageNode> taken = new ArrayList<>(unbalanced);
+        List<PageNode> taken =
+                unbalanced.isEmpty() ? Collections.emptyList() : new ArrayList<>(unbalanced);
         unbalanced.clear();
         rightmost = null;
         return taken;

@@ -27,7 +27,7 @@ public final class Track {
     public record Span(long value, long beginNanos, long endNanos) {
         /** How much of it lies between two times. */
         public long nanosWithin(long fromNanos, long toNanos) {
-            return Math.max(0, Math.min(endNanos, toNanos) - Math.max(beginNanos, fromNanos));
+            return overlap(beginNanos, endNanos, fromNanos, toNanos);
         }
     }
 
@@ -92,12 +92,14 @@ public final class Track {
         List<Span> found = new ArrayList<>();
         for (long number = count - 1; number >= 0; number--) {
             int at = place(number);
-            Span span = new Span(words[at], words[at + 1], words[at + 2]);
-            if (isOverwritten(number) || span.endNanos() < fromNanos) {
+            long value = words[at];
+            long begin = words[at + 1];
+            long end = words[at + 2];
+            if (isOverwritten(number) || end < fromNanos) {
                 break;
             }
-            if (span.beginNanos() <= toNanos) {
-                found.add(span);
+            if (begin <= toNanos) {
+                found.add(new Span(value, begin, end));
             }
         }
         // It may have ended since the first line.
@@ -111,11 +113,25 @@ public final class Track {
 
     /** How much of a period the spans cover. */
     public long nanosWithin(long fromNanos, long toNanos) {
+        long since = runningSinceNanos;
         long nanos = 0;
-        for (Span span : between(fromNanos, toNanos)) {
-            nanos += span.nanosWithin(fromNanos, toNanos);
+        for (long number = count - 1; number >= 0; number--) {
+            int at = place(number);
+            long begin = words[at + 1];
+            long end = words[at + 2];
+            if (isOverwritten(number) || end < fromNanos) {
+                break;
+            }
+            if (begin == since && end > begin) {
+                since = IDLE; // it has ended since the first line
+            }
+            nanos += overlap(begin, end, fromNanos, toNanos);
         }
-        return nanos;
+        return since == IDLE ? nanos : nanos + overlap(since, toNanos, fromNanos, toNanos);
+    }
+
+    private static long overlap(long beginNanos, long endNanos, long fromNanos, long toNanos) {
+        return Math.max(0, Math.min(endNanos, toNanos) - Math.max(beginNanos, fromNanos));
     }
 
     /** Whether the ring still has all spans since a time. */

@@ -22,6 +22,14 @@ class TrackTest {
     }
 
     @Test
+    void spanThatIsJustEndingCountsOnce() {
+        track.begin(20);
+        track.add(1, 20, 30);
+        assertThat(track.between(0, 100)).containsExactly(new Span(1, 20, 30));
+        assertThat(track.nanosWithin(0, 100)).isEqualTo(10);
+    }
+
+    @Test
     void turnWithoutWorkLeavesNoSpan() {
         track.begin(0);
         track.endIf(false, 10);

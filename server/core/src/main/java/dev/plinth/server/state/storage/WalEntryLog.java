@@ -19,6 +19,7 @@ public final class WalEntryLog implements EntryLog {
     private final WriteAheadLog wal;
     private final WireForm form;
     private final byte[] header = new byte[Entry.HEADER_SIZE_MAX];
+    private byte[] encodedState = {};
 
     /**
      * @param form which release's encoding to use for snapshot records
@@ -53,7 +54,11 @@ public final class WalEntryLog implements EntryLog {
 
     @Override
     public void saveState(HardState state) throws IOException {
-        wal.appendState(state.toBytes());
+        if (encodedState.length != state.encodedSize()) {
+            encodedState = new byte[state.encodedSize()];
+        }
+        state.writeTo(encodedState, 0);
+        wal.appendState(encodedState);
     }
 
     @Override

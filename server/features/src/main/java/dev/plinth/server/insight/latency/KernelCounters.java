@@ -151,9 +151,18 @@ final class KernelCounters {
         if (end < 0) {
             return -1;
         }
-        String[] words = text.substring(at + label.length(), end).strip().split(" ", -1);
+        int from = at + label.length();
+        int to = from;
+        for (int word = 0; word <= column; word++) {
+            from = to;
+            while (from < end && text.charAt(from) == ' ') {
+                from++;
+            }
+            int space = text.indexOf(' ', from, end);
+            to = space < 0 ? end : space;
+        }
         try {
-            return column < words.length ? Long.parseLong(words[column]) : -1;
+            return Long.parseLong(text, from, to, 10);
         } catch (NumberFormatException _) {
             return -1;
         }
