@@ -181,6 +181,7 @@ public final class WholeMember {
     private @Nullable OpenedMember opened;
     private BiConsumer<Runnable, Supplier<CompletionStage<Set<Long>>>> upkeep = (_, _) -> {};
     private Runnable afterBatch = () -> {};
+    private Runnable purge = () -> {};
 
     private WholeMember(
             ThreadRules rules,
@@ -379,6 +380,7 @@ public final class WholeMember {
                 new WholeMember(
                         rules, parts, engine, core.consensus(), transport, leases, cluster, timers);
         made.applier = applier;
+        made.purge = () -> purge(log, config);
         made.opened = OpenedMember.of(boot, withLog(engine, log), core, parts);
         made.upkeep =
                 (startAgain, fitToLead) ->
@@ -419,6 +421,11 @@ public final class WholeMember {
         } catch (StartException e) {
             throw new IllegalStateException(e);
         }
+    }
+
+    /** Removes old log files now, as the maintenance loop does from time to time. */
+    public void purgeLog() {
+        purge.run();
     }
 
     private static void purge(EntryLog log, ServerConfig config) {

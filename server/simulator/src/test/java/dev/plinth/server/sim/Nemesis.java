@@ -8,6 +8,7 @@ import dev.plinth.walio.io.sim.DiskFaults;
 import dev.plinth.walio.io.sim.SimulatedDisk;
 import java.nio.file.Path;
 import java.util.ArrayList;
+import java.util.Collections;
 import java.util.List;
 import java.util.function.Predicate;
 import java.util.random.RandomGenerator;
@@ -48,6 +49,7 @@ public final class Nemesis {
     private final Runnable flood;
     private final List<Runnable> kinds = new ArrayList<>();
     private boolean isOver;
+    private boolean hasStraggler;
     private int done;
 
     /**
@@ -91,6 +93,11 @@ public final class Nemesis {
             kinds.add(this::diskError);
             kinds.add(this::failCheckpointTwice);
         }
+    }
+
+    /** Makes half of the faults leave a running member far behind. Call this before the start. */
+    void addStragglers() {
+        kinds.addAll(Collections.nCopies(Math.max(1, kinds.size()), this::leaveBehind));
     }
 
     /** Number of faults so far. */
@@ -209,6 +216,26 @@ public final class Nemesis {
                 () -> {
                     time.tell(() -> "partition around member " + alone + " healed");
                     setCut(isApart, isOneWay, false);
+                });
+    }
+
+    /** Cuts off one member at a time, so that the others go on writing. */
+    private void leaveBehind() {
+        if (hasStraggler) {
+            return;
+        }
+        hasStraggler = true;
+        int alone = victim(/* leaderPercent= */ 0).index();
+        boolean[] isApart = new boolean[members.length];
+        isApart[alone] = true;
+        time.tell(() -> "member " + alone + ": left behind");
+        setCut(isApart, false, true);
+        time.after(
+                SimulationOptions.SECOND + random.nextLong(2 * SimulationOptions.SECOND),
+                () -> {
+                    time.tell(() -> "member " + alone + ": may catch up");
+                    setCut(isApart, false, false);
+                    hasStraggler = false;
                 });
     }
 

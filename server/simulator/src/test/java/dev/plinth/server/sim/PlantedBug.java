@@ -1,6 +1,7 @@
 package dev.plinth.server.sim;
 
 import dev.plinth.mvcc.lease.Lessor;
+import dev.plinth.server.replication.consensus.SnapshotKeeper;
 import dev.plinth.server.replication.consensus.WalWriter;
 import dev.plinth.server.replication.member.Barrier;
 import dev.plinth.server.shared.agent.Agent;
@@ -186,6 +187,11 @@ public enum PlantedBug {
                     "dev.plinth.server.replication.consensus.ApplyLoop",
                     "applyQueued",
                     returning("size", Integer.MAX_VALUE))),
+
+    /** A follower cuts the tail of its old log in memory, although it has installed a snapshot. */
+    OLD_LOG_TRIMMED_AFTER_SNAPSHOT(
+            in(SnapshotKeeper.class, "trim", readAs("restoredAt", 0)),
+            in(SnapshotKeeper.class, "dropUnneeded", returningAtRestoredIndex())),
 
     /** A member accepts entries however many bytes of them it has not applied yet. */
     BACKLOG_UNBOUNDED(
@@ -386,6 +392,16 @@ public enum PlantedBug {
 
     private static CodeTransform withSecondLongHalved() {
         return atStart(code -> code.lload(3).iconst_1().lshr().lstore(3));
+    }
+
+    private static CodeTransform returningAtRestoredIndex() {
+        ClassDesc owner = ClassDesc.of(SnapshotKeeper.class.getName());
+        return atStart(code ->
+                code.aload(0)
+                        .getfield(owner, "restoredAt", ConstantDescs.CD_long)
+                        .lload(1)
+                        .lcmp()
+                        .ifThen(Opcode.IFEQ, CodeBuilder::return_));
     }
 
     private static CodeTransform returningTrue() {

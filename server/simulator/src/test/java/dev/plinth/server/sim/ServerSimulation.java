@@ -23,6 +23,7 @@ final class ServerSimulation {
     private static final int SPARE_SLOTS = 2;
 
     private static final long STEP_NANOS = 100 * SimulationOptions.MILLI;
+    private static final long PURGE_NANOS = 300 * SimulationOptions.MILLI;
     private static final long QUIET_LIMIT_NANOS = 120 * SimulationOptions.SECOND;
 
     /** Number of responses that clients must get after the last fault, before they stop. */
@@ -121,7 +122,19 @@ final class ServerSimulation {
                         "--initial-cluster=" + String.join(",", cluster),
                         "--initial-cluster-token=" + TOKEN,
                         "--initial-advertise-peer-urls=" + url));
+        if (options.lacksOldEntries()) {
+            flags.add("--max-wals=1");
+            flags.add("--catch-up-from-disk=" + ((options.seed() + member) % 3 != 0));
+        }
         return flags;
+    }
+
+    /** A server purges every 30 seconds, which few runs last. */
+    private void purgeOften() {
+        for (SimulatedMember member : members) {
+            member.call(member.life(), () -> member.up().purgeLog());
+        }
+        time.after(PURGE_NANOS, this::purgeOften);
     }
 
     /** Runs to the end, or throws the first {@link Violation}. */
@@ -132,6 +145,10 @@ final class ServerSimulation {
             }
             clients.forEach(SimulatedClient::start);
             watchers.forEach(SimulatedWatcher::start);
+            if (options.lacksOldEntries()) {
+                nemesis.addStragglers();
+                purgeOften();
+            }
             nemesis.start();
             operator.start();
             time.passUntil(options.faultNanos());

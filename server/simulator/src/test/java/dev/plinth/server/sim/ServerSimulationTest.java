@@ -36,6 +36,18 @@ class ServerSimulationTest {
         assertThat(totals.restores()).as("%s", totals).isGreaterThanOrEqualTo(SEEDS / 3);
     }
 
+    /** In the first seeds, no member leaves its entries to the log's files. */
+    @Test
+    void membersWithShortLogsInstallSnapshots() {
+        int snapshots = 0;
+        for (long seed : new long[] {36, 40}) {
+            SimulationOptions options = SimulationOptions.draw(seed);
+            assertThat(options.lacksOldEntries()).as("seed %d", seed).isTrue();
+            snapshots += new ServerSimulation(options, null).run().snapshots();
+        }
+        assertThat(snapshots).isPositive();
+    }
+
     @Test
     void theSameSeedGivesTheSameRun() {
         SimulationOptions options = SimulationOptions.draw(FIRST);

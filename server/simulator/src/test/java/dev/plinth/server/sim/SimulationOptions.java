@@ -171,6 +171,14 @@ public record SimulationOptions(
         return seed % 4 == 2;
     }
 
+    /**
+     * Whether members that leave their entries to the log's files get snapshots all the same. Old
+     * files are then purged at once, and some members send nothing from theirs, like an etcd.
+     */
+    boolean lacksOldEntries() {
+        return catchesUpFromDisk && seed % 2 == 0;
+    }
+
     long electionNanos() {
         return electionMillis * MILLI;
     }
