@@ -177,7 +177,8 @@ final class SharedStreamTest {
         exchange.awaitsMemory = false;
         exchange.response.readOn();
         assertThat(client.exchange()).containsExactly("WINDOW 1 16384");
-        assertThat(client.data(1, new byte[16 << 10], false).exchange())
+        // In one read, because each part of a frame is consumed when it arrives.
+        assertThat(client.data(1, new byte[16 << 10], false).exchange(32 << 10))
                 .containsExactly("WINDOW 1 1048576");
     }
 
