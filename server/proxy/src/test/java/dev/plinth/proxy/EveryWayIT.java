@@ -208,7 +208,7 @@ class EveryWayIT {
                         "--listen-peer-urls=" + peer,
                         "--initial-advertise-peer-urls=" + peer));
         try (ServerProcess found = ServerProcess.in(folder, program, 0, flags)) {
-            found.awaitLine("ready to serve client requests");
+            found.awaitStartLine("ready to serve client requests");
             requireQuiet(found, isReal);
         }
     }
@@ -220,7 +220,7 @@ class EveryWayIT {
         flags.add("--listen-addr=127.0.0.1:" + port);
         flags.add("--advertise-client-url=127.0.0.1:" + port);
         try (ServerProcess proxy = ServerProcess.in(folder, program, port, flags)) {
-            proxy.awaitLine("started gRPC proxy");
+            proxy.awaitStartLine("started gRPC proxy");
             put(proxy, "k");
             if (!isReal) {
                 assertThat(Http.get(proxy.endpoint(), "/metrics"))
@@ -236,7 +236,7 @@ class EveryWayIT {
         try (ServerProcess one = peer(program, way, ports, 0);
                 ServerProcess other = peer(program, way, ports, 1)) {
             for (ServerProcess server : List.of(one, other)) {
-                server.awaitLine("ready to serve client requests");
+                server.awaitStartLine("ready to serve client requests");
                 requireQuiet(server, isReal);
             }
         }
