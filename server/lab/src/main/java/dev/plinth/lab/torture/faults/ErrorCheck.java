@@ -17,6 +17,8 @@ public final class ErrorCheck {
             List.of(
                     "UNAVAILABLE",
                     "DEADLINE_EXCEEDED",
+                    // The round has ended while an informer still waited for its connection.
+                    "CANCELLED: etcdclient: the client is closed",
                     "UNKNOWN: etcdserver: too many requests",
                     // The lease ran out before its key was written. Whether it did so early is
                     // checked apart.
