@@ -13,14 +13,14 @@ import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
 
 /**
- * The README quotes a few measurements. A new measurement goes into docs/decide/performance.md, and
- * this test fails until the README has it too.
+ * The README quotes a few measurements, each with the range of its runs. A new measurement goes
+ * into docs/decide/performance.md, and this test fails until the README has it too.
  */
 class FiguresTest {
     private static final Path TOP = Launcher.ofProject().resolveSibling("");
     private static final Pattern QUOTED =
-            Pattern.compile("(?m)^\\| .+ \\| ([0-9.,]+) \\| ([0-9.,]+) \\|$");
-    private static final Pattern FIGURE = Pattern.compile("[0-9][0-9.,]*");
+            Pattern.compile("(?m)^\\| .+ \\| (\\d[^|]*) \\| (\\d[^|]*) \\|$");
+    private static final Pattern FIGURE = Pattern.compile("\\d[\\d.,]* \\([\\d.,]+–[\\d.,]+\\)");
 
     @Test
     void theReadmeQuotesCurrentMeasurements() throws IOException {
