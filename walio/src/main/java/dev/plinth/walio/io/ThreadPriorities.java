@@ -33,6 +33,17 @@ public final class ThreadPriorities {
         return changed;
     }
 
+    /**
+     * Whether a thread whose name starts with a prefix runs, or waits for a core.
+     *
+     * @throws IOException if the threads cannot be listed
+     */
+    public static boolean wantsCore(String prefix) throws IOException {
+        return ProcessThreads.named(List.of(prefix)).stream()
+                .map(ProcessThreads.Found::status)
+                .anyMatch(status -> status.startsWith("R", status.lastIndexOf(')') + 2));
+    }
+
     static int nice(String status) {
         return Integer.parseInt(
                 status.substring(status.lastIndexOf(')') + 2).split(" ", -1)[NICE_FIELD]);

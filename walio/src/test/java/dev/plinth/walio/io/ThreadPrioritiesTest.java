@@ -1,6 +1,8 @@
 package dev.plinth.walio.io;
 
 import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertFalse;
+import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import java.io.IOException;
 import java.nio.file.Files;
@@ -22,6 +24,14 @@ class ThreadPrioritiesTest {
         Thread.ofPlatform().name("to (be) lowered").start(lowered);
         assertEquals(Math.min(NICE_MAX, before + 2), lowered.get());
         assertEquals(before, ownNice());
+    }
+
+    @Test
+    void runningThreadWantsCore() throws Exception {
+        FutureTask<Boolean> own = new FutureTask<>(() -> ThreadPriorities.wantsCore("busy (R) "));
+        Thread.ofPlatform().name("busy (R) one").start(own);
+        assertTrue(own.get());
+        assertFalse(ThreadPriorities.wantsCore("no such thread"));
     }
 
     private static int ownNice() throws IOException {

@@ -52,6 +52,7 @@ import dev.plinth.server.shared.observe.Log;
 import dev.plinth.server.shared.observe.Metrics;
 import dev.plinth.server.shared.observe.ProcessMetrics;
 import dev.plinth.server.shared.threads.CallThreads;
+import dev.plinth.server.shared.threads.Scheduling;
 import dev.plinth.server.shared.threads.ThreadPools;
 import dev.plinth.server.shared.tls.CertificateMetrics;
 import dev.plinth.server.state.apply.BackendQuota;
@@ -235,6 +236,10 @@ final class Assembly {
                                 });
 
         damageWatch.accept(timers);
+        if (lifecycle.ownsProcess()) {
+            Scheduling.compilers(core.recorder().operations()::count, log)
+                    .forEach(compiler -> timers.until(TimeUnit.SECONDS.toNanos(1), compiler::turn));
+        }
         SlowReadLog slowReads =
                 new SlowReadLog(
                         consensus::slowReadIndexes,

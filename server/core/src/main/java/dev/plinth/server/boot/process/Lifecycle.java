@@ -23,6 +23,7 @@ public final class Lifecycle {
 
     private final Log log;
     private final Runnable halt;
+    private final boolean ownsProcess;
     private final Runnable beforeServing;
     private final Consumer<SocketLoops> onServing;
     private final CountDownLatch ended = new CountDownLatch(1);
@@ -48,7 +49,8 @@ public final class Lifecycle {
                 log,
                 () -> Runtime.getRuntime().halt(FAILED),
                 beforeServing,
-                sockets -> InitDaemon.ready(notifySocket, sockets, log));
+                sockets -> InitDaemon.ready(notifySocket, sockets, log),
+                /* ownsProcess= */ true);
     }
 
     /**
@@ -56,15 +58,25 @@ public final class Lifecycle {
      * @param onServing runs when clients are served
      */
     public Lifecycle(Log log, Runnable halt, Consumer<SocketLoops> onServing) {
-        this(log, halt, () -> {}, onServing);
+        this(log, halt, () -> {}, onServing, /* ownsProcess= */ false);
     }
 
     private Lifecycle(
-            Log log, Runnable halt, Runnable beforeServing, Consumer<SocketLoops> onServing) {
+            Log log,
+            Runnable halt,
+            Runnable beforeServing,
+            Consumer<SocketLoops> onServing,
+            boolean ownsProcess) {
+        this.ownsProcess = ownsProcess;
         this.log = log;
         this.beforeServing = beforeServing;
         this.halt = halt;
         this.onServing = onServing;
+    }
+
+    /** Whether the member has the process to itself, and so may change the JVM's threads. */
+    public boolean ownsProcess() {
+        return ownsProcess;
     }
 
     /** Completes when clients are served. Fails if that will never happen. */

@@ -5,6 +5,9 @@ import dev.plinth.walio.io.ThreadPriorities;
 import dev.plinth.walio.io.TimeSlices;
 import java.io.IOException;
 import java.util.List;
+import java.util.Set;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.function.LongSupplier;
 
 /**
  * Tells the kernel which threads a request waits for, and which do work that can wait. A member
@@ -14,10 +17,14 @@ public final class Scheduling {
     /** Leaves the compiler a fifth of the share that another thread has of a busy core. */
     private static final int COMPILER_NICE = 7;
 
-    // The kernel's default is between 0.7 and 3 ms, depending on the number of cores. A long slice
-    // is only a little above it, because a thread may have to wait that long with a lock held.
-    private static final long SHORT_SLICE_NANOS = 300_000;
-    private static final long LONG_SLICE_NANOS = 4_000_000;
+    /** Leaves the threads that write the files a third. */
+    private static final int WRITER_NICE = 5;
+
+    // A short slice lasts for a whole turn of a socket's thread, and is below the kernel's default
+    // for two cores. A long one is barely longer: a thread that cannot interrupt it has to wait for
+    // its end, even while another core is idle.
+    private static final long SHORT_SLICE_NANOS = 1_000_000;
+    private static final long LONG_SLICE_NANOS = 1_100_000;
 
     /** The last one collects garbage. */
     private static final List<String> URGENT =
@@ -27,6 +34,11 @@ public final class Scheduling {
     private static final List<String> PATIENT =
             List.of("C2 Compiler", "committer", "compactor", "wal-filler", "scrub", "backup-");
 
+    private static final List<String> WRITERS = List.of("committer", "wal-filler");
+
+    /** The compilers outlive a member that starts again, and must not be lowered twice. */
+    private static final Set<String> SETTLED = ConcurrentHashMap.newKeySet();
+
     private Scheduling() {}
 
     /**
@@ -35,8 +47,43 @@ public final class Scheduling {
      * because without it, requests are interpreted.
      */
     public static void lowerCompiler(Log log) {
+        lower("C2 Compiler", COMPILER_NICE, log);
+    }
+
+    /**
+     * Both compilers, which end at nice 10 and 15. Only if the member has the process to itself.
+     */
+    public static List<SettlingCompiler> compilers(LongSupplier operations, Log log) {
+        return List.of(
+                settling("C1 Compiler", operations, 1_000, 10, log),
+                settling("C2 Compiler", operations, 10_000, 15 - COMPILER_NICE, log));
+    }
+
+    private static SettlingCompiler settling(
+            String name, LongSupplier operations, long operationsMin, int steps, Log log) {
+        return new SettlingCompiler(
+                operations,
+                operationsMin,
+                () -> isBusy(name),
+                () -> {
+                    if (SETTLED.add(name)) {
+                        lower(name, steps, log);
+                    }
+                });
+    }
+
+    private static boolean isBusy(String compiler) {
         try {
-            var _ = ThreadPriorities.lower("C2 Compiler", COMPILER_NICE);
+            return ThreadPriorities.wantsCore(compiler);
+        } catch (IOException _) {
+            return true;
+        }
+    }
+
+    private static void lower(String compiler, int steps, Log log) {
+        try {
+            var _ = TimeSlices.set(List.of(compiler), LONG_SLICE_NANOS);
+            var _ = ThreadPriorities.lower(compiler, steps);
         } catch (IOException | RuntimeException e) {
             log.debug("did not lower the compiler", "error", String.valueOf(e.getMessage()));
         }
@@ -47,6 +94,9 @@ public final class Scheduling {
         try {
             var _ = TimeSlices.set(URGENT, SHORT_SLICE_NANOS);
             var _ = TimeSlices.set(PATIENT, LONG_SLICE_NANOS);
+            for (String writer : WRITERS) {
+                var _ = ThreadPriorities.lower(writer, WRITER_NICE);
+            }
         } catch (IOException | RuntimeException e) {
             log.debug("did not set time slices", "error", String.valueOf(e.getMessage()));
         }
