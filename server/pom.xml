@@ -22,6 +22,7 @@
     <module>core</module>
     <module>features</module>
     <module>steward</module>
+    <module>keyspaces</module>
     <module>simulator</module>
     <module>backup</module>
     <module>tools</module>

@@ -41,6 +41,12 @@
       <version>${project.version}</version>
       <scope>runtime</scope>
     </dependency>
+    <dependency>
+      <groupId>dev.plinth</groupId>
+      <artifactId>plinth-keyspaces</artifactId>
+      <version>${project.version}</version>
+      <scope>runtime</scope>
+    </dependency>
     <!-- Optional, because only the JUnit extension needs it, and its users have JUnit anyway. -->
     <dependency>
       <groupId>org.junit.jupiter</groupId>

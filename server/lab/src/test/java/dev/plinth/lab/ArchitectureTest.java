@@ -50,6 +50,7 @@ class ArchitectureTest {
                                 "dev.plinth.mvcc",
                                 "dev.plinth.server",
                                 "dev.plinth.steward",
+                                "dev.plinth.keyspaces",
                                 "dev.plinth.client",
                                 "dev.plinth.report",
                                 "dev.plinth.tools",

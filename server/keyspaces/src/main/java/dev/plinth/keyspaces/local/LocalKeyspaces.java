@@ -1,0 +1,32 @@
+package dev.plinth.keyspaces.local;
+
+import dev.plinth.keyspaces.catalog.Catalog;
+import dev.plinth.keyspaces.replica.Replica;
+import dev.plinth.server.state.cluster.ClusterView;
+import java.util.Collection;
+import java.util.concurrent.CompletionStage;
+import org.jspecify.annotations.Nullable;
+
+/** This member's copy of the catalog, and the replicas that run here. Any thread. */
+public interface LocalKeyspaces {
+    Catalog catalog();
+
+    /** The members of the cluster, as the main store knows them here. */
+    ClusterView members();
+
+    long memberId();
+
+    /** Null unless it runs here. */
+    @Nullable Replica replica(long clusterId);
+
+    Collection<Replica> replicas();
+
+    /** Why a keyspace's replica does not run here; null if it does, or is only starting. */
+    @Nullable String trouble(long clusterId);
+
+    /** Adds or removes a member in {@link Catalog#leaving}. Completes when that is applied here. */
+    CompletionStage<Void> setLeaving(long memberId, boolean isLeaving);
+
+    /** Adds a listener for changes of the catalog, the members or a replica. It must not block. */
+    void onChange(Runnable listener);
+}

@@ -1,0 +1,56 @@
+package dev.plinth.keyspaces.replica;
+
+import com.google.protobuf.StringValue;
+import dev.plinth.keyspaces.catalog.Keyspace;
+import dev.plinth.server.boot.extension.OpenedMember;
+import dev.plinth.server.clients.call.UnaryHandler;
+import dev.plinth.server.clients.context.ServiceContext;
+import dev.plinth.server.clients.status.DiskWatchdog;
+import dev.plinth.server.replication.member.ClusterCalls;
+import io.grpc.MethodDescriptor;
+import java.util.Map;
+import org.jspecify.annotations.Nullable;
+
+/** A keyspace that runs on this member. Any thread. */
+public interface Replica extends AutoCloseable {
+    /** Why a replica has stopped working by itself. It must then be closed. */
+    record End(Kind kind, String reason) {
+        /** Damaged files need a new replica. After another failure, the same may start again. */
+        public enum Kind {
+            DAMAGED,
+            FAILED,
+            REMOVED
+        }
+    }
+
+    long clusterId();
+
+    /** Its raft ID. */
+    long id();
+
+    /** Its files, loops, membership, metrics and log. */
+    OpenedMember opened();
+
+    /** Its services, whose membership is read-only. */
+    ServiceContext services();
+
+    /** Changes the membership and the leader, which its clients cannot. */
+    ClusterCalls members();
+
+    /** The calls that its extensions serve. */
+    Map<MethodDescriptor<StringValue, StringValue>, UnaryHandler.Method<StringValue>> addedCalls();
+
+    DiskWatchdog watchdog();
+
+    /** Whether its group knows it, so that it can serve clients. */
+    boolean isAnnounced();
+
+    @Nullable End end();
+
+    /** Follows new settings, such as the quota and the port in its client URLs. */
+    void update(Keyspace keyspace);
+
+    /** Stops it, and closes its files. May block. */
+    @Override
+    void close();
+}

@@ -1,0 +1,31 @@
+package dev.plinth.keyspaces.replica;
+
+import dev.plinth.server.boot.engine.Engine;
+import dev.plinth.server.boot.engine.MemberCore;
+import dev.plinth.server.boot.engine.Surroundings;
+import dev.plinth.server.replication.consensus.PeerTransport;
+import dev.plinth.server.replication.peer.endpoints.PeerRoute;
+import dev.plinth.server.replication.peer.endpoints.PeerRouter;
+import dev.plinth.server.replication.peer.http.PeerDialer;
+import dev.plinth.server.shared.lifecycle.RunningParts;
+
+/** Connects replicas with those of the same keyspace on other members. */
+public interface ReplicaNetwork {
+    /** One replica's access to the network. */
+    interface Attachment {
+        PeerTransport transport();
+
+        /** Its requests reach the same keyspace's replica at the member that they are sent to. */
+        PeerDialer dialer();
+
+        /** Serves such requests. Raft's messages and snapshots need no endpoint. */
+        void serve(PeerRoute route, PeerRouter.Endpoint endpoint);
+    }
+
+    /**
+     * Call this before the loops start.
+     *
+     * @param parts detaches the replica when it stops
+     */
+    Attachment attach(Surroundings around, Engine engine, MemberCore core, RunningParts parts);
+}

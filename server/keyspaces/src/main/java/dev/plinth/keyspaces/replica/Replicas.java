@@ -1,0 +1,47 @@
+package dev.plinth.keyspaces.replica;
+
+import dev.plinth.keyspaces.catalog.Keyspace;
+import dev.plinth.server.shared.lifecycle.StartException;
+import java.io.IOException;
+import java.nio.file.Path;
+import java.util.OptionalLong;
+import java.util.Set;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Makes and opens this member's replicas. The methods block, and may run at the same time for
+ * different keyspaces. After a crash in one of them, the files are either whole or absent.
+ */
+public interface Replicas {
+    /**
+     * Makes the durable files of a new group, whose only voter is this member.
+     *
+     * @param snapshot a file from {@code snapshot save} with the first content; null for none
+     */
+    void found(Keyspace keyspace, long replicaId, @Nullable Path snapshot) throws StartException;
+
+    /** Makes the durable, empty files of a replica that the group's leader will add. */
+    void prepare(Keyspace keyspace, long replicaId) throws StartException;
+
+    /** The ID that the files belong to; empty if there are none. */
+    OptionalLong storedId(Keyspace keyspace) throws StartException;
+
+    /**
+     * Starts the replica from its files. {@code DamageException.isDamage} classifies a failure.
+     *
+     * @param onChange runs on any thread when its leader, members, end or announcement change
+     */
+    Replica open(Keyspace keyspace, Runnable onChange) throws StartException;
+
+    /** The cluster IDs of all keyspaces that have files here. */
+    Set<Long> stored() throws IOException;
+
+    /** The data directory, whether it exists or not. */
+    Path directory(Keyspace keyspace);
+
+    /** Keeps a closed replica's files under another name, in place of any earlier such copy. */
+    void setAside(long clusterId) throws IOException;
+
+    /** Deletes a closed replica's files, and those that were set aside. */
+    void delete(long clusterId) throws IOException;
+}
