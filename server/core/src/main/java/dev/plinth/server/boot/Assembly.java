@@ -391,7 +391,7 @@ final class Assembly {
             RootUser root, ClientPort clients, ServiceContext services, DiskWatchdog watchdog) {
         try {
             root.require();
-            clients.serve(services, metrics, watchdog, lifecycle::beforeServing);
+            clients.serve(services, watchdog, lifecycle::beforeServing);
             lifecycle.served(sockets);
         } catch (StartException | RuntimeException | Error e) {
             log.error("clients cannot be served", e);

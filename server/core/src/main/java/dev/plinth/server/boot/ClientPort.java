@@ -1,41 +1,33 @@
 package dev.plinth.server.boot;
 
 import com.google.protobuf.StringValue;
+import dev.plinth.server.boot.extension.ClientPorts;
 import dev.plinth.server.boot.process.PortCheck;
-import dev.plinth.server.clients.api.CallMetrics;
-import dev.plinth.server.clients.api.Services;
 import dev.plinth.server.clients.budget.MemoryBudget;
 import dev.plinth.server.clients.call.UnaryHandler;
 import dev.plinth.server.clients.context.ServiceContext;
-import dev.plinth.server.clients.gateway.HttpGateway;
-import dev.plinth.server.clients.gateway.HttpOptions;
 import dev.plinth.server.clients.http.HttpListener;
 import dev.plinth.server.clients.listener.ClientListener;
 import dev.plinth.server.clients.listener.ConnectionLimit;
+import dev.plinth.server.clients.listener.Destination;
 import dev.plinth.server.clients.listener.ListenerOptions;
-import dev.plinth.server.clients.listener.PlainHttp;
+import dev.plinth.server.clients.listener.MemberRouter;
+import dev.plinth.server.clients.listener.Router;
 import dev.plinth.server.clients.listener.SocketLoops;
-import dev.plinth.server.clients.local.LocalServices;
-import dev.plinth.server.clients.status.DebugEndpoints;
+import dev.plinth.server.clients.serving.SharedServices;
+import dev.plinth.server.clients.serving.StoreServices;
 import dev.plinth.server.clients.status.DiskWatchdog;
 import dev.plinth.server.clients.status.MetricsHttp;
-import dev.plinth.server.clients.status.Site;
 import dev.plinth.server.clients.status.StatusEndpoints;
-import dev.plinth.server.clients.status.WebConsole;
-import dev.plinth.server.rpc.Meter;
-import dev.plinth.server.rpc.MethodTable;
 import dev.plinth.server.shared.config.ClientPortConfig;
-import dev.plinth.server.shared.config.FeatureGates.Gate;
 import dev.plinth.server.shared.config.ListenUrl;
 import dev.plinth.server.shared.config.ServerConfig;
-import dev.plinth.server.shared.config.TracingConfig;
 import dev.plinth.server.shared.lifecycle.StartException;
 import dev.plinth.server.shared.observe.Log;
-import dev.plinth.server.shared.observe.Metrics;
 import dev.plinth.server.shared.observe.ProcessMetrics;
-import dev.plinth.server.shared.observe.Tracing;
 import dev.plinth.server.shared.tls.ListenerSecurity;
 import io.grpc.MethodDescriptor;
+import io.netty.channel.Channel;
 import java.io.IOException;
 import java.time.InstantSource;
 import java.util.ArrayList;
@@ -43,18 +35,19 @@ import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Locale;
 import java.util.Map;
-import java.util.concurrent.Executor;
+import java.util.Objects;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
-import java.util.function.Function;
+import java.util.function.UnaryOperator;
 import java.util.random.RandomGenerator;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
  * The listeners for clients. Those for metrics and health start immediately, the others once the
  * member is ready. With {@code --listen-client-http-urls}, gRPC and HTTP have separate ports.
  */
-final class ClientPort implements AutoCloseable {
+final class ClientPort implements ClientPorts, AutoCloseable {
 
     /** How long calls may continue after the shutdown has begun. */
     private static final long GRACE_NANOS = 500_000_000L;
@@ -71,7 +64,11 @@ final class ClientPort implements AutoCloseable {
     private final List<ClientListener> listeners = new ArrayList<>();
     private final List<AutoCloseable> httpListeners = new ArrayList<>();
 
-    private volatile @Nullable AutoCloseable tracing;
+    private final MemberRouter router = new MemberRouter();
+    private final SharedServices shared;
+
+    private volatile @Nullable StoreServices main;
+    private volatile MetricsHttp.Screen screen = MetricsHttp.Screen.NONE;
     private final Map<MethodDescriptor<StringValue, StringValue>, UnaryHandler.Method<StringValue>>
             insightCalls = new LinkedHashMap<>();
     private boolean isClosed;
@@ -89,6 +86,7 @@ final class ClientPort implements AutoCloseable {
         this.lookups = lookups;
         this.connections = connections;
         this.log = log;
+        this.shared = new SharedServices(config, log);
     }
 
     ListenerSecurity security() {
@@ -159,7 +157,12 @@ final class ClientPort implements AutoCloseable {
         for (ListenUrl url : config.listeners().metrics()) {
             if (!isClosed) {
                 // Probes must get a response even while clients use up their connections.
-                addHttp(url, security.ofMetrics(url), new MetricsHttp(endpoints), null);
+                MetricsHttp http =
+                        new MetricsHttp(
+                                endpoints,
+                                (request, uri, response, identity) ->
+                                        screen.handle(request, uri, response, identity));
+                addHttp(url, security.ofMetrics(url), Router.to(new Destination(null, http)), null);
                 log.info("serving metrics", "address", url.text());
             }
         }
@@ -170,61 +173,29 @@ final class ClientPort implements AutoCloseable {
      *
      * @param beforeListening runs when only the ports are left to open, and may wait for a moment
      */
-    synchronized void serve(
-            ServiceContext context,
-            Metrics metrics,
-            DiskWatchdog watchdog,
-            Runnable beforeListening)
+    synchronized void serve(ServiceContext context, DiskWatchdog watchdog, Runnable beforeListening)
             throws StartException {
         if (isClosed) {
             return;
         }
-        Services services =
-                new Services(
-                        context,
-                        config.gates().isOn(Gate.STOP_GRPC_SERVICE_ON_DEFRAG),
-                        insightCalls);
-        Executor background = context.threads().background();
-        int messageBytesMax = context.limits().messageBytesMax();
-        CallMetrics calls =
-                new CallMetrics(
-                        metrics,
-                        config.clients().hasExtensiveMetrics(),
-                        context.measurements().clock());
-        Function<MethodDescriptor<?, ?>, Meter> spans = spans(context);
-        MethodTable methods =
-                new MethodTable(
-                        services.methods(spans),
-                        config.tracing() == null
-                                ? calls::of
-                                : method -> Meter.both(calls.of(method), spans.apply(method)),
-                        messageBytesMax);
-        HttpGateway gateway =
-                new HttpGateway(
-                        new LocalServices(methods, context.threads().timer()),
-                        new StatusEndpoints(context.state(), metrics, watchdog, log),
-                        httpOptions(messageBytesMax, context.memory()),
-                        context.state().auth()::isEnabled,
-                        sites(context),
-                        background);
+        StoreServices store =
+                shared.ofMember(
+                        new StoreServices.Store(
+                                context, watchdog, insightCalls, UnaryOperator.identity()));
+        var _ = store.startTimers();
+        main = store;
+        router.leadTo(store.destination());
         beforeListening.run();
         boolean isSplit = !config.listeners().clientHttp().isEmpty();
         for (ListenUrl url : config.listeners().client()) {
             try {
-                listeners.add(
-                        ClientListener.start(
-                                PortCheck.address(url, transport),
-                                transport,
-                                options(context.memory()),
-                                methods,
-                                security.of(url),
-                                isSplit ? null : gateway));
+                listeners.add(start(url, router, context.memory(), !isSplit));
             } catch (IOException e) {
                 throw new StartException(PortCheck.failure(url, e), e);
             }
         }
         for (ListenUrl url : config.listeners().clientHttp()) {
-            addHttp(url, security.of(url), gateway, connections);
+            addHttp(url, security.of(url), router, connections);
         }
         log.info("ready to serve client requests");
         for (ListenUrl url : config.listeners().client()) {
@@ -235,52 +206,92 @@ final class ClientPort implements AutoCloseable {
         }
     }
 
-    /** Tracing is optional; without it, none of its classes are loaded. */
-    private Function<MethodDescriptor<?, ?>, Meter> spans(ServiceContext context)
-            throws StartException {
-        TracingConfig settings = config.tracing();
-        if (settings == null) {
-            return _ -> Meter.NONE;
-        }
-        try {
-            Tracing spans = Tracing.open(settings, context.measurements().clock());
-            tracing = spans;
-            log.info(
-                    "distributed tracing enabled",
-                    "address",
-                    settings.address(),
-                    "service-name",
-                    settings.serviceName(),
-                    "service-instance-id",
-                    settings.instanceId(),
-                    "sampling-rate",
-                    settings.sampledOfAMillion());
-            return spans::of;
-        } catch (IllegalArgumentException e) {
-            throw new StartException(
-                    "--distributed-tracing-address=%s: %s"
-                            .formatted(settings.address(), e.getMessage()),
-                    e);
-        }
+    private ClientListener start(
+            ListenUrl url, Router chooser, MemoryBudget memory, boolean servesHttp)
+            throws IOException {
+        return ClientListener.start(
+                PortCheck.address(url, transport),
+                transport,
+                options(memory),
+                chooser,
+                security.of(url),
+                servesHttp);
     }
 
-    private List<Site> sites(ServiceContext context) throws StartException {
-        List<Site> sites = new ArrayList<>();
-        sites.add(
-                new DebugEndpoints(
-                        context.state().member(),
-                        config.clients().hasProfiles(),
-                        // /debug/vars shows this. Other flags may contain secrets.
-                        List.of("etcd", "--name=" + config.identity().name()),
-                        context.threads().background()));
-        if (config.clients().hasConsole()) {
-            try {
-                sites.add(new WebConsole());
-            } catch (IOException e) {
-                throw new StartException(String.valueOf(e.getMessage()), e);
-            }
+    @Override
+    public StoreServices main() {
+        return Objects.requireNonNull(main, "clients are not served yet");
+    }
+
+    @Override
+    public StoreServices servicesOf(StoreServices.Store store) throws StartException {
+        return shared.ofOther(store);
+    }
+
+    @Override
+    public List<Channel> mainConnections() {
+        return router.connections();
+    }
+
+    @Override
+    public List<Channel> routeWith(Router next) {
+        return router.handOver(next);
+    }
+
+    @Override
+    public void screenMetricsWith(MetricsHttp.Screen next) {
+        screen = next;
+    }
+
+    @Override
+    public synchronized AutoCloseable listen(ListenUrl url, Router chooser, MemoryBudget memory)
+            throws IOException {
+        String obstacle = isClosed ? "the member is stopping" : portObstacle(url.port());
+        if (obstacle != null) {
+            throw new IOException(obstacle);
         }
-        return sites;
+        ClientListener listener;
+        try {
+            listener = start(url, chooser, memory, /* servesHttp= */ true);
+        } catch (IOException e) {
+            throw new IOException(PortCheck.failure(url, e), e);
+        }
+        listeners.add(listener);
+        return () -> {
+            synchronized (this) {
+                listeners.remove(listener);
+            }
+            listener.close();
+        };
+    }
+
+    /** Binding would not always tell: ports may be shared, and the member's own open later. */
+    @Override
+    public @Nullable String portObstacle(int port) {
+        ServerConfig.Listeners own = config.listeners();
+        if (own.client().stream().allMatch(ListenUrl::isUnix)) {
+            return "--listen-client-urls has only Unix sockets";
+        }
+        boolean isTaken =
+                Stream.of(own.client(), own.clientHttp(), own.peer(), own.metrics())
+                        .flatMap(List::stream)
+                        .anyMatch(url -> url.port() == port);
+        return isTaken ? "the member itself listens on port " + port : null;
+    }
+
+    @Override
+    public int connectionsMax() {
+        return connections == null ? Integer.MAX_VALUE : connections.connectionsMax();
+    }
+
+    @Override
+    public boolean hasTls() {
+        return security.client() != null;
+    }
+
+    @Override
+    public boolean verifiesCertificates() {
+        return hasTls() && config.clients().tls().demandsCertificate();
     }
 
     private void tell(ListenUrl url, String traffic) {
@@ -304,27 +315,16 @@ final class ClientPort implements AutoCloseable {
     private void addHttp(
             ListenUrl url,
             dev.plinth.server.shared.tls.@Nullable ServerTls tls,
-            PlainHttp http,
+            Router chooser,
             @Nullable ConnectionLimit counted)
             throws StartException {
         try {
             httpListeners.add(
-                    HttpListener.start(
-                            PortCheck.address(url, transport), transport, tls, http, counted));
+                    HttpListener.routed(
+                            PortCheck.address(url, transport), transport, tls, chooser, counted));
         } catch (IOException e) {
             throw new StartException(PortCheck.failure(url, e), e);
         }
-    }
-
-    private HttpOptions httpOptions(int messageBytesMax, MemoryBudget memory) {
-        ClientPortConfig clients = config.clients();
-        return new HttpOptions(
-                clients.hasGateway(),
-                clients.origins(),
-                clients.hosts(),
-                clients.usesCertificates(),
-                messageBytesMax,
-                memory);
     }
 
     /** Like in etcd, 0 means no limit. */
@@ -373,20 +373,9 @@ final class ClientPort implements AutoCloseable {
             }
         }
 
-        AutoCloseable spans = tracing;
-        if (spans != null) {
-            closeTracing(spans);
-        }
+        shared.close();
         removeSockets();
         lookups.shutdownNow();
-    }
-
-    private void closeTracing(AutoCloseable spans) {
-        try {
-            spans.close();
-        } catch (Exception e) {
-            log.error("failed to stop", e, "part", "tracing");
-        }
     }
 
     private void removeSockets() {

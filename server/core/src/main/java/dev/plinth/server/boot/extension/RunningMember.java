@@ -19,6 +19,8 @@ public interface RunningMember {
 
     PeerTransport transport();
 
+    ClientPorts clients();
+
     /** Sends requests to the peer ports of other members. */
     PeerHttp http();
 

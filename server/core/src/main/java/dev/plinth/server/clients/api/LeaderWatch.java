@@ -4,6 +4,7 @@ import dev.plinth.server.replication.member.LocalMember;
 import dev.plinth.server.shared.observe.Log;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.Future;
 import java.util.concurrent.ScheduledExecutorService;
 import java.util.concurrent.TimeUnit;
 
@@ -27,13 +28,10 @@ public final class LeaderWatch {
     }
 
     /** The delay is fixed, so that looks missed during a pause are not made up for at once. */
-    public void start(ScheduledExecutorService timer, long electionTimeoutNanos) {
-        var _ =
-                timer.scheduleWithFixedDelay(
-                        this::look,
-                        electionTimeoutNanos,
-                        electionTimeoutNanos,
-                        TimeUnit.NANOSECONDS);
+    public Future<?> start(ScheduledExecutorService timer, long electionTimeoutNanos) {
+        looksWithoutLeader = 0;
+        return timer.scheduleWithFixedDelay(
+                this::look, electionTimeoutNanos, electionTimeoutNanos, TimeUnit.NANOSECONDS);
     }
 
     /** Adds a stream. The returned action removes it. */

@@ -31,6 +31,8 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.Executor;
+import java.util.concurrent.Future;
+import java.util.concurrent.ScheduledExecutorService;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Function;
 
@@ -60,9 +62,10 @@ public final class Services {
      */
     public Services(ServiceContext context, boolean stopsOnDefrag) {
         this(context, stopsOnDefrag, Map.of());
+        var _ = startTimers();
     }
 
-    /** The same for a member whose extensions serve these {@link InsightCalls}. */
+    /** For a member whose extensions serve these {@link InsightCalls}. This starts no timer. */
     public Services(
             ServiceContext context,
             boolean stopsOnDefrag,
@@ -113,15 +116,23 @@ public final class Services {
         bindKeys();
         bindCluster();
         bindAuth();
-        leaderWatch.start(context.threads().timer(), context.limits().electionTimeoutNanos());
-        var _ =
-                context.threads()
-                        .timer()
-                        .scheduleWithFixedDelay(
-                                () -> serving.look(context.state().member()),
-                                1,
-                                1,
-                                TimeUnit.SECONDS);
+    }
+
+    /**
+     * Starts the periodic looks at the member, which must run while clients are connected.
+     *
+     * @return stops them
+     */
+    public Runnable startTimers() {
+        ScheduledExecutorService timer = context.threads().timer();
+        Runnable look = () -> serving.look(context.state().member());
+        look.run();
+        Future<?> health = timer.scheduleWithFixedDelay(look, 1, 1, TimeUnit.SECONDS);
+        Future<?> leader = leaderWatch.start(timer, context.limits().electionTimeoutNanos());
+        return () -> {
+            health.cancel(false);
+            leader.cancel(false);
+        };
     }
 
     /**

@@ -1,16 +1,18 @@
 package dev.plinth.server.clients.http;
 
 import dev.plinth.server.clients.listener.ConnectionLimit;
+import dev.plinth.server.clients.listener.Destination;
 import dev.plinth.server.clients.listener.PlainHttp;
+import dev.plinth.server.clients.listener.Router;
+import dev.plinth.server.clients.listener.Routing;
 import dev.plinth.server.clients.listener.SocketLoops;
 import dev.plinth.server.shared.tls.ServerTls;
 import io.netty.bootstrap.ServerBootstrap;
 import io.netty.channel.Channel;
-import io.netty.channel.ChannelHandlerContext;
 import io.netty.channel.ChannelInitializer;
 import io.netty.channel.ChannelPipeline;
 import io.netty.handler.ssl.ApplicationProtocolNames;
-import io.netty.handler.ssl.ApplicationProtocolNegotiationHandler;
+import io.netty.handler.ssl.SslHandler;
 import java.io.IOException;
 import java.net.SocketAddress;
 import org.jspecify.annotations.Nullable;
@@ -51,6 +53,17 @@ public final class HttpListener implements AutoCloseable {
             PlainHttp http,
             @Nullable ConnectionLimit connections)
             throws IOException {
+        return routed(address, transport, tls, Router.to(new Destination(null, http)), connections);
+    }
+
+    /** The same for connections with different destinations. */
+    public static HttpListener routed(
+            SocketAddress address,
+            SocketLoops transport,
+            @Nullable ServerTls tls,
+            Router router,
+            @Nullable ConnectionLimit connections)
+            throws IOException {
         ServerBootstrap bootstrap =
                 transport
                         .bootstrap(address, connections)
@@ -59,15 +72,14 @@ public final class HttpListener implements AutoCloseable {
                                     @Override
                                     protected void initChannel(Channel connection)
                                             throws Exception {
-                                        ChannelPipeline pipeline = connection.pipeline();
-                                        if (tls == null) {
-                                            http.serve(pipeline);
-                                        } else {
-                                            tls.accept(
-                                                    connection,
-                                                    () -> pipeline.addLast(new Negotiated(http)),
-                                                    () -> http.serve(pipeline));
-                                        }
+                                        Routing.begin(
+                                                connection,
+                                                tls,
+                                                router,
+                                                chosen ->
+                                                        serve(
+                                                                connection.pipeline(),
+                                                                chosen.http()));
                                     }
                                 });
         return new HttpListener(SocketLoops.bind(bootstrap, address));
@@ -82,22 +94,15 @@ public final class HttpListener implements AutoCloseable {
         channel.close().awaitUninterruptibly();
     }
 
-    private static final class Negotiated extends ApplicationProtocolNegotiationHandler {
-        private final PlainHttp http;
-
-        Negotiated(PlainHttp http) {
-            super(ApplicationProtocolNames.HTTP_1_1);
-            this.http = http;
-        }
-
-        @Override
-        protected void configurePipeline(ChannelHandlerContext ctx, String protocol) {
-            ChannelPipeline pipeline = ctx.pipeline();
-            if (protocol.equals(ApplicationProtocolNames.HTTP_2)) {
-                http.serveHttp2(pipeline);
-            } else {
-                http.serve(pipeline);
-            }
+    private static void serve(ChannelPipeline pipeline, @Nullable PlainHttp http) {
+        SslHandler tls = pipeline.get(SslHandler.class);
+        if (http == null) {
+            var _ = pipeline.close();
+        } else if (tls != null
+                && ApplicationProtocolNames.HTTP_2.equals(tls.applicationProtocol())) {
+            http.serveHttp2(pipeline);
+        } else {
+            http.serve(pipeline);
         }
     }
 }

@@ -62,11 +62,28 @@ public final class ClientListener implements AutoCloseable {
             @Nullable ServerTls tls,
             @Nullable PlainHttp plainHttp)
             throws IOException {
+        Router router = Router.to(new Destination(methods, plainHttp));
+        return start(address, transport, options, router, tls, plainHttp != null);
+    }
+
+    /**
+     * The same for connections with different destinations.
+     *
+     * @param servesHttp false to reject connections that are not gRPC
+     */
+    public static ClientListener start(
+            SocketAddress address,
+            SocketLoops transport,
+            ListenerOptions options,
+            Router router,
+            @Nullable ServerTls tls,
+            boolean servesHttp)
+            throws IOException {
         ChannelGroup connections = new DefaultChannelGroup(GlobalEventExecutor.INSTANCE);
 
         // On a TLS port that also serves HTTP, etcd handles gRPC with Go's HTTP server, which does
         // not limit pings.
-        boolean countsPings = tls == null || plainHttp == null;
+        boolean countsPings = tls == null || !servesHttp;
         ConnectionSettings settings =
                 new ConnectionSettings(
                         options.concurrentStreamsMax(),
@@ -93,19 +110,22 @@ public final class ClientListener implements AutoCloseable {
                                             var _ = connection.close();
                                             return;
                                         }
-                                        ProtocolSniffer sniffer =
-                                                new ProtocolSniffer(
-                                                        methods,
-                                                        settings,
-                                                        options.certificatesNameUsers(),
-                                                        plainHttp);
-                                        Runnable serve =
-                                                () -> connection.pipeline().addLast(sniffer);
-                                        if (tls == null) {
-                                            serve.run();
-                                        } else {
-                                            tls.accept(connection, serve, serve);
-                                        }
+                                        Routing.begin(
+                                                connection,
+                                                tls,
+                                                router,
+                                                chosen -> serve(connection, chosen));
+                                    }
+
+                                    private void serve(Channel connection, Destination chosen) {
+                                        connection
+                                                .pipeline()
+                                                .addLast(
+                                                        new ProtocolSniffer(
+                                                                chosen.methods(),
+                                                                settings,
+                                                                options.certificatesNameUsers(),
+                                                                servesHttp ? chosen.http() : null));
                                     }
                                 });
         return new ClientListener(SocketLoops.bind(bootstrap, address), connections);

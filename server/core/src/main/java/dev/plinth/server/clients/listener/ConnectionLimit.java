@@ -37,6 +37,10 @@ public final class ConnectionLimit {
         this.onFull = onFull;
     }
 
+    public int connectionsMax() {
+        return connectionsMax;
+    }
+
     /**
      * Creates listening sockets whose connections count.
      *

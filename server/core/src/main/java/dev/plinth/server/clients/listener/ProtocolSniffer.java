@@ -31,17 +31,18 @@ final class ProtocolSniffer extends ByteToMessageDecoder {
     private static final long FIRST_BYTES_MINUTES = 5;
     private static final String HTTP_2_START = "PRI";
 
-    private final MethodTable methods;
+    private final @Nullable MethodTable methods;
     private final ConnectionSettings settings;
     private final boolean certificatesNameUsers;
     private final @Nullable PlainHttp plainHttp;
     private @Nullable Future<?> deadline;
 
     /**
+     * @param methods null to close a connection that uses HTTP/2
      * @param plainHttp handles requests that are not gRPC; null to reject them
      */
     ProtocolSniffer(
-            MethodTable methods,
+            @Nullable MethodTable methods,
             ConnectionSettings settings,
             boolean certificatesNameUsers,
             @Nullable PlainHttp plainHttp) {
@@ -84,6 +85,10 @@ final class ProtocolSniffer extends ByteToMessageDecoder {
     }
 
     private void becomeHttp2(ChannelHandlerContext ctx) {
+        if (methods == null) {
+            close(ctx);
+            return;
+        }
         Channel connection = ctx.channel();
         RemoteIdentity identity = RemoteIdentity.of(connection);
         Client client =

@@ -54,14 +54,16 @@ public enum HttpRoute {
 
     /** Whether the listeners of {@code --listen-metrics-urls} offer it too. */
     public boolean isOnMetricsPort() {
-        return switch (this) {
-            case HEALTH, LIVEZ, READYZ, METRICS -> true;
-            default -> false;
-        };
+        return isProbe() || this == METRICS;
+    }
+
+    /** Whether it only tells if the member works. */
+    public boolean isProbe() {
+        return this == HEALTH || this == LIVEZ || this == READYZ;
     }
 
     /** The route for a request's path; null if there is none. */
-    static @Nullable HttpRoute of(String path) {
+    public static @Nullable HttpRoute of(String path) {
         for (HttpRoute one : ALL) {
             if (one.route.matches(path)) {
                 return one;

@@ -14,11 +14,26 @@ import org.jspecify.annotations.Nullable;
 
 /** The listeners of {@code --listen-metrics-urls}, which only offer metrics and health. */
 public final class MetricsHttp implements DispatchedHttp {
+    /** Sees each request first. It must not block. */
+    @FunctionalInterface
+    public interface Screen {
+        Screen NONE = (_, _, _, _) -> false;
+
+        /** Responds and returns true, or leaves the request to the member's own endpoints. */
+        boolean handle(
+                HttpRequest request,
+                QueryStringDecoder uri,
+                HttpResponder response,
+                @Nullable RemoteIdentity identity);
+    }
+
     private final StatusEndpoints endpoints;
+    private final Screen screen;
 
     /** Offers the given endpoints. */
-    public MetricsHttp(StatusEndpoints endpoints) {
+    public MetricsHttp(StatusEndpoints endpoints, Screen screen) {
         this.endpoints = endpoints;
+        this.screen = screen;
     }
 
     @Override
@@ -28,7 +43,8 @@ public final class MetricsHttp implements DispatchedHttp {
             Executor loop,
             @Nullable RemoteIdentity identity) {
         QueryStringDecoder uri = new QueryStringDecoder(request.uri());
-        if (CleanPath.redirects(request.method(), uri, response)) {
+        if (CleanPath.redirects(request.method(), uri, response)
+                || screen.handle(request, uri, response, identity)) {
             return HttpConnection.IgnoredBody.INSTANCE;
         }
         HttpRoute route = HttpRoute.of(uri.path());

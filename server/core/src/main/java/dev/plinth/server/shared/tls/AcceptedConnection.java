@@ -25,11 +25,7 @@ import java.security.cert.Certificate;
 import java.security.cert.CertificateException;
 import java.security.cert.X509Certificate;
 import java.util.ArrayDeque;
-import java.util.List;
 import java.util.concurrent.Executor;
-import javax.net.ssl.ExtendedSSLSession;
-import javax.net.ssl.SNIHostName;
-import javax.net.ssl.SNIServerName;
 import javax.net.ssl.SSLEngine;
 import javax.net.ssl.SSLException;
 import javax.net.ssl.SSLPeerUnverifiedException;
@@ -81,18 +77,23 @@ final class AcceptedConnection extends ChannelInboundHandlerAdapter {
     @Override
     public void userEventTriggered(ChannelHandlerContext ctx, Object event) {
         if (event instanceof SslHandshakeCompletionEvent handshake) {
-            SSLEngine engine = engine(ctx.channel());
             if (handshake.isSuccess()) {
-                rules.fallbacks().succeeded(host(ctx.channel()), engine);
+                rules.fallbacks().succeeded(host(ctx.channel()), engine(ctx.channel()));
                 check(ctx, handshake);
             } else {
+                // A malformed first message may fail before an engine is chosen.
+                SslHandler tls = ctx.pipeline().get(SslHandler.class);
                 mayWorkNextTime =
-                        rules.fallbacks().failed(host(ctx.channel()), engine, handshake.cause());
+                        tls != null
+                                && rules.fallbacks()
+                                        .failed(
+                                                host(ctx.channel()),
+                                                tls.engine(),
+                                                handshake.cause());
                 reject(ctx, handshake.cause());
                 ctx.fireUserEventTriggered(event);
             }
         } else if (!(event instanceof SniCompletionEvent)) {
-            // Only Netty's SniHandler sends the excluded event, and our pipelines have none.
             ctx.fireUserEventTriggered(event);
         }
     }
@@ -110,7 +111,11 @@ final class AcceptedConnection extends ChannelInboundHandlerAdapter {
             CertificateNames names = leaf == null ? null : CertificateNames.of(leaf);
             ctx.channel()
                     .attr(IDENTITY)
-                    .set(new RemoteIdentity(session, names == null ? "" : names.common()));
+                    .set(
+                            new RemoteIdentity(
+                                    session,
+                                    names == null ? "" : names.common(),
+                                    ServerName.of(ctx.channel())));
             if (leaf != null
                     && names != null
                     && rules.matchesAddress()
@@ -194,7 +199,7 @@ final class AcceptedConnection extends ChannelInboundHandlerAdapter {
                             "remote-addr",
                             address(ctx.channel()),
                             "server-name",
-                            serverName(session(ctx.channel())),
+                            ServerName.of(ctx.channel()),
                             "error",
                             Reasons.ofHandshake(cause)
                                     + (mayWorkNextTime
@@ -266,20 +271,6 @@ final class AcceptedConnection extends ChannelInboundHandlerAdapter {
 
     private static SSLSession session(Channel channel) {
         return engine(channel).getSession();
-    }
-
-    private static String serverName(SSLSession session) {
-        try {
-            if (session instanceof ExtendedSSLSession extended) {
-                List<SNIServerName> names = extended.getRequestedServerNames();
-                if (!names.isEmpty() && names.getFirst() instanceof SNIHostName name) {
-                    return name.getAsciiName();
-                }
-            }
-        } catch (IllegalArgumentException _) {
-            // The JDK's type cannot hold a name with an underscore.
-        }
-        return "";
     }
 
     private static Certificate[] chain(SSLSession session) {

@@ -133,6 +133,7 @@ public final class ServerTls {
     public void secure(Channel connection) throws SSLException {
         ChannelPipeline pipeline = connection.pipeline();
         String host = AcceptedConnection.host(connection);
+        pipeline.addLast(new ServerName());
         if (settings.demandsCertificate()) {
             ShortRecords.addAround(
                     new FirstRecord(side, settings.isForPeers(), host, HANDSHAKE_MILLIS), pipeline);

@@ -1,0 +1,52 @@
+package dev.plinth.server.boot.extension;
+
+import dev.plinth.server.clients.budget.MemoryBudget;
+import dev.plinth.server.clients.listener.Router;
+import dev.plinth.server.clients.serving.StoreServices;
+import dev.plinth.server.clients.status.MetricsHttp;
+import dev.plinth.server.shared.config.ListenUrl;
+import dev.plinth.server.shared.lifecycle.StartException;
+import io.netty.channel.Channel;
+import java.io.IOException;
+import java.util.List;
+import org.jspecify.annotations.Nullable;
+
+/** A member's listeners for clients, for an extension that serves further stores. Any thread. */
+public interface ClientPorts {
+    /** The member's own store. It exists before its ports accept the first connection. */
+    StoreServices main();
+
+    /** Builds the services of another store, without the paths that concern the process. */
+    StoreServices servicesOf(StoreServices.Store store) throws StartException;
+
+    /** The open connections that the member's own store serves. */
+    List<Channel> mainConnections();
+
+    /**
+     * Lets a router decide on all further connections of the member's client ports.
+     *
+     * @return the open connections about which it will not be asked
+     */
+    List<Channel> routeWith(Router router);
+
+    /** Lets a screen see all further requests to the metrics ports first. */
+    void screenMetricsWith(MetricsHttp.Screen screen);
+
+    /**
+     * Opens one more port for gRPC and HTTP, with the member's TLS if the URL asks for TLS. This
+     * blocks briefly, and so does closing it. It closes with the member at the latest.
+     */
+    AutoCloseable listen(ListenUrl url, Router router, MemoryBudget memory) throws IOException;
+
+    /** Why the member's configuration rules out one more port with this number; otherwise null. */
+    @Nullable String portObstacle(int port);
+
+    /** How many connections all client ports may have together. */
+    int connectionsMax();
+
+    /** Whether a client URL uses TLS. */
+    boolean hasTls();
+
+    /** Whether the clients of such a URL must show a certificate. */
+    boolean verifiesCertificates();
+}

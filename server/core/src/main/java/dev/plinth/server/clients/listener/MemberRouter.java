@@ -1,0 +1,76 @@
+package dev.plinth.server.clients.listener;
+
+import io.netty.channel.Channel;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Objects;
+import java.util.Set;
+import java.util.function.Consumer;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Leads the connections of a member's client ports to its own store, until another router takes
+ * over. Thread-safe.
+ */
+public final class MemberRouter implements Router {
+    private final Set<Channel> served = new HashSet<>();
+    private volatile @Nullable Destination own;
+    private volatile @Nullable Router successor;
+
+    /** Call this before the ports are opened. */
+    public void leadTo(Destination store) {
+        own = store;
+    }
+
+    /** Returns the open connections about which the successor will not be asked. */
+    public synchronized List<Channel> handOver(Router next) {
+        successor = next;
+        return connections();
+    }
+
+    /** The open connections of the member's own store, whichever router has chosen it. */
+    public synchronized List<Channel> connections() {
+        return List.copyOf(served);
+    }
+
+    @Override
+    public void accepted(Channel connection) {
+        Router next = successor;
+        if (next != null) {
+            next.accepted(connection);
+        }
+    }
+
+    @Override
+    public void route(Channel connection, Consumer<Destination> serve) {
+        Destination store = Objects.requireNonNull(own);
+        Router next;
+        synchronized (this) {
+            next = successor;
+            if (next == null) {
+                remember(connection);
+            }
+        }
+        if (next == null) {
+            serve.accept(store);
+            return;
+        }
+        next.route(
+                connection,
+                chosen -> {
+                    if (chosen.equals(store)) {
+                        remember(connection);
+                    }
+                    serve.accept(chosen);
+                });
+    }
+
+    private synchronized void remember(Channel connection) {
+        served.add(connection);
+        var _ = connection.closeFuture().addListener(_ -> forget(connection));
+    }
+
+    private synchronized void forget(Channel connection) {
+        served.remove(connection);
+    }
+}

@@ -1,0 +1,122 @@
+package dev.plinth.server.clients.serving;
+
+import dev.plinth.server.clients.context.ServiceContext;
+import dev.plinth.server.clients.status.DebugEndpoints;
+import dev.plinth.server.clients.status.Site;
+import dev.plinth.server.clients.status.WebConsole;
+import dev.plinth.server.rpc.Meter;
+import dev.plinth.server.shared.config.ServerConfig;
+import dev.plinth.server.shared.config.TracingConfig;
+import dev.plinth.server.shared.lifecycle.StartException;
+import dev.plinth.server.shared.observe.Log;
+import dev.plinth.server.shared.observe.Tracing;
+import dev.plinth.walio.io.Clock;
+import io.grpc.MethodDescriptor;
+import java.io.IOException;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.function.Function;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Builds the services of each store of a member, with what they have in common: the tracing and the
+ * console's files. Thread-safe.
+ */
+public final class SharedServices implements AutoCloseable {
+    private final ServerConfig config;
+    private final Log log;
+    private @Nullable AutoCloseable tracing;
+    private @Nullable Function<MethodDescriptor<?, ?>, Meter> spans;
+    private @Nullable Site console;
+
+    public SharedServices(ServerConfig config, Log log) {
+        this.config = config;
+        this.log = log;
+    }
+
+    /** For the member's own store, whose clients may also look into the process. */
+    public StoreServices ofMember(StoreServices.Store store) throws StartException {
+        ServiceContext context = store.context();
+        Site debug =
+                new DebugEndpoints(
+                        context.state().member(),
+                        config.clients().hasProfiles(),
+                        // /debug/vars shows this. Other flags may contain secrets.
+                        List.of("etcd", "--name=" + config.identity().name()),
+                        context.threads().background());
+        return build(store, List.of(debug));
+    }
+
+    public StoreServices ofOther(StoreServices.Store store) throws StartException {
+        return build(store, List.of());
+    }
+
+    private StoreServices build(StoreServices.Store store, List<Site> ownSites)
+            throws StartException {
+        List<Site> sites = new ArrayList<>(ownSites);
+        if (config.clients().hasConsole()) {
+            sites.add(console());
+        }
+        return new StoreServices(
+                store, config, spans(store.context().measurements().clock()), sites);
+    }
+
+    private synchronized Site console() throws StartException {
+        if (console == null) {
+            try {
+                console = new WebConsole();
+            } catch (IOException e) {
+                throw new StartException(String.valueOf(e.getMessage()), e);
+            }
+        }
+        return console;
+    }
+
+    /** Tracing is optional; without it, none of its classes are loaded. */
+    private synchronized Function<MethodDescriptor<?, ?>, Meter> spans(Clock clock)
+            throws StartException {
+        TracingConfig settings = config.tracing();
+        if (settings == null) {
+            return _ -> Meter.NONE;
+        }
+        if (spans == null) {
+            spans = openTracing(settings, clock);
+        }
+        return spans;
+    }
+
+    private Function<MethodDescriptor<?, ?>, Meter> openTracing(TracingConfig settings, Clock clock)
+            throws StartException {
+        try {
+            Tracing opened = Tracing.open(settings, clock);
+            tracing = opened;
+            log.info(
+                    "distributed tracing enabled",
+                    "address",
+                    settings.address(),
+                    "service-name",
+                    settings.serviceName(),
+                    "service-instance-id",
+                    settings.instanceId(),
+                    "sampling-rate",
+                    settings.sampledOfAMillion());
+            return opened::of;
+        } catch (IllegalArgumentException e) {
+            throw new StartException(
+                    "--distributed-tracing-address=%s: %s"
+                            .formatted(settings.address(), e.getMessage()),
+                    e);
+        }
+    }
+
+    @Override
+    public synchronized void close() {
+        try {
+            if (tracing != null) {
+                tracing.close();
+            }
+        } catch (Exception e) {
+            log.error("failed to stop", e, "part", "tracing");
+        }
+    }
+}

@@ -1,0 +1,115 @@
+package dev.plinth.server.clients.serving;
+
+import com.google.protobuf.StringValue;
+import dev.plinth.server.clients.api.CallMetrics;
+import dev.plinth.server.clients.api.Services;
+import dev.plinth.server.clients.call.Measurements;
+import dev.plinth.server.clients.call.UnaryHandler;
+import dev.plinth.server.clients.context.ServiceContext;
+import dev.plinth.server.clients.gateway.HttpGateway;
+import dev.plinth.server.clients.gateway.HttpOptions;
+import dev.plinth.server.clients.listener.Destination;
+import dev.plinth.server.clients.local.LocalServices;
+import dev.plinth.server.clients.status.DiskWatchdog;
+import dev.plinth.server.clients.status.Site;
+import dev.plinth.server.clients.status.StatusEndpoints;
+import dev.plinth.server.rpc.Meter;
+import dev.plinth.server.rpc.MethodTable;
+import dev.plinth.server.rpc.ServedMethod;
+import dev.plinth.server.shared.config.ClientPortConfig;
+import dev.plinth.server.shared.config.FeatureGates.Gate;
+import dev.plinth.server.shared.config.ServerConfig;
+import io.grpc.MethodDescriptor;
+import java.util.List;
+import java.util.Map;
+import java.util.function.Function;
+import java.util.function.UnaryOperator;
+
+/** All that one store offers to its clients: the methods, the gateway and the fixed paths. */
+public final class StoreServices {
+    /**
+     * A store to serve.
+     *
+     * @param addedCalls those of its extensions
+     * @param guard may replace the handler of each method, for gRPC and the gateway alike
+     */
+    public record Store(
+            ServiceContext context,
+            DiskWatchdog watchdog,
+            Map<MethodDescriptor<StringValue, StringValue>, UnaryHandler.Method<StringValue>>
+                    addedCalls,
+            UnaryOperator<ServedMethod> guard) {}
+
+    private final Services services;
+    private final List<ServedMethod> methods;
+    private final StatusEndpoints endpoints;
+    private final Destination destination;
+
+    /**
+     * Starts no timer.
+     *
+     * @param spans traces the calls of a method, if the configuration asks for that
+     * @param sites the paths beside the API and the fixed ones
+     */
+    public StoreServices(
+            Store store,
+            ServerConfig config,
+            Function<MethodDescriptor<?, ?>, Meter> spans,
+            List<Site> sites) {
+        ServiceContext context = store.context();
+        Measurements measured = context.measurements();
+        ClientPortConfig clients = config.clients();
+        int messageBytesMax = context.limits().messageBytesMax();
+        services =
+                new Services(
+                        context,
+                        config.gates().isOn(Gate.STOP_GRPC_SERVICE_ON_DEFRAG),
+                        store.addedCalls());
+        methods = services.methods(spans).stream().map(store.guard()).toList();
+        CallMetrics calls =
+                new CallMetrics(
+                        measured.metrics(), clients.hasExtensiveMetrics(), measured.clock());
+        MethodTable table =
+                new MethodTable(
+                        methods,
+                        config.tracing() == null
+                                ? calls::of
+                                : method -> Meter.both(calls.of(method), spans.apply(method)),
+                        messageBytesMax);
+        endpoints =
+                new StatusEndpoints(
+                        context.state(), measured.metrics(), store.watchdog(), measured.log());
+        HttpGateway gateway =
+                new HttpGateway(
+                        new LocalServices(table, context.threads().timer()),
+                        endpoints,
+                        new HttpOptions(
+                                clients.hasGateway(),
+                                clients.origins(),
+                                clients.hosts(),
+                                clients.usesCertificates(),
+                                messageBytesMax,
+                                context.memory()),
+                        context.state().auth()::isEnabled,
+                        sites,
+                        context.threads().background());
+        destination = new Destination(table, gateway);
+    }
+
+    public Destination destination() {
+        return destination;
+    }
+
+    public List<ServedMethod> methods() {
+        return methods;
+    }
+
+    public StatusEndpoints endpoints() {
+        return endpoints;
+    }
+
+    /** See {@link Services#startTimers}. */
+    public Runnable startTimers() {
+        return services.startTimers();
+    }
+}
