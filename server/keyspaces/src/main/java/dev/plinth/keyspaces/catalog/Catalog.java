@@ -1,23 +1,99 @@
 package dev.plinth.keyspaces.catalog;
 
+import java.util.HashMap;
 import java.util.List;
+import java.util.Map;
+import java.util.Objects;
 import java.util.Set;
+import org.jspecify.annotations.Nullable;
 
 /**
- * All keyspaces at one moment. A member's copy may be behind, so nothing may be destroyed because
- * it is missing here.
- *
- * @param main the names that still lead to the main store, once keyspaces are chosen by names
- * @param leaving members that are about to be removed, and that all keyspaces remove first
+ * All keyspaces at one moment. Immutable. A member's copy may be behind, so nothing may be
+ * destroyed because it is missing here.
  */
-public record Catalog(List<Keyspace> keyspaces, Address main, Set<Long> leaving) {
+public final class Catalog {
     /** What commands call the cluster's own store. No keyspace can have this name. */
     public static final String MAIN = "main";
 
+    /** Counts names. Neither a deleted keyspace nor a restore in progress adds one. */
+    public static final int KEYSPACES_MAX = 1000;
+
     public static final Catalog EMPTY = new Catalog(List.of(), Address.NONE, Set.of());
 
-    public Catalog {
-        keyspaces = List.copyOf(keyspaces);
-        leaving = Set.copyOf(leaving);
+    private final List<Keyspace> keyspaces;
+    private final Address main;
+    private final Set<Long> leaving;
+    private final Address retired;
+    private final Map<Long, Keyspace> byClusterId = new HashMap<>();
+    private final Map<String, Keyspace> byName = new HashMap<>();
+
+    public Catalog(List<Keyspace> keyspaces, Address main, Set<Long> leaving) {
+        this(keyspaces, main, leaving, Address.NONE);
+    }
+
+    public Catalog(List<Keyspace> keyspaces, Address main, Set<Long> leaving, Address retired) {
+        this.keyspaces = List.copyOf(keyspaces);
+        this.main = main;
+        this.leaving = Set.copyOf(leaving);
+        this.retired = retired;
+        for (Keyspace each : this.keyspaces) {
+            byClusterId.put(each.clusterId(), each);
+            if (each.state() == Keyspace.State.ACTIVE) {
+                byName.put(each.name(), each);
+            } else if (each.state() == Keyspace.State.CREATING) {
+                byName.putIfAbsent(each.name(), each);
+            }
+        }
+    }
+
+    /** Includes the deleted ones. During a restore, two have the same name and address. */
+    public List<Keyspace> keyspaces() {
+        return keyspaces;
+    }
+
+    /** The names that still lead to the main store, once keyspaces are chosen by names. */
+    public Address main() {
+        return main;
+    }
+
+    /** Members that are about to be removed, and that all keyspaces remove first. */
+    public Set<Long> leaving() {
+        return leaving;
+    }
+
+    /**
+     * The latest names that have led to a keyspace, and that nothing has now. Their clients must
+     * not reach the main store instead.
+     */
+    public Address retired() {
+        return retired;
+    }
+
+    public @Nullable Keyspace byClusterId(long clusterId) {
+        return byClusterId.get(clusterId);
+    }
+
+    /** The active keyspace of this name, or else the one that is being created. */
+    public @Nullable Keyspace byName(String name) {
+        return byName.get(name);
+    }
+
+    @Override
+    public boolean equals(@Nullable Object other) {
+        return other instanceof Catalog that
+                && keyspaces.equals(that.keyspaces)
+                && main.equals(that.main)
+                && leaving.equals(that.leaving)
+                && retired.equals(that.retired);
+    }
+
+    @Override
+    public int hashCode() {
+        return Objects.hash(keyspaces, main, leaving, retired);
+    }
+
+    @Override
+    public String toString() {
+        return keyspaces + ", main " + main + ", leaving " + leaving + ", retired " + retired;
     }
 }

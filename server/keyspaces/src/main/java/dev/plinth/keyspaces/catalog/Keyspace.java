@@ -7,7 +7,8 @@ import java.util.Map;
  *
  * @param clusterId identifies the group for good; it is never used again
  * @param founderId the member that began the group as its only voter
- * @param seats for each member that has taken a seat, by its ID, the ID of its current replica
+ * @param seats for each member that has taken a seat, by its ID, the ID of its current replica.
+ *     Once the keyspace has expired: the members that have yet to delete its files
  * @param keepUntilMillis when a deleted keyspace loses its files; otherwise 0
  */
 public record Keyspace(
@@ -18,7 +19,8 @@ public record Keyspace(
         long quotaBytes,
         long founderId,
         Map<Long, Long> seats,
-        long keepUntilMillis) {
+        long keepUntilMillis,
+        Origin origin) {
     /** Only an active keyspace serves clients, and a deleted one has no replicas that run. */
     public enum State {
         CREATING,
@@ -26,7 +28,95 @@ public record Keyspace(
         DELETED
     }
 
+    /**
+     * How a keyspace came to be.
+     *
+     * @param wasActive whether its creation has ended
+     * @param keepReplacedMillis how long the keyspace that it replaces keeps its files
+     * @param isOrphan see {@link Keyspace#isOrphan}
+     */
+    public record Origin(boolean wasActive, long keepReplacedMillis, boolean isOrphan) {}
+
     public Keyspace {
         seats = Map.copyOf(seats);
+    }
+
+    /** A keyspace of this cluster that replaces no other one. */
+    public Keyspace(
+            String name,
+            long clusterId,
+            State state,
+            Address address,
+            long quotaBytes,
+            long founderId,
+            Map<Long, Long> seats,
+            long keepUntilMillis) {
+        this(
+                name,
+                clusterId,
+                state,
+                address,
+                quotaBytes,
+                founderId,
+                seats,
+                keepUntilMillis,
+                new Origin(state != State.CREATING, 0, false));
+    }
+
+    /**
+     * Whether it belongs to another cluster, from whose snapshot the main store was restored. No
+     * replica of it will ever run here. It can be restored or deleted.
+     */
+    public boolean isOrphan() {
+        return origin.isOrphan();
+    }
+
+    /** Whether it is deleted for good, and only waits for the members to delete its files. */
+    public boolean isExpired() {
+        return state == State.DELETED && keepUntilMillis == 0;
+    }
+
+    Keyspace with(State newState, long newKeepUntilMillis) {
+        Origin past =
+                new Origin(
+                        origin.wasActive() || newState == State.ACTIVE,
+                        origin.keepReplacedMillis(),
+                        origin.isOrphan());
+        return new Keyspace(
+                name,
+                clusterId,
+                newState,
+                address,
+                quotaBytes,
+                founderId,
+                seats,
+                newKeepUntilMillis,
+                past);
+    }
+
+    Keyspace with(Address newAddress, long newQuotaBytes) {
+        return new Keyspace(
+                name,
+                clusterId,
+                state,
+                newAddress,
+                newQuotaBytes,
+                founderId,
+                seats,
+                keepUntilMillis,
+                origin);
+    }
+
+    Keyspace with(Map<Long, Long> newSeats) {
+        return new Keyspace(
+                name,
+                clusterId,
+                state,
+                address,
+                quotaBytes,
+                founderId,
+                newSeats,
+                keepUntilMillis,
+                origin);
     }
 }

@@ -5,6 +5,7 @@ import dev.plinth.keyspaces.replica.Replica;
 import dev.plinth.server.state.cluster.ClusterView;
 import java.util.Collection;
 import java.util.concurrent.CompletionStage;
+import java.util.function.LongConsumer;
 import org.jspecify.annotations.Nullable;
 
 /** This member's copy of the catalog, and the replicas that run here. Any thread. */
@@ -29,4 +30,10 @@ public interface LocalKeyspaces {
 
     /** Adds a listener for changes of the catalog, the members or a replica. It must not block. */
     void onChange(Runnable listener);
+
+    /**
+     * Adds a listener that gets the cluster ID of a replica that has opened or closed, or whose
+     * leader or members have changed. It must not block.
+     */
+    void onReplicaChange(LongConsumer listener);
 }

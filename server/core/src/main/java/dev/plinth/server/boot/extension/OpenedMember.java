@@ -7,6 +7,7 @@ import dev.plinth.server.boot.engine.Surroundings;
 import dev.plinth.server.replication.consensus.ApplyLoop;
 import dev.plinth.server.replication.consensus.Consensus;
 import dev.plinth.server.shared.lifecycle.RunningParts;
+import dev.plinth.server.state.apply.Addition;
 import dev.plinth.server.state.apply.AlarmStore;
 import dev.plinth.server.state.apply.BackendQuota;
 import dev.plinth.server.state.cluster.Membership;
@@ -14,6 +15,7 @@ import dev.plinth.server.state.storage.BackendSlot;
 import dev.plinth.server.state.storage.PageDamage;
 import dev.plinth.server.state.storage.WalEntryLog;
 import dev.plinth.walio.WriteAheadLog;
+import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -25,6 +27,7 @@ import org.jspecify.annotations.Nullable;
  * @param wal null if the log has no files
  * @param applier executes an entry. An extension may put something around it, with {@link
  *     Consensus#applyWith}
+ * @param additions sets what applies the entries that change an extension's own state
  * @param parts stops what is added to it, in the reverse order
  */
 public record OpenedMember(
@@ -38,6 +41,7 @@ public record OpenedMember(
         Membership membership,
         Consensus consensus,
         ApplyLoop.EntryApplier applier,
+        Consumer<Addition> additions,
         RunningParts parts) {
 
     public static OpenedMember of(
@@ -53,6 +57,7 @@ public record OpenedMember(
                 engine.membership(),
                 core.consensus(),
                 core.applier()::apply,
+                core.applier()::extendWith,
                 parts);
     }
 }

@@ -1,5 +1,6 @@
 package dev.plinth.server.state.apply;
 
+import com.google.protobuf.ByteString;
 import com.google.protobuf.InvalidProtocolBufferException;
 import com.google.protobuf.MessageLite;
 import dev.plinth.api.etcdserverpb.AlarmMember;
@@ -88,6 +89,7 @@ public final class Applier {
     private final ApplyRecorder recorder;
     private final EntryReader entry = new EntryReader();
     private final PlainWrite plain = new PlainWrite();
+    private Addition addition = _ -> {};
 
     /**
      * Creates the applier.
@@ -122,6 +124,11 @@ public final class Applier {
         this.rights = new RequestRights(auth, lessor);
         this.consistentIndex = state.consistentIndex();
         this.recorder = recorder;
+    }
+
+    /** Sets what applies additions, which have no effect otherwise. Only before the first entry. */
+    public void extendWith(Addition newAddition) {
+        addition = newAddition;
     }
 
     /**
@@ -425,7 +432,11 @@ public final class Applier {
         return done(ResponseBody.EMPTY);
     }
 
-    private ApplyResult alarm(AlarmRequest request) {
+    private ApplyResult alarm(AlarmRequest request) throws RefusedException {
+        ByteString added = entry.addition();
+        if (added != null) {
+            addition.apply(added);
+        }
         int type = request.getAlarmValue();
         AlarmResponse.Builder response = AlarmResponse.newBuilder();
         switch (request.getAction()) {

@@ -15,6 +15,7 @@ import dev.plinth.server.key.PlainWrite;
 import dev.plinth.server.state.auth.Names;
 import java.io.IOException;
 import java.util.Set;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Finds the request inside a log entry without decoding more than necessary.
@@ -43,6 +44,7 @@ final class EntryReader {
     private int field;
     private int bodyOffset;
     private int bodyLength;
+    private @Nullable ByteString addition;
 
     /**
      * Reads an entry.
@@ -55,6 +57,7 @@ final class EntryReader {
         username = "";
         authRevision = 0;
         field = 0;
+        addition = null;
         long legacyId = 0;
         CodedInputStream in = CodedInputStream.newInstance(array, offset, length);
         try {
@@ -68,6 +71,8 @@ final class EntryReader {
                     int limit = in.pushLimit(in.readRawVarint32());
                     readHeader(in, offset);
                     in.popLimit(limit);
+                } else if (number == Addition.FIELD && delimited) {
+                    addition = in.readBytes();
                 } else if (delimited) {
                     field = number;
                     bodyLength = in.readRawVarint32();
@@ -145,6 +150,11 @@ final class EntryReader {
                 ? write.readPut(data, bodyOffset, bodyLength)
                 : field == InternalRaftRequest.TXN_FIELD_NUMBER
                         && write.readGuardedPut(data, bodyOffset, bodyLength);
+    }
+
+    /** The content for an {@link Addition}; null if the entry has none. */
+    @Nullable ByteString addition() {
+        return addition;
     }
 
     /** The array that contains the entry. */

@@ -14,6 +14,7 @@ import java.io.IOException;
 import java.io.StringReader;
 import java.nio.charset.StandardCharsets;
 import java.util.List;
+import java.util.concurrent.CopyOnWriteArrayList;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -33,6 +34,7 @@ public final class Membership implements ClusterState {
     private final long clusterId;
     private final long learnersMax;
     private final Log log;
+    private final List<Runnable> listeners = new CopyOnWriteArrayList<>();
     private Backend backend;
     private volatile ClusterView view = ClusterView.EMPTY;
 
@@ -53,6 +55,15 @@ public final class Membership implements ClusterState {
         return view;
     }
 
+    /**
+     * Adds a listener, which runs on the apply loop and must not block. It hears when a member is
+     * added, changed or removed, or has announced itself, and when a leader's snapshot has replaced
+     * the database.
+     */
+    public void onChange(Runnable listener) {
+        listeners.add(listener);
+    }
+
     public long localId() {
         return localId;
     }
@@ -69,6 +80,7 @@ public final class Membership implements ClusterState {
     public void load(Backend other) {
         backend = other;
         load();
+        listeners.forEach(Runnable::run);
     }
 
     /**
@@ -270,6 +282,7 @@ public final class Membership implements ClusterState {
         view = view.withoutMember(id);
         backend.delete(SchemaBucket.MEMBERS, utf8(MemberIds.text(id)));
         backend.put(SchemaBucket.MEMBERS_REMOVED, utf8(MemberIds.text(id)), REMOVED);
+        listeners.forEach(Runnable::run);
         logWithIds()
                 .info(
                         "removed member",
@@ -348,6 +361,7 @@ public final class Membership implements ClusterState {
                 SchemaBucket.MEMBERS,
                 utf8(MemberIds.text(member.id())),
                 MemberJson.write(member).getBytes(StandardCharsets.UTF_8));
+        listeners.forEach(Runnable::run);
     }
 
     private ClusterMember required(long id) {

@@ -59,6 +59,11 @@ public final class MarkFile {
         return new MarkFile(disk, dir.member(), "damaged-learner");
     }
 
+    /** The mark of a member that is creating keyspaces. It contains their cluster IDs. */
+    public static MarkFile ofNewKeyspaces(Disk disk, DataDir dir) {
+        return new MarkFile(disk, dir.member(), "new-keyspaces");
+    }
+
     public boolean isSet() throws IOException {
         return disk.exists(path);
     }

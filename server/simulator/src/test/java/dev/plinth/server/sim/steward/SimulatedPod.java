@@ -308,6 +308,7 @@ final class SimulatedPod implements SimulatedMember.Supervisor {
                         real.membership(),
                         real.consensus(),
                         real.applier(),
+                        real.additions(),
                         real.parts());
         startedAt = time.now();
 

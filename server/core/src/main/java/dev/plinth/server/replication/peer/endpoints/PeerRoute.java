@@ -37,6 +37,8 @@ public enum PeerRoute {
     /** What this member tells the stewards of the others. */
     STATE(Route.to(Access.ANYBODY, "/plinth/state")),
 
+    /** Whether this member can have keyspaces, and how its replica of one is. */
+    CATALOG(Route.to(Access.ANYBODY, "/plinth/catalog")),
     /** Whether this member wants to be repaired. */
     REPAIR(Route.with("auto-repair", Access.ANYBODY, "/plinth/members/repair")),
     /** Lets a damaged member rejoin with a new id. */

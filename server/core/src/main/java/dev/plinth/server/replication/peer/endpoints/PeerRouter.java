@@ -81,7 +81,8 @@ public final class PeerRouter implements PeerRequests {
             case LEASES, LEASES_INTERNAL -> begin(leases, exchange);
             case PROMOTE -> begin(promotions, exchange);
             case HASH -> begin(hashes, exchange);
-            case STATE, REPAIR, REJOIN, VOTE, AUTOPILOT, POD -> begin(added.get(route), exchange);
+            case STATE, CATALOG, REPAIR, REJOIN, VOTE, AUTOPILOT, POD ->
+                    begin(added.get(route), exchange);
             case null -> begin(null, exchange);
         };
     }

@@ -1,0 +1,61 @@
+package dev.plinth.keyspaces.catalog;
+
+import static java.nio.charset.StandardCharsets.UTF_8;
+
+import com.google.protobuf.ByteString;
+import dev.plinth.mvcc.backend.Backend;
+import dev.plinth.mvcc.backend.SchemaBucket;
+import java.util.Map;
+import java.util.TreeMap;
+import java.util.function.Supplier;
+
+/** Where the catalog is stored. A row is written together with the index of its entry. */
+public interface CatalogRows {
+    /**
+     * Begins the key of each row in bucket {@code cluster}. etcd and earlier releases keep such
+     * rows, and backups contain them. A new bucket would need a new format of the backup.
+     */
+    String PREFIX = "plinthCatalog/";
+
+    /** By their keys, without the prefix. */
+    Map<String, ByteString> all();
+
+    void put(String key, ByteString value);
+
+    void delete(String key);
+
+    static CatalogRows of(Supplier<Backend> backend) {
+        return new CatalogRows() {
+            @Override
+            public Map<String, ByteString> all() {
+                Map<String, ByteString> rows = new TreeMap<>();
+                backend.get()
+                        .forEach(
+                                SchemaBucket.CLUSTER,
+                                (key, value) -> {
+                                    String text = new String(key, UTF_8);
+                                    if (text.startsWith(PREFIX)) {
+                                        rows.put(
+                                                text.substring(PREFIX.length()),
+                                                ByteString.copyFrom(value));
+                                    }
+                                });
+                return rows;
+            }
+
+            @Override
+            public void put(String key, ByteString value) {
+                backend.get()
+                        .put(
+                                SchemaBucket.CLUSTER,
+                                (PREFIX + key).getBytes(UTF_8),
+                                value.toByteArray());
+            }
+
+            @Override
+            public void delete(String key) {
+                backend.get().delete(SchemaBucket.CLUSTER, (PREFIX + key).getBytes(UTF_8));
+            }
+        };
+    }
+}

@@ -1,0 +1,337 @@
+package dev.plinth.keyspaces.catalog;
+
+import static dev.plinth.keyspaces.catalog.Names.quoted;
+import static dev.plinth.keyspaces.catalog.Names.refused;
+
+import dev.plinth.keyspaces.catalog.Keyspace.State;
+import dev.plinth.server.state.cluster.ClusterMember;
+import dev.plinth.server.state.cluster.ClusterView;
+import dev.plinth.server.state.cluster.MemberIds;
+import dev.plinth.server.state.result.RefusedException;
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * What each change does. The result depends only on the change, the catalog and the members, which
+ * are the same everywhere at the same entry. A refused change has no effect.
+ */
+final class CatalogRules {
+    /** Bounds the catalog, and the files that deleted keyspaces keep. */
+    static final int RECORDS_MAX = 3 * Catalog.KEYSPACES_MAX;
+
+    private final Content content;
+    private final ClusterView members;
+
+    CatalogRules(Content content, ClusterView members) {
+        this.content = content;
+        this.members = members;
+    }
+
+    void apply(Change change) throws RefusedException {
+        switch (change) {
+            case Change.Create it -> create(it);
+            case Change.Seat it -> seat(it);
+            case Change.Activate it -> activate(it);
+            case Change.Update it -> update(it);
+            case Change.Delete it -> delete(it);
+            case Change.Undelete it -> undelete(existing(it.clusterId()));
+            case Change.Expire it -> expire(it);
+            case Change.Release it -> release(it);
+            case Change.Leave it -> leave(it);
+            case Change.Compare _, Change.Copy _ -> {}
+        }
+    }
+
+    private void create(Change.Create change) throws RefusedException {
+        Keyspace known = content.get(change.clusterId());
+        // The founder repeats its proposal until it knows the result.
+        if (known != null
+                && known.name().equals(change.name())
+                && known.founderId() == change.founderId()) {
+            return;
+        }
+        Keyspace admitted = admit(change);
+        content.put(admitted);
+        content.reuse(admitted.address());
+    }
+
+    /** The keyspace that this change would add. Changes nothing. */
+    Keyspace admit(Change.Create change) throws RefusedException {
+        String name = change.name();
+        Names.checkName(name);
+        if (change.clusterId() == 0 || content.get(change.clusterId()) != null) {
+            throw refused("the cluster ID " + MemberIds.text(change.clusterId()) + " is taken");
+        }
+        if (staying(change.founderId()).isLearner()) {
+            throw refused("a learner cannot create a keyspace; send the call to a voter");
+        }
+        if (named(name, State.CREATING) != null) {
+            throw refused(
+                    "a creation or restore of keyspace "
+                            + quoted(name)
+                            + " has not ended; wait for it, or delete it");
+        }
+        if (content.keyspaces().size() >= RECORDS_MAX) {
+            throw refused(
+                    "the cluster has "
+                            + RECORDS_MAX
+                            + " keyspaces including the deleted ones, which is the limit;"
+                            + " delete some of those again with a shorter time to keep their files");
+        }
+        Address address = change.address();
+        long quotaBytes = change.quotaBytes();
+        if (change.replacedId() == 0) {
+            checkNew(name, address);
+            checkQuota(quotaBytes);
+        } else {
+            Keyspace replaced = named(name, State.ACTIVE);
+            if (replaced == null || replaced.clusterId() != change.replacedId()) {
+                throw refused("keyspace " + quoted(name) + " was deleted or restored meanwhile");
+            }
+            address = replaced.address();
+            quotaBytes = replaced.quotaBytes();
+        }
+        return new Keyspace(
+                name,
+                change.clusterId(),
+                State.CREATING,
+                address,
+                quotaBytes,
+                change.founderId(),
+                Map.of(change.founderId(), change.founderId()),
+                0,
+                new Keyspace.Origin(false, Math.max(0, change.keepReplacedMillis()), false));
+    }
+
+    private void checkNew(String name, Address address) throws RefusedException {
+        Set<String> names = new HashSet<>();
+        live().forEach(each -> names.add(each.name()));
+        if (names.contains(name)) {
+            throw refused("a keyspace named " + quoted(name) + " exists already");
+        }
+        if (names.size() >= Catalog.KEYSPACES_MAX) {
+            throw refused(
+                    "the cluster has " + Catalog.KEYSPACES_MAX + " keyspaces, which is the limit");
+        }
+        checkAddress(name, address);
+    }
+
+    private void checkAddress(String name, Address address) throws RefusedException {
+        Names.checkAddress(address);
+        if (!name.equals(Catalog.MAIN)) {
+            Names.checkApart(address, content.main(), Catalog.MAIN);
+        }
+        for (Keyspace other : live()) {
+            if (!other.name().equals(name)) {
+                Names.checkApart(address, other.address(), other.name());
+            }
+        }
+    }
+
+    private static void checkQuota(long quotaBytes) throws RefusedException {
+        if (quotaBytes < 0) {
+            throw refused("the quota must not be negative");
+        }
+    }
+
+    private void seat(Change.Seat change) throws RefusedException {
+        Keyspace keyspace = existing(change.clusterId());
+        if (keyspace.state() == State.DELETED || keyspace.isOrphan()) {
+            throw refused("keyspace " + quoted(keyspace.name()) + " has no replicas");
+        }
+        long member = staying(change.memberId()).id();
+        long replica = change.replicaId();
+        Long before = keyspace.seats().get(member);
+        if (replica == 0
+                || !ReplicaIds.isOn(replica, member)
+                || (before != null
+                        && ReplicaIds.generation(replica, member)
+                                < ReplicaIds.generation(before, member))) {
+            throw refused(
+                    "replica "
+                            + MemberIds.text(replica)
+                            + " is not the latest one of member "
+                            + MemberIds.text(member));
+        }
+        Map<Long, Long> seats = new HashMap<>(keyspace.seats());
+        seats.keySet().retainAll(members.members().keySet());
+        seats.put(member, replica);
+        content.put(keyspace.with(seats));
+    }
+
+    private void activate(Change.Activate change) throws RefusedException {
+        Keyspace keyspace = existing(change.clusterId());
+        if (keyspace.state() == State.DELETED || keyspace.isOrphan()) {
+            throw refused("keyspace " + quoted(keyspace.name()) + " has no replicas");
+        }
+        if (keyspace.state() == State.ACTIVE) {
+            return;
+        }
+        Keyspace replaced = named(keyspace.name(), State.ACTIVE);
+        if (replaced != null) {
+            long until = change.nowMillis() + keyspace.origin().keepReplacedMillis();
+            content.put(
+                    replaced.with(State.DELETED, until < 0 ? Long.MAX_VALUE : Math.max(1, until)));
+        }
+        content.put(keyspace.with(State.ACTIVE, 0));
+    }
+
+    private void update(Change.Update change) throws RefusedException {
+        String name = change.name();
+        boolean isMain = name.equals(Catalog.MAIN);
+        // During a restore there are two.
+        List<Keyspace> groups = live().stream().filter(each -> each.name().equals(name)).toList();
+        if (!isMain && groups.isEmpty()) {
+            throw refused("there is no keyspace named " + quoted(name));
+        }
+        Address before = isMain ? content.main() : groups.getFirst().address();
+        if (!before.equals(change.before())) {
+            throw refused("the address of " + quoted(name) + " has changed meanwhile; try again");
+        }
+        if (isMain && change.after().port() != 0) {
+            throw refused("the ports of the main store are those of --listen-client-urls");
+        }
+        checkAddress(name, change.after());
+        if (isMain) {
+            content.setMain(change.after());
+        } else {
+            checkQuota(change.quotaBytes());
+            groups.forEach(each -> content.put(each.with(change.after(), change.quotaBytes())));
+            retireUnused(before);
+        }
+        content.reuse(change.after());
+    }
+
+    /** For a keyspace that is deleted already, this only sets another time. */
+    private void delete(Change.Delete change) throws RefusedException {
+        Keyspace keyspace = existing(change.clusterId());
+        if (change.isOnlyIfCreating() && keyspace.state() != State.CREATING) {
+            throw refused("the creation of keyspace " + quoted(keyspace.name()) + " has ended");
+        }
+        if (!keyspace.isExpired()) {
+            content.put(keyspace.with(State.DELETED, Math.max(1, change.keepUntilMillis())));
+        }
+        if (keyspace.state() != State.DELETED) {
+            retireUnused(keyspace.address());
+        }
+    }
+
+    private void retireUnused(Address names) {
+        List<String> servers = new ArrayList<>(names.serverNames());
+        List<String> clients = new ArrayList<>(names.clientNames());
+        List<Address> used = new ArrayList<>(List.of(content.main()));
+        live().forEach(each -> used.add(each.address()));
+        for (Address each : used) {
+            servers.removeAll(each.serverNames());
+            clients.removeAll(each.clientNames());
+        }
+        content.retire(new Address(0, servers, clients));
+    }
+
+    private void undelete(Keyspace keyspace) throws RefusedException {
+        String name = quoted(keyspace.name());
+        if (keyspace.state() != State.DELETED) {
+            throw refused("keyspace " + name + " is not deleted");
+        }
+        if (keyspace.isExpired()) {
+            throw refused("the time to keep the files of keyspace " + name + " has passed");
+        }
+        if (!keyspace.origin().wasActive()) {
+            throw refused("the creation of keyspace " + name + " never ended; create it again");
+        }
+        long remaining =
+                keyspace.seats().keySet().stream().filter(members.members()::containsKey).count();
+        if (remaining * 2 <= keyspace.seats().size()) {
+            throw refused(
+                    "only "
+                            + remaining
+                            + " of the "
+                            + keyspace.seats().size()
+                            + " members that had keyspace "
+                            + name
+                            + " are still in the cluster; create a new one from its files");
+        }
+        checkNew(keyspace.name(), keyspace.address());
+        content.put(keyspace.with(State.ACTIVE, 0));
+        content.reuse(keyspace.address());
+    }
+
+    private void expire(Change.Expire change) throws RefusedException {
+        Keyspace keyspace = existing(change.clusterId());
+        if (keyspace.isExpired()) {
+            return;
+        }
+        if (keyspace.state() != State.DELETED
+                || keyspace.keepUntilMillis() != change.keepUntilMillis()) {
+            throw refused("keyspace " + quoted(keyspace.name()) + " keeps its files");
+        }
+        // A member makes files before it takes its seat, so each may have some.
+        Map<Long, Long> holders = new HashMap<>();
+        members.members().keySet().forEach(member -> holders.put(member, member));
+        content.put(keyspace.with(State.DELETED, 0).with(holders));
+    }
+
+    private void release(Change.Release change) throws RefusedException {
+        Keyspace keyspace = existing(change.clusterId());
+        if (!keyspace.isExpired()) {
+            throw refused("keyspace " + quoted(keyspace.name()) + " keeps its files");
+        }
+        Map<Long, Long> holders = new HashMap<>(keyspace.seats());
+        holders.remove(change.memberId());
+        holders.keySet().retainAll(members.members().keySet());
+        if (holders.isEmpty()) {
+            content.remove(keyspace.clusterId());
+        } else {
+            content.put(keyspace.with(holders));
+        }
+    }
+
+    private void leave(Change.Leave change) throws RefusedException {
+        if (change.isLeaving()) {
+            var _ = member(change.memberId());
+        }
+        content.setLeaving(change.memberId(), change.isLeaving());
+        for (long member : List.copyOf(content.leaving())) {
+            content.setLeaving(member, members.members().containsKey(member));
+        }
+    }
+
+    private ClusterMember member(long id) throws RefusedException {
+        ClusterMember member = members.members().get(id);
+        if (member == null) {
+            throw refused("the cluster has no member " + MemberIds.text(id));
+        }
+        return member;
+    }
+
+    private ClusterMember staying(long id) throws RefusedException {
+        if (content.leaving().contains(id)) {
+            throw refused("member " + MemberIds.text(id) + " is leaving the cluster");
+        }
+        return member(id);
+    }
+
+    private Keyspace existing(long clusterId) throws RefusedException {
+        Keyspace keyspace = content.get(clusterId);
+        if (keyspace == null) {
+            throw refused("no keyspace has the cluster ID " + MemberIds.text(clusterId));
+        }
+        return keyspace;
+    }
+
+    private @Nullable Keyspace named(String name, State state) {
+        return content.keyspaces().stream()
+                .filter(each -> each.state() == state && each.name().equals(name))
+                .findFirst()
+                .orElse(null);
+    }
+
+    private List<Keyspace> live() {
+        return content.keyspaces().stream().filter(each -> each.state() != State.DELETED).toList();
+    }
+}

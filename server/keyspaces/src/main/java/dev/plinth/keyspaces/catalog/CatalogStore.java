@@ -1,0 +1,197 @@
+package dev.plinth.keyspaces.catalog;
+
+import com.google.protobuf.ByteString;
+import dev.plinth.server.state.apply.Addition;
+import dev.plinth.server.state.cluster.ClusterView;
+import dev.plinth.server.state.result.RefusedException;
+import java.io.IOException;
+import java.util.Map;
+import java.util.TreeMap;
+import java.util.function.Supplier;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * This member's copy of the catalog. The main store's apply loop changes it, and any thread reads.
+ *
+ * <p>A member misses entries while it runs an earlier release, or if it gets a snapshot from one
+ * that has. So each copy counts the entries that it has applied or refused, and each entry has the
+ * count of its proposer. A member that finds a higher count than its own is behind, until it gets a
+ * {@link Change.Copy}. The log cannot help it, because its database is past these entries.
+ */
+public final class CatalogStore implements Addition {
+    /** Called on the apply loop. It must not block, nor use the store. */
+    public interface Listener {
+        void keyspaceChanged(long clusterId);
+
+        /** The names of the main store or the leaving members may have changed. */
+        void clusterChanged();
+
+        /** The whole content is new. */
+        void replaced();
+
+        /** A member that has applied fewer entries wants something, or this one is behind. */
+        void compared(Change.Wish wish);
+    }
+
+    private static final String COUNTS = "counts";
+
+    private final CatalogRows rows;
+    private final long homeId;
+    private final Supplier<ClusterView> members;
+    private final Listener listener;
+
+    // Guarded by this. The backend's lock comes first.
+    private Content content;
+    private long serial;
+
+    /** The log has had at least this many of the catalog's entries. */
+    private long known;
+
+    /**
+     * Creates an empty store. {@link #load} reads the rows.
+     *
+     * @param homeId the main store's cluster ID
+     */
+    public CatalogStore(
+            CatalogRows rows, long homeId, Supplier<ClusterView> members, Listener listener) {
+        this.rows = rows;
+        this.homeId = homeId;
+        this.members = members;
+        this.listener = listener;
+        this.content = new Content(rows, homeId, listener::keyspaceChanged);
+    }
+
+    /** Reads the rows, at the start and after a leader's snapshot. */
+    public void load() throws IOException {
+        Map<String, ByteString> all = rows.all();
+        ByteString counts = all.remove(COUNTS);
+        Content loaded = read(all);
+        synchronized (this) {
+            content = loaded;
+            serial = 0;
+            if (counts != null) {
+                Encoding.In in = new Encoding.In(counts);
+                serial = in.number();
+                known = Math.max(known, in.number());
+            }
+        }
+        listener.replaced();
+    }
+
+    private Content read(Map<String, ByteString> all) throws IOException {
+        Content read = new Content(rows, homeId, listener::keyspaceChanged);
+        for (Map.Entry<String, ByteString> row : all.entrySet()) {
+            try {
+                read.read(row.getKey(), row.getValue());
+            } catch (IOException e) {
+                throw new IOException(
+                        "bucket cluster, key "
+                                + Names.quoted(CatalogRows.PREFIX + row.getKey())
+                                + ": "
+                                + e.getMessage(),
+                        e);
+            }
+        }
+        return read;
+    }
+
+    @Override
+    public synchronized void apply(ByteString bytes) throws RefusedException {
+        Encoding.Stamped stamped;
+        boolean isReplaced;
+        try {
+            stamped = Encoding.decode(bytes);
+            isReplaced =
+                    stamped.change() instanceof Change.Copy copy && adopt(copy, stamped.serial());
+        } catch (IOException e) {
+            // A later release has made it, and this member misses it like any earlier release.
+            known++;
+            writeCounts();
+            listener.compared(Change.Wish.NOTHING);
+            throw Names.refused("this release cannot apply the change: " + e.getMessage());
+        }
+        boolean isAhead = serial > stamped.serial();
+        serial++;
+        known = Math.max(known, stamped.serial()) + 1;
+        writeCounts();
+        if (isReplaced) {
+            listener.replaced();
+        }
+        if (isAhead && stamped.change() instanceof Change.Compare(Change.Wish wish)) {
+            listener.compared(wish);
+        } else if (isBehind()) {
+            listener.compared(Change.Wish.NOTHING);
+        }
+        new CatalogRules(content, members.get()).apply(stamped.change());
+        if (stamped.change() instanceof Change.Update || stamped.change() instanceof Change.Leave) {
+            listener.clusterChanged();
+        }
+    }
+
+    /** If entries came between the making of the copy and now, this member remains behind. */
+    private boolean adopt(Change.Copy copy, long copySerial) throws IOException {
+        if (copySerial <= serial && !(copy.isBest() && isBehind())) {
+            return false;
+        }
+        content = read(copy.rows());
+        rows.all().keySet().stream()
+                .filter(key -> !copy.rows().containsKey(key))
+                .forEach(rows::delete);
+        copy.rows().forEach(rows::put);
+        serial = copySerial;
+        if (copy.isBest()) {
+            known = copySerial;
+        }
+        return true;
+    }
+
+    private void writeCounts() {
+        rows.put(COUNTS, new Encoding.Out().numbers(serial, known).bytes());
+    }
+
+    /** The content of an entry that makes this change. */
+    public ByteString encode(Change change) {
+        return Encoding.encode(new Encoding.Stamped(serial(), change));
+    }
+
+    /** The content of an entry with a copy of the whole catalog. */
+    public ByteString encodeCopy(boolean isBest) throws IOException {
+        // The count is read together with the rows, which the apply loop may be changing.
+        Map<String, ByteString> all = new TreeMap<>(rows.all());
+        ByteString counts = all.remove(COUNTS);
+        long count = counts == null ? 0 : new Encoding.In(counts).number();
+        return Encoding.encode(new Encoding.Stamped(count, new Change.Copy(all, isBest)));
+    }
+
+    /** The keyspace that a creation would add now. Changes nothing. */
+    public synchronized Keyspace preview(Change.Create change) throws RefusedException {
+        return new CatalogRules(content, members.get()).admit(change);
+    }
+
+    public synchronized Catalog catalog() {
+        return content.catalog();
+    }
+
+    public synchronized @Nullable Keyspace get(long clusterId) {
+        return content.get(clusterId);
+    }
+
+    public synchronized boolean isLeaving(long memberId) {
+        return content.leaving().contains(memberId);
+    }
+
+    /** Whether the member can work as if there were no keyspaces. */
+    public synchronized boolean isUnused() {
+        return content.isEmpty() && !isBehind();
+    }
+
+    /** Whether this copy is known to have missed entries. */
+    public synchronized boolean isBehind() {
+        return known > serial;
+    }
+
+    /** How many entries this copy has seen. */
+    public synchronized long serial() {
+        return serial;
+    }
+}

@@ -1,0 +1,68 @@
+package dev.plinth.keyspaces.catalog;
+
+import com.google.protobuf.ByteString;
+import java.util.Map;
+
+/**
+ * What an entry of the main store's log does to the catalog. It may be applied long after it was
+ * proposed, and more than once, so {@link CatalogRules} checks everything then.
+ */
+public sealed interface Change {
+    /**
+     * Admits a group whose founder has made its files. The founder gets the first seat.
+     *
+     * @param replacedId the active keyspace that it restores, and whose settings it takes; 0 for
+     *     none
+     */
+    record Create(
+            String name,
+            long clusterId,
+            Address address,
+            long quotaBytes,
+            long founderId,
+            long replacedId,
+            long keepReplacedMillis)
+            implements Change {}
+
+    record Seat(long clusterId, long memberId, long replicaId) implements Change {}
+
+    /** Ends a creation, and deletes the keyspace that had the name so far. */
+    record Activate(long clusterId, long nowMillis) implements Change {}
+
+    record Update(String name, Address before, Address after, long quotaBytes) implements Change {}
+
+    /**
+     * Stops the replicas, which keep their files.
+     *
+     * @param isOnlyIfCreating for a member that gives up a creation, which may have ended meanwhile
+     */
+    record Delete(long clusterId, long keepUntilMillis, boolean isOnlyIfCreating)
+            implements Change {}
+
+    record Undelete(long clusterId) implements Change {}
+
+    /** Makes a deletion final, unless the keyspace has been deleted anew with another time. */
+    record Expire(long clusterId, long keepUntilMillis) implements Change {}
+
+    /** A member has no files of an expired keyspace. The last one removes its record. */
+    record Release(long clusterId, long memberId) implements Change {}
+
+    record Leave(long memberId, boolean isLeaving) implements Change {}
+
+    /** Changes nothing, but shows the others how many entries the proposer has applied. */
+    record Compare(Wish wish) implements Change {}
+
+    /** What the proposer wants from members that have applied more. The order is stored. */
+    enum Wish {
+        NOTHING,
+        COMPARISON,
+        COPY
+    }
+
+    /**
+     * The proposer's whole catalog, for members that have missed entries.
+     *
+     * @param isBest whether all members have missed some, so that they must agree on this one
+     */
+    record Copy(Map<String, ByteString> rows, boolean isBest) implements Change {}
+}

@@ -1,0 +1,260 @@
+package dev.plinth.keyspaces.catalog;
+
+import com.google.protobuf.ByteString;
+import com.google.protobuf.CodedInputStream;
+import com.google.protobuf.CodedOutputStream;
+import java.io.IOException;
+import java.io.UncheckedIOException;
+import java.util.ArrayList;
+import java.util.Collection;
+import java.util.List;
+import java.util.Map;
+import java.util.TreeMap;
+
+/**
+ * The bytes of changes and rows. They begin with the format's number, followed by protobuf's
+ * varints and strings without tags. A list begins with its size. Logs and databases contain these
+ * bytes, so any difference needs a new number.
+ */
+final class Encoding {
+    static final int FORMAT = 1;
+
+    /**
+     * A change as it is in the log.
+     *
+     * @param serial how many of the catalog's entries the proposer had applied
+     */
+    record Stamped(long serial, Change change) {}
+
+    private Encoding() {}
+
+    static ByteString encode(Stamped stamped) {
+        Out out = new Out().numbers(stamped.serial());
+        Out whole =
+                switch (stamped.change()) {
+                    case Change.Create it ->
+                            out.numbers(1)
+                                    .text(it.name())
+                                    .numbers(it.clusterId())
+                                    .address(it.address())
+                                    .numbers(
+                                            it.quotaBytes(),
+                                            it.founderId(),
+                                            it.replacedId(),
+                                            it.keepReplacedMillis());
+                    case Change.Seat it ->
+                            out.numbers(2, it.clusterId(), it.memberId(), it.replicaId());
+                    case Change.Activate it -> out.numbers(3, it.clusterId(), it.nowMillis());
+                    case Change.Update it ->
+                            out.numbers(4)
+                                    .text(it.name())
+                                    .address(it.before())
+                                    .address(it.after())
+                                    .numbers(it.quotaBytes());
+                    case Change.Delete it ->
+                            out.numbers(5, it.clusterId(), it.keepUntilMillis())
+                                    .flag(it.isOnlyIfCreating());
+                    case Change.Undelete it -> out.numbers(6, it.clusterId());
+                    case Change.Expire it -> out.numbers(7, it.clusterId(), it.keepUntilMillis());
+                    case Change.Release it -> out.numbers(8, it.clusterId(), it.memberId());
+                    case Change.Leave it -> out.numbers(9, it.memberId()).flag(it.isLeaving());
+                    case Change.Compare it -> out.numbers(10).constant(it.wish());
+                    case Change.Copy it -> out.numbers(11).rows(it.rows()).flag(it.isBest());
+                };
+        return whole.bytes();
+    }
+
+    static Stamped decode(ByteString bytes) throws IOException {
+        In in = new In(bytes);
+        long serial = in.number();
+        int kind = (int) in.number();
+        Change change =
+                switch (kind) {
+                    case 1 ->
+                            new Change.Create(
+                                    in.text(),
+                                    in.number(),
+                                    in.address(),
+                                    in.number(),
+                                    in.number(),
+                                    in.number(),
+                                    in.number());
+                    case 2 -> new Change.Seat(in.number(), in.number(), in.number());
+                    case 3 -> new Change.Activate(in.number(), in.number());
+                    case 4 -> new Change.Update(in.text(), in.address(), in.address(), in.number());
+                    case 5 -> new Change.Delete(in.number(), in.number(), in.flag());
+                    case 6 -> new Change.Undelete(in.number());
+                    case 7 -> new Change.Expire(in.number(), in.number());
+                    case 8 -> new Change.Release(in.number(), in.number());
+                    case 9 -> new Change.Leave(in.number(), in.flag());
+                    case 10 -> new Change.Compare(in.constant(Change.Wish.values()));
+                    case 11 -> new Change.Copy(in.rows(), in.flag());
+                    default -> throw new IOException("unknown kind of change " + kind);
+                };
+        return new Stamped(serial, change);
+    }
+
+    /**
+     * @param homeId the main store's cluster ID, by which a restored one recognizes an orphan
+     */
+    static ByteString encode(Keyspace keyspace, long homeId) {
+        Out out =
+                new Out()
+                        .text(keyspace.name())
+                        .numbers(keyspace.clusterId())
+                        .constant(keyspace.state())
+                        .address(keyspace.address())
+                        .numbers(
+                                keyspace.quotaBytes(),
+                                keyspace.founderId(),
+                                keyspace.seats().size());
+        new TreeMap<>(keyspace.seats()).forEach((member, replica) -> out.numbers(member, replica));
+        return out.numbers(keyspace.keepUntilMillis())
+                .flag(keyspace.origin().wasActive())
+                .numbers(keyspace.origin().keepReplacedMillis(), keyspace.isOrphan() ? 0 : homeId)
+                .bytes();
+    }
+
+    static Keyspace decodeKeyspace(ByteString bytes, long homeId) throws IOException {
+        In in = new In(bytes);
+        return new Keyspace(
+                in.text(),
+                in.number(),
+                in.constant(Keyspace.State.values()),
+                in.address(),
+                in.number(),
+                in.number(),
+                in.seats(),
+                in.number(),
+                new Keyspace.Origin(in.flag(), in.number(), in.number() != homeId));
+    }
+
+    static final class Out {
+        private interface Write {
+            void run() throws IOException;
+        }
+
+        private static final int BUFFER_BYTES = 256;
+
+        private final ByteString.Output bytes = ByteString.newOutput();
+        private final CodedOutputStream out = CodedOutputStream.newInstance(bytes, BUFFER_BYTES);
+
+        Out() {
+            numbers(FORMAT);
+        }
+
+        Out numbers(long... numbers) {
+            for (long number : numbers) {
+                write(() -> out.writeUInt64NoTag(number));
+            }
+            return this;
+        }
+
+        Out flag(boolean isSet) {
+            return numbers(isSet ? 1 : 0);
+        }
+
+        @SuppressWarnings("EnumOrdinal") // a test holds the bytes of each constant
+        Out constant(Enum<?> constant) {
+            return numbers(constant.ordinal());
+        }
+
+        Out text(String text) {
+            return write(() -> out.writeStringNoTag(text));
+        }
+
+        Out address(Address address) {
+            return numbers(address.port())
+                    .texts(address.serverNames())
+                    .texts(address.clientNames());
+        }
+
+        private Out texts(Collection<String> texts) {
+            numbers(texts.size());
+            texts.forEach(this::text);
+            return this;
+        }
+
+        private Out rows(Map<String, ByteString> rows) {
+            numbers(rows.size());
+            new TreeMap<>(rows)
+                    .forEach((key, value) -> text(key).write(() -> out.writeBytesNoTag(value)));
+            return this;
+        }
+
+        ByteString bytes() {
+            write(out::flush);
+            return bytes.toByteString();
+        }
+
+        private Out write(Write write) {
+            try {
+                write.run();
+            } catch (IOException e) {
+                throw new UncheckedIOException(e);
+            }
+            return this;
+        }
+    }
+
+    static final class In {
+        private final CodedInputStream in;
+
+        In(ByteString bytes) throws IOException {
+            in = bytes.newCodedInput();
+            long format = in.readUInt64();
+            if (format != FORMAT) {
+                throw new IOException("expected format " + FORMAT + ", found " + format);
+            }
+        }
+
+        long number() throws IOException {
+            return in.readUInt64();
+        }
+
+        boolean flag() throws IOException {
+            return number() != 0;
+        }
+
+        <E> E constant(E[] all) throws IOException {
+            long number = number();
+            if (number < 0 || number >= all.length) {
+                throw new IOException(
+                        "expected a number below " + all.length + ", found " + number);
+            }
+            return all[(int) number];
+        }
+
+        String text() throws IOException {
+            return in.readString();
+        }
+
+        Address address() throws IOException {
+            return new Address((int) number(), texts(), texts());
+        }
+
+        private List<String> texts() throws IOException {
+            List<String> texts = new ArrayList<>();
+            for (long left = number(); left > 0; left--) {
+                texts.add(text());
+            }
+            return texts;
+        }
+
+        private Map<Long, Long> seats() throws IOException {
+            Map<Long, Long> seats = new TreeMap<>();
+            for (long left = number(); left > 0; left--) {
+                seats.put(number(), number());
+            }
+            return seats;
+        }
+
+        private Map<String, ByteString> rows() throws IOException {
+            Map<String, ByteString> rows = new TreeMap<>();
+            for (long left = number(); left > 0; left--) {
+                rows.put(text(), in.readBytes());
+            }
+            return rows;
+        }
+    }
+}
