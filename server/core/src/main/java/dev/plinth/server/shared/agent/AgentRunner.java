@@ -1,0 +1,33 @@
+package dev.plinth.server.shared.agent;
+
+/** Gives the agents of one member their turns, and learns of their failures. */
+public interface AgentRunner extends AgentThread.FailureHandler {
+    /** What an agent's turns do. Turns of one kind never wait for a thread behind another kind. */
+    enum Work {
+        RAFT,
+        LOG,
+        APPLY,
+        COMMIT,
+        UPKEEP
+    }
+
+    /** Runs one agent, on one thread at a time. */
+    interface Driver extends AutoCloseable {
+        void start();
+
+        /** Arranges a turn, because there may be work. Any thread. */
+        void wake();
+
+        /** Waits for the end of the current turn, and allows no further one. */
+        @Override
+        void close();
+    }
+
+    /** The agent has no turn before {@link Driver#start}. */
+    Driver drive(Agent agent, Work work);
+
+    /** Whether an agent has failed, so that the others must not go on. */
+    default boolean hasFailed() {
+        return false;
+    }
+}

@@ -1,0 +1,316 @@
+package dev.plinth.keyspaces.threads;
+
+import dev.plinth.walio.io.Clock;
+import java.util.ArrayDeque;
+import java.util.ArrayList;
+import java.util.Comparator;
+import java.util.List;
+import java.util.Objects;
+import java.util.TreeSet;
+import java.util.concurrent.Executor;
+import java.util.concurrent.Future;
+import java.util.concurrent.RejectedExecutionException;
+import java.util.concurrent.ScheduledExecutorService;
+import java.util.concurrent.ThreadFactory;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.locks.Condition;
+import java.util.concurrent.locks.ReentrantLock;
+import java.util.function.Consumer;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Threads that divide their time between keyspaces. Each keyspace has a {@link Share}, and the next
+ * task comes from the share that has used the least time. An idle share saves nothing up, but it is
+ * ahead of the busy ones when it returns.
+ *
+ * <p>Nobody can interrupt a task. So one that runs for long no longer counts against the pool's
+ * width, and another thread takes its place. Threads start when they are needed, and end when they
+ * have been idle for a while. One lock guards everything.
+ */
+final class FairPool implements AutoCloseable {
+    private static final long IDLE_NANOS_MAX = TimeUnit.SECONDS.toNanos(30);
+
+    /**
+     * @param width how many tasks run at a time, besides those that are stuck
+     * @param threadsMax how many run at most, with those
+     * @param stuckNanos after how long a task counts as stuck
+     */
+    record Limits(int width, int threadsMax, long stuckNanos) {}
+
+    private final Limits limits;
+    private final ThreadFactory threads;
+    private final ScheduledExecutorService alarms;
+    private final Clock clock;
+    private final ReentrantLock lock = new ReentrantLock();
+    private final Condition taskEnded = lock.newCondition();
+
+    /** The shares that have a task and may start it. Their keys change only outside of this set. */
+    private final TreeSet<Share> ready =
+            new TreeSet<>(
+                    Comparator.<Share>comparingLong(share -> share.usedNanos)
+                            .thenComparingLong(share -> share.ticket));
+
+    private final List<Worker> busy = new ArrayList<>();
+
+    /** The last one to finish comes first, so that the others can end. */
+    private final ArrayDeque<Worker> idle = new ArrayDeque<>();
+
+    private long floorNanos;
+    private long tickets;
+    private boolean isCheckPlanned;
+    private boolean isClosed;
+
+    FairPool(Limits limits, ThreadFactory threads, ScheduledExecutorService alarms, Clock clock) {
+        this.limits = limits;
+        this.threads = threads;
+        this.alarms = alarms;
+        this.clock = clock;
+    }
+
+    /** One keyspace's tasks. They start in their order. */
+    final class Share implements Executor {
+        private final int runningMax;
+        private final int waitingMax;
+        private final Consumer<Throwable> onFault;
+        private final ArrayDeque<Runnable> tasks = new ArrayDeque<>(2);
+        private long usedNanos;
+        private long lastTaskNanos;
+
+        /** Its place among equals; 0 while it is not ready. */
+        private long ticket;
+
+        private int running;
+        private boolean isCancelled;
+
+        /**
+         * @param waitingMax further tasks are rejected
+         * @param onFault gets what a task throws
+         */
+        Share(int runningMax, int waitingMax, Consumer<Throwable> onFault) {
+            this.runningMax = runningMax;
+            this.waitingMax = waitingMax;
+            this.onFault = onFault;
+        }
+
+        @Override
+        public void execute(Runnable task) {
+            lock.lock();
+            try {
+                if (isCancelled || isClosed) {
+                    throw new RejectedExecutionException("the keyspace has stopped");
+                }
+                if (tasks.size() >= waitingMax) {
+                    throw new RejectedExecutionException(waitingMax + " tasks are waiting");
+                }
+                tasks.add(task);
+                enter();
+                dispatch();
+            } finally {
+                lock.unlock();
+            }
+        }
+
+        /** Drops the waiting tasks, interrupts the running ones, and rejects new ones. */
+        void cancel() {
+            List<Runnable> dropped;
+            lock.lock();
+            try {
+                isCancelled = true;
+                leave();
+                dropped = List.copyOf(tasks);
+                tasks.clear();
+                for (Worker worker : busy) {
+                    if (equals(worker.share)) {
+                        worker.thread.interrupt();
+                    }
+                }
+            } finally {
+                lock.unlock();
+            }
+            for (Runnable task : dropped) {
+                if (task instanceof Future<?> awaited) {
+                    awaited.cancel(false);
+                }
+            }
+        }
+
+        boolean isRunning() {
+            lock.lock();
+            try {
+                return running > 0;
+            } finally {
+                lock.unlock();
+            }
+        }
+
+        /** Returns whether no task runs any more. */
+        boolean awaitEnd(long timeoutNanos) throws InterruptedException {
+            lock.lock();
+            try {
+                long leftNanos = timeoutNanos;
+                while (running > 0 && leftNanos > 0) {
+                    leftNanos = taskEnded.awaitNanos(leftNanos);
+                }
+                return running == 0;
+            } finally {
+                lock.unlock();
+            }
+        }
+
+        private void enter() {
+            if (ticket == 0 && !tasks.isEmpty() && running < runningMax) {
+                usedNanos = Math.max(usedNanos, floorNanos);
+                ticket = ++tickets;
+                ready.add(this);
+            }
+        }
+
+        private void leave() {
+            if (ticket != 0) {
+                ready.remove(this);
+                ticket = 0;
+            }
+        }
+    }
+
+    private final class Worker {
+        private final Thread thread = threads.newThread(this::run);
+        private final Condition assigned = lock.newCondition();
+        private @Nullable Share share;
+        private @Nullable Runnable task;
+        private long beginNanos;
+        private long advanceNanos;
+
+        private void run() {
+            lock.lock();
+            try {
+                while (awaitTask()) {
+                    Share owner = Objects.requireNonNull(share);
+                    runUnlocked(Objects.requireNonNull(task), owner);
+                    finish(owner);
+                }
+                idle.remove(this);
+            } finally {
+                lock.unlock();
+            }
+        }
+
+        private boolean awaitTask() {
+            long leftNanos = IDLE_NANOS_MAX;
+            while (task == null && !isClosed && leftNanos > 0) {
+                try {
+                    leftNanos = assigned.awaitNanos(leftNanos);
+                } catch (InterruptedException _) {
+                    // It was meant for a task that has been assigned but has not begun.
+                    Thread.currentThread().interrupt();
+                    break;
+                }
+            }
+            return task != null;
+        }
+
+        private void runUnlocked(Runnable work, Share owner) {
+            lock.unlock();
+            try {
+                work.run();
+            } catch (Throwable fault) {
+                owner.onFault.accept(fault);
+            } finally {
+                lock.lock();
+            }
+        }
+
+        private void finish(Share owner) {
+            // Interrupts are sent under the lock, so none reaches another keyspace's task.
+            var _ = Thread.interrupted();
+            owner.leave();
+            owner.lastTaskNanos = clock.monotonicNanos() - beginNanos;
+            owner.usedNanos += owner.lastTaskNanos - advanceNanos;
+            owner.running--;
+            owner.enter();
+            if (owner.isCancelled) {
+                taskEnded.signalAll();
+            }
+            share = null;
+            task = null;
+            busy.remove(this);
+            idle.push(this);
+            dispatch();
+        }
+
+        private void assign(Share owner, long nowNanos) {
+            owner.leave();
+            floorNanos = Math.max(floorNanos, owner.usedNanos);
+            share = owner;
+            task = owner.tasks.remove();
+            beginNanos = nowNanos;
+            // Without a charge in advance, one share would take every thread that becomes free.
+            advanceNanos = owner.lastTaskNanos;
+            owner.usedNanos += advanceNanos;
+            owner.running++;
+            owner.enter();
+            busy.add(this);
+            assigned.signal();
+        }
+    }
+
+    private void dispatch() {
+        while (!ready.isEmpty() && !isClosed && busy.size() < limits.threadsMax()) {
+            long now = clock.monotonicNanos();
+            Worker worker = !hasRoom(now) ? null : idle.isEmpty() ? newWorker() : idle.pop();
+            if (worker == null) {
+                planCheck();
+                return;
+            }
+            worker.assign(ready.first(), now);
+        }
+    }
+
+    private boolean hasRoom(long nowNanos) {
+        int moving = 0;
+        for (int i = 0; i < busy.size(); i++) {
+            moving += nowNanos - busy.get(i).beginNanos < limits.stuckNanos() ? 1 : 0;
+        }
+        return moving < limits.width();
+    }
+
+    private @Nullable Worker newWorker() {
+        Worker worker = new Worker();
+        try {
+            worker.thread.start();
+            return worker;
+        } catch (OutOfMemoryError _) {
+            // The system allows no more threads for now, so the task goes on waiting.
+            return null;
+        }
+    }
+
+    private void planCheck() {
+        if (!isCheckPlanned) {
+            isCheckPlanned = true;
+            var _ = alarms.schedule(this::check, limits.stuckNanos(), TimeUnit.NANOSECONDS);
+        }
+    }
+
+    private void check() {
+        lock.lock();
+        try {
+            isCheckPlanned = false;
+            dispatch();
+        } finally {
+            lock.unlock();
+        }
+    }
+
+    /** Starts no more tasks. Each thread ends after its current one. */
+    @Override
+    public void close() {
+        lock.lock();
+        try {
+            isClosed = true;
+            idle.forEach(worker -> worker.assigned.signal());
+        } finally {
+            lock.unlock();
+        }
+    }
+}

@@ -1,0 +1,173 @@
+package dev.plinth.keyspaces.threads;
+
+import dev.plinth.server.shared.agent.Agent;
+import dev.plinth.server.shared.agent.AgentRunner;
+import dev.plinth.walio.io.Clock;
+import java.lang.invoke.VarHandle;
+import java.util.concurrent.Executor;
+import java.util.concurrent.Future;
+import java.util.concurrent.RejectedExecutionException;
+import java.util.concurrent.ScheduledExecutorService;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicReference;
+import java.util.concurrent.locks.ReentrantLock;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Runs an agent as tasks of a pool. A sleeping agent has no task, and at most one alarm.
+ *
+ * <p>Only the thread that changes the state to {@code QUEUED} adds a task, so there is never more
+ * than one. Wake-ups cannot be lost: a task sets {@code RUNNING} before it looks for work, and
+ * producers add their work before they read the state. A producer that finds {@code RUNNING} leaves
+ * {@code WOKEN}, which keeps the task from going to sleep.
+ */
+final class PooledAgent implements AgentRunner.Driver {
+    /** After this long, an agent that has more work lets the other keyspaces go first. */
+    private static final long SLICE_NANOS = 250_000;
+
+    /** Longer pauses mean "never", and would overflow. */
+    private static final long PAUSE_NANOS_MAX = Long.MAX_VALUE / 4;
+
+    private enum State {
+        NEW,
+        ASLEEP,
+        QUEUED,
+        RUNNING,
+        WOKEN
+    }
+
+    private final Agent agent;
+    private final AgentRunner runner;
+    private final Executor pool;
+    private final ScheduledExecutorService alarms;
+    private final Clock clock;
+    private final Runnable task = this::run;
+    private final AtomicReference<State> state = new AtomicReference<>(State.NEW);
+
+    /** Held during a task, so that {@link #close} can wait for it. */
+    private final ReentrantLock turn = new ReentrantLock();
+
+    private volatile boolean isClosed;
+
+    // Guarded by this.
+    private @Nullable Future<?> alarm;
+    private long alarmNanos;
+
+    PooledAgent(
+            Agent agent,
+            AgentRunner runner,
+            Executor pool,
+            ScheduledExecutorService alarms,
+            Clock clock) {
+        this.agent = agent;
+        this.runner = runner;
+        this.pool = pool;
+        this.alarms = alarms;
+        this.clock = clock;
+    }
+
+    @Override
+    public void start() {
+        if (state.compareAndSet(State.NEW, State.QUEUED)) {
+            submit();
+        }
+    }
+
+    @Override
+    public void wake() {
+        // The producer may have published its work with no more than a release.
+        VarHandle.fullFence();
+        while (true) {
+            State seen = state.get();
+            if (seen == State.ASLEEP) {
+                if (state.compareAndSet(seen, State.QUEUED)) {
+                    submit();
+                    return;
+                }
+            } else if (seen != State.RUNNING || state.compareAndSet(seen, State.WOKEN)) {
+                return;
+            }
+        }
+    }
+
+    private void submit() {
+        try {
+            pool.execute(task);
+        } catch (RejectedExecutionException _) {
+            // The keyspace has stopped. The state stays, so nobody tries again.
+        }
+    }
+
+    private void run() {
+        turn.lock();
+        try {
+            if (isClosed || runner.hasFailed()) {
+                return;
+            }
+            state.set(State.RUNNING);
+            VarHandle.fullFence();
+            if (!workUntilIdle() || !state.compareAndSet(State.RUNNING, State.ASLEEP)) {
+                state.set(State.QUEUED);
+                submit();
+            }
+        } catch (Throwable cause) {
+            runner.agentFailed(agent.name(), cause);
+        } finally {
+            turn.unlock();
+        }
+    }
+
+    /** Returns false if the slice has ended first. */
+    private boolean workUntilIdle() {
+        long beginNanos = clock.monotonicNanos();
+        while (agent.doWork() > 0) {
+            if (clock.monotonicNanos() - beginNanos >= SLICE_NANOS
+                    || isClosed
+                    || runner.hasFailed()) {
+                return false;
+            }
+        }
+        long pauseNanos = agent.idleNanosMax();
+        if (pauseNanos < PAUSE_NANOS_MAX) {
+            setAlarm(Math.max(0, pauseNanos));
+        }
+        return true;
+    }
+
+    /** An earlier alarm stays: a needless turn costs less than a new alarm after every turn. */
+    private synchronized void setAlarm(long pauseNanos) {
+        long dueNanos = clock.monotonicNanos() + pauseNanos;
+        if (alarm == null || dueNanos - alarmNanos < -SLICE_NANOS / 4) {
+            cancelAlarm();
+            alarmNanos = dueNanos;
+            alarm = alarms.schedule(() -> ring(dueNanos), pauseNanos, TimeUnit.NANOSECONDS);
+        }
+    }
+
+    private void ring(long dueNanos) {
+        synchronized (this) {
+            if (alarmNanos == dueNanos) {
+                alarm = null;
+            }
+        }
+        wake();
+    }
+
+    private synchronized void cancelAlarm() {
+        if (alarm != null) {
+            alarm.cancel(false);
+            alarm = null;
+        }
+    }
+
+    @Override
+    public void close() {
+        isClosed = true;
+        turn.lock();
+        try {
+            cancelAlarm();
+        } finally {
+            turn.unlock();
+        }
+    }
+}

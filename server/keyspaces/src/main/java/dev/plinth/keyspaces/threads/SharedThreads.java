@@ -1,0 +1,193 @@
+package dev.plinth.keyspaces.threads;
+
+import dev.plinth.server.boot.engine.MemberThreads;
+import dev.plinth.server.shared.agent.Agent;
+import dev.plinth.server.shared.agent.AgentRunner;
+import dev.plinth.server.shared.agent.AgentThread;
+import dev.plinth.server.shared.lifecycle.RunningParts;
+import dev.plinth.server.shared.observe.Log;
+import dev.plinth.server.shared.threads.CallThreads;
+import dev.plinth.server.shared.threads.Scheduling;
+import dev.plinth.server.shared.threads.ThreadPools;
+import dev.plinth.walio.io.Clock;
+import io.netty.util.concurrent.EventExecutor;
+import java.util.ArrayList;
+import java.util.EnumMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.concurrent.ExecutorService;
+import java.util.concurrent.Executors;
+import java.util.concurrent.ScheduledThreadPoolExecutor;
+import java.util.concurrent.Semaphore;
+import java.util.concurrent.ThreadFactory;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.TimeoutException;
+import java.util.function.UnaryOperator;
+
+/**
+ * The pools of all replicas of a member. Each kind of work has its own, so raft never waits behind
+ * a disk, and no turn waits for one that cannot get a thread. The main store has other threads.
+ */
+public final class SharedThreads implements ReplicaThreads, AutoCloseable {
+    private static final long MILLI = 1_000_000;
+    private static final int UNLIMITED = Integer.MAX_VALUE;
+
+    /** A disk finishes this many syncs in little more time than one. */
+    private static final int SYNCS_AT_ONCE = 16;
+
+    /** So many threads of a pool can be stuck before the other keyspaces notice. */
+    private static final int SPARE_THREADS = 48;
+
+    /** Snapshots wait for their receivers, and these need threads of the same pool. */
+    private static final int TRANSFERS_MAX = 256;
+
+    private static final long END_NANOS_MAX = TimeUnit.SECONDS.toNanos(30);
+
+    private final Iterable<EventExecutor> sockets;
+    private final Clock clock;
+    private final int cores;
+    private final int halfOfCores;
+    private final ScheduledThreadPoolExecutor alarms;
+    private final List<FairPool> all = new ArrayList<>();
+    private final Map<AgentRunner.Work, FairPool> agents = new EnumMap<>(AgentRunner.Work.class);
+    private final FairPool reads;
+    private final FairPool deliveries;
+    private final FairPool timers;
+    private final FairPool computations;
+    private final FairPool passwords;
+    private final FairPool transfers;
+
+    /**
+     * Starts no thread yet.
+     *
+     * @param sockets the event loops, which run raft's turns when they bring it work
+     */
+    public SharedThreads(Iterable<EventExecutor> sockets, int processors, Clock clock) {
+        this.sockets = sockets;
+        this.clock = clock;
+        cores = Math.max(2, processors);
+        halfOfCores = cores / 2;
+        alarms = new ScheduledThreadPoolExecutor(1, threads("alarm", Scheduling::urgently));
+        alarms.setRemoveOnCancelPolicy(true);
+        agents.put(AgentRunner.Work.RAFT, urgent("raft", cores));
+        agents.put(AgentRunner.Work.LOG, urgent("wal", Math.max(cores, SYNCS_AT_ONCE)));
+        agents.put(AgentRunner.Work.APPLY, urgent("apply", cores));
+        agents.put(AgentRunner.Work.COMMIT, patient("commit", cores, cores + SPARE_THREADS, 5));
+        agents.put(AgentRunner.Work.UPKEEP, patient("upkeep", cores, cores + SPARE_THREADS, 5));
+        reads = urgent("read", cores);
+        deliveries = urgent("watch", cores);
+        timers = urgent("timer", 1);
+        // These only compute, so more threads would take the cores from everything else.
+        computations = patient("compute", halfOfCores, 2 * cores + 4, 100);
+        passwords = patient("login", halfOfCores, cores + 1, 200);
+        transfers = patient("transfer", SYNCS_AT_ONCE, TRANSFERS_MAX, 5);
+    }
+
+    private FairPool urgent(String name, int width) {
+        return pool(
+                new FairPool.Limits(width, width + SPARE_THREADS, 2 * MILLI),
+                threads(name, Scheduling::urgently));
+    }
+
+    private FairPool patient(String name, int width, int threadsMax, long stuckMillis) {
+        return pool(
+                new FairPool.Limits(width, threadsMax, stuckMillis * MILLI),
+                threads(name, Scheduling::patiently));
+    }
+
+    private FairPool pool(FairPool.Limits limits, ThreadFactory threads) {
+        FairPool pool = new FairPool(limits, threads, alarms, clock);
+        all.add(pool);
+        return pool;
+    }
+
+    private static ThreadFactory threads(String name, UnaryOperator<Runnable> slice) {
+        ThreadFactory named = Thread.ofPlatform().daemon().name("shared-" + name + "-", 0).factory();
+        return work -> named.newThread(slice.apply(work));
+    }
+
+    @Override
+    public MemberThreads open(RunningParts parts, AgentThread.FailureHandler onFailure, Log log) {
+        Tenant tenant = new Tenant(onFailure, log);
+        parts.onClose("tasks", tenant::stop);
+        CallThreads calls =
+                new CallThreads(
+                        tenant.share(reads, cores, UNLIMITED),
+                        tenant.share(deliveries, cores, UNLIMITED),
+                        new Semaphore(halfOfCores, true),
+                        tenant.background,
+                        tenant.share(computations, Math.max(2, halfOfCores), UNLIMITED),
+                        tenant.timer);
+        return new MemberThreads(
+                tenant.share(passwords, halfOfCores, ThreadPools.PASSWORDS_WAITING_MAX),
+                tenant.share(transfers, SYNCS_AT_ONCE, UNLIMITED),
+                () -> calls,
+                tenant,
+                sockets);
+    }
+
+    /** One replica's shares of the pools. */
+    private final class Tenant implements AgentRunner {
+        private final AgentThread.FailureHandler onFailure;
+        private final Log log;
+        private final List<FairPool.Share> shares = new ArrayList<>();
+        private final Map<Work, FairPool.Share> turns = new EnumMap<>(Work.class);
+        private final ExecutorService background = Executors.newVirtualThreadPerTaskExecutor();
+        private final KeyspaceTimer timer;
+        private volatile boolean hasFailed;
+
+        Tenant(AgentThread.FailureHandler onFailure, Log log) {
+            this.onFailure = onFailure;
+            this.log = log;
+            agents.forEach((work, pool) -> turns.put(work, share(pool, UNLIMITED, UNLIMITED)));
+            timer = new KeyspaceTimer(share(timers, 1, UNLIMITED), alarms, clock);
+        }
+
+        FairPool.Share share(FairPool pool, int runningMax, int waitingMax) {
+            FairPool.Share share =
+                    pool.new Share(runningMax, waitingMax, e -> log.error("task failed", e));
+            shares.add(share);
+            return share;
+        }
+
+        @Override
+        public Driver drive(Agent agent, Work work) {
+            return new PooledAgent(
+                    agent, this, Objects.requireNonNull(turns.get(work)), alarms, clock);
+        }
+
+        @Override
+        public void agentFailed(String name, Throwable cause) {
+            hasFailed = true;
+            onFailure.agentFailed(name, cause);
+        }
+
+        @Override
+        public boolean hasFailed() {
+            return hasFailed;
+        }
+
+        /** The replica closes its files after this. */
+        void stop() throws InterruptedException, TimeoutException {
+            timer.shutdown();
+            background.shutdownNow();
+            shares.forEach(FairPool.Share::cancel);
+            long endNanos = clock.monotonicNanos() + END_NANOS_MAX;
+            boolean hasEnded = background.awaitTermination(END_NANOS_MAX, TimeUnit.NANOSECONDS);
+            for (FairPool.Share share : shares) {
+                hasEnded &= share.awaitEnd(endNanos - clock.monotonicNanos());
+            }
+            if (!hasEnded) {
+                throw new TimeoutException("a task has not ended; it fails if it uses the files");
+            }
+        }
+    }
+
+    /** Close the replicas first. */
+    @Override
+    public void close() {
+        all.forEach(FairPool::close);
+        alarms.shutdownNow();
+    }
+}
