@@ -61,10 +61,15 @@ final class LogDirectory {
         return segments;
     }
 
-    /** Logs a warning for each file that is neither a segment nor temporary. */
+    /**
+     * Logs a warning for each file that is neither a segment, nor temporary, nor the folder with
+     * the logs of keyspaces.
+     */
     void warnOfOtherFiles() throws IOException {
         for (String name : disk.list(path)) {
-            if (SegmentName.parse(name).isEmpty() && !name.endsWith(".tmp")) {
+            if (SegmentName.parse(name).isEmpty()
+                    && !name.endsWith(".tmp")
+                    && !name.equals("keyspaces")) {
                 LOG.log(
                         System.Logger.Level.WARNING,
                         "ignored file in WAL directory: path={0}",

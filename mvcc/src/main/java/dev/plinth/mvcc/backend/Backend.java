@@ -638,6 +638,11 @@ public final class Backend implements AutoCloseable {
         }
     }
 
+    /** Ends a running defragmentation early, waits for that, and allows no further one. */
+    public void stopDefragmentation() {
+        defragmentation.stop();
+    }
+
     /**
      * Stops a running defragmentation after its current step, does a last flush and checkpoint, and
      * closes the file. Waits for all readers first, because the mapping must not disappear while

@@ -1,47 +1,32 @@
 package dev.plinth.server.boot;
 
 import com.google.protobuf.StringValue;
-import dev.plinth.server.boot.engine.DamageSetup;
 import dev.plinth.server.boot.engine.Engine;
 import dev.plinth.server.boot.engine.Loops;
 import dev.plinth.server.boot.engine.MemberCore;
-import dev.plinth.server.boot.engine.MemberMetrics;
-import dev.plinth.server.boot.engine.PromotionMetrics;
+import dev.plinth.server.boot.engine.MemberThreads;
 import dev.plinth.server.boot.engine.Surroundings;
 import dev.plinth.server.boot.extension.OpenedMember;
 import dev.plinth.server.boot.extension.RunningMember;
 import dev.plinth.server.boot.formation.FirstElection;
 import dev.plinth.server.boot.process.LifeLog;
 import dev.plinth.server.boot.process.Lifecycle;
-import dev.plinth.server.clients.api.OwnLeases;
 import dev.plinth.server.clients.call.UnaryHandler;
-import dev.plinth.server.clients.context.ClusterActions;
 import dev.plinth.server.clients.context.ServiceContext;
 import dev.plinth.server.clients.listener.SocketLoops;
 import dev.plinth.server.clients.status.DiskWatchdog;
 import dev.plinth.server.clients.status.StatusEndpoints;
 import dev.plinth.server.replication.consensus.Consensus;
-import dev.plinth.server.replication.consensus.ConsensusMember;
-import dev.plinth.server.replication.consensus.EntryLog;
 import dev.plinth.server.replication.consensus.PeerTransport;
 import dev.plinth.server.replication.maintenance.RootUser;
-import dev.plinth.server.replication.member.LocalMember;
 import dev.plinth.server.replication.peer.NettyPeerTransport;
-import dev.plinth.server.replication.peer.endpoints.ForwardedPromotions;
-import dev.plinth.server.replication.peer.endpoints.HashEndpoint;
-import dev.plinth.server.replication.peer.endpoints.LeaderLeases;
 import dev.plinth.server.replication.peer.endpoints.PeerRoute;
 import dev.plinth.server.replication.peer.endpoints.PeerRouter;
 import dev.plinth.server.replication.peer.endpoints.PromotionEndpoint;
-import dev.plinth.server.replication.peer.endpoints.RemoteCluster;
 import dev.plinth.server.replication.peer.http.PeerHttp;
-import dev.plinth.server.replication.reads.SlowReadLog;
-import dev.plinth.server.replication.reconfiguration.ClusterOperations;
 import dev.plinth.server.replication.reconfiguration.LeadershipOnStop;
-import dev.plinth.server.replication.reconfiguration.Succession;
-import dev.plinth.server.replication.versions.Downgrades;
-import dev.plinth.server.replication.versions.Upgrades;
 import dev.plinth.server.shared.agent.Agent;
+import dev.plinth.server.shared.agent.OwnThreads;
 import dev.plinth.server.shared.agent.Timers;
 import dev.plinth.server.shared.config.GoDuration;
 import dev.plinth.server.shared.config.ServerConfig;
@@ -51,34 +36,28 @@ import dev.plinth.server.shared.observe.FixedMetrics;
 import dev.plinth.server.shared.observe.Log;
 import dev.plinth.server.shared.observe.Metrics;
 import dev.plinth.server.shared.observe.ProcessMetrics;
-import dev.plinth.server.shared.threads.CallThreads;
 import dev.plinth.server.shared.threads.Scheduling;
 import dev.plinth.server.shared.threads.ThreadPools;
 import dev.plinth.server.shared.tls.CertificateMetrics;
-import dev.plinth.server.state.apply.BackendQuota;
 import dev.plinth.server.state.auth.AuthStore;
 import dev.plinth.server.state.auth.Caller;
 import dev.plinth.server.state.auth.PasswordFile;
-import dev.plinth.server.state.auth.Passwords;
 import dev.plinth.server.state.cluster.MemberIds;
-import dev.plinth.server.state.storage.DataDir;
-import dev.plinth.server.state.storage.WalEntryLog;
 import dev.plinth.walio.io.Clock;
 import io.grpc.MethodDescriptor;
 import java.nio.file.Path;
 import java.security.SecureRandom;
 import java.time.Instant;
-import java.util.concurrent.ExecutorService;
 import java.util.concurrent.ScheduledExecutorService;
 import java.util.concurrent.TimeUnit;
-import java.util.function.Consumer;
+import java.util.function.UnaryOperator;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Creates and starts the parts of a member. Adds every part that must be stopped to the {@link
- * RunningParts} as soon as it runs. This is the only place that knows all parts of the core; the
- * rest are {@link Extensions}.
+ * Starts the member of a process: gives a {@link MemberAssembly} its threads and sockets, and adds
+ * what concerns the whole process, and the {@link Extensions}. Adds every part that must be stopped
+ * to the {@link RunningParts} as soon as it runs.
  */
 final class Assembly {
     /** How often to look for requests that have waited too long. */
@@ -90,7 +69,6 @@ final class Assembly {
     private final Metrics metrics;
     private final Clock clock;
 
-    private final DataDir dir;
     private final Lifecycle lifecycle;
     private final RunningParts parts;
     private final SocketLoops sockets;
@@ -110,7 +88,6 @@ final class Assembly {
         this.metrics = around.metrics();
         this.clock = around.clock();
 
-        this.dir = around.dir();
         this.lifecycle = lifecycle;
         this.parts = parts;
         this.around = around;
@@ -122,22 +99,20 @@ final class Assembly {
     /** Starts everything. Clients are served once the cluster knows this member. */
     void start(Engine opened) throws StartException {
         ThreadPools pools = new ThreadPools(parts, cores());
-        Passwords passwords = new Passwords(config.auth().bcryptCost(), random, pools.passwords());
-        ExecutorService transfers = pools.transfers();
-        MemberCore core =
-                MemberCore.wire(
-                        around,
-                        opened,
-                        Runtime.getRuntime().maxMemory(),
-                        random,
-                        passwords,
-                        transfers,
-                        this::removedFromCluster);
-        // Raft deletes entries that it no longer needs. The parts below would keep all of them.
-        Engine engine = opened.withoutEntries();
+        MemberThreads threads =
+                new MemberThreads(
+                        pools.passwords(),
+                        pools.transfers(),
+                        pools::calls,
+                        new OwnThreads(lifecycle::agentFailed, cores()),
+                        sockets.group());
+        MemberAssembly wired =
+                new MemberAssembly(
+                        around, opened, threads, random, parts, this::removedFromCluster);
+        Engine engine = wired.engine();
+        MemberCore core = wired.core();
         Consensus consensus = core.consensus();
-        OpenedMember files = OpenedMember.of(around, engine, core, parts);
-        extensions.opened(files);
+        extensions.opened(wired.files());
         NettyPeerTransport transport =
                 peerPort.transport(
                         engine.membership(),
@@ -145,42 +120,15 @@ final class Assembly {
                         consensus.receiver(),
                         core.states(),
                         consensus.raftLoop().commitTimes(),
-                        transfers);
-        AuthStore auth = core.auth();
-        tellMetrics(engine, consensus, core.quota());
-        String clusterVersion = engine.membership().view().version();
-        log.info(
-                "starting etcd server",
-                "local-member-id",
-                MemberIds.text(engine.membership().localId()),
-                "local-server-version",
-                consensus.member().serverVersion(),
-                "cluster-id",
-                MemberIds.text(consensus.member().clusterId()),
-                "cluster-version",
-                clusterVersion == null ? "to_be_decided" : clusterVersion);
-        RemoteCluster remote = new RemoteCluster(PeerHttp.keepingConnections(peerPort.dialer()));
-        CorruptionSchedule corruption =
-                new CorruptionSchedule(config, consensus.member(), engine.store(), remote, log);
-        boolean isRestart = engine.peers().isEmpty() && engine.existing().isEmpty();
-        corruption.checkStart(isRestart);
-        // The pools end after the loops, which still pass tasks to them.
-        CallThreads threads = pools.calls();
-
-        Succession succession =
-                new Succession(
-                        consensus.member(),
-                        id -> transport.connectedSinceNanos(id).isPresent(),
-                        extensions::fitToLead);
-        Consumer<Timers> damageWatch =
-                new DamageSetup(around)
-                        .watch(
-                                engine,
-                                core,
-                                succession,
-                                () -> lifecycle.startAgain(/* isRepair= */ true));
-        Loops loops = new Loops(clock, metrics, lifecycle, parts, cores());
-        loops.start(engine, consensus, transport, sockets.group());
+                        threads.transfers());
+        FixedMetrics.register(metrics, config);
+        ProcessMetrics.register(metrics);
+        ConnectedMember member =
+                wired.connect(
+                        new ConnectedMember.Peers(
+                                transport, peerPort.dialer(), extensions::fitToLead),
+                        UnaryOperator.identity(),
+                        () -> lifecycle.startAgain(/* isRepair= */ true));
         parts.onClose("peers", transport);
         ClientPort clients =
                 ClientPort.open(
@@ -193,61 +141,46 @@ final class Assembly {
                 metrics,
                 Stream.concat(clients.security().sides(), peerPort.security().sides()).toList(),
                 () -> Instant.ofEpochMilli(clock.wallMillis()));
-        OwnLeases ownLeases =
-                new OwnLeases(
-                        consensus.member(),
-                        engine.lessor(),
-                        (int) config.requests().requestBytesMax(),
-                        threads.background(),
-                        clock);
-        ClusterActions cluster =
-                clusterActions(engine, consensus.member(), transport, ownLeases, threads);
-        ServiceContext services =
-                core.services(around, engine, cluster, threads, passwords, random);
+        ServiceContext services = member.services();
 
         RunningMember running =
-                new Running(files, services, transport, peerPort, clients, loops, lifecycle);
+                new Running(
+                        wired.files(),
+                        services,
+                        transport,
+                        peerPort,
+                        clients,
+                        member.loops(),
+                        lifecycle);
         extensions.attach(running);
+        AuthStore auth = core.auth();
         peerPort.serve(
                 parts,
                 consensus.member(),
                 transport,
                 core.received(),
-                ownLeases,
+                member.ownLeases(),
                 new PromotionEndpoint(
                         consensus.member(),
-                        cluster.members(),
+                        member.members(),
                         // While authentication is off, checkAdmin accepts everyone.
                         token ->
                                 auth.checkAdmin(
                                         auth.isEnabled() ? auth.caller(token) : Caller.NOBODY)),
-                new HashEndpoint(
-                        consensus.member(), engine.store()::hashKv, threads.computations()));
-        DiskWatchdog watchdog = watchdog(engine.found().log());
-        RootUser root = new RootUser(consensus.member(), auth, passwords, rootPassword(), log);
-        Timers timers =
-                new PeriodicTasks(around, engine, core.received(), services, remote)
-                        .timers(
-                                auth,
-                                corruption,
-                                () -> {
-                                    extensions.announced();
-                                    ready(root, clients, services, watchdog);
-                                });
-
-        damageWatch.accept(timers);
+                member.hashEndpoint());
+        DiskWatchdog watchdog = wired.watchdog();
+        RootUser root =
+                new RootUser(consensus.member(), auth, services.passwords(), rootPassword(), log);
+        Timers timers = member.timers();
+        member.addMainTasks(() -> {
+            extensions.announced();
+            ready(root, clients, services, watchdog);
+        });
         if (lifecycle.ownsProcess()) {
             Scheduling.compilers(core.recorder().operations()::count, log)
                     .forEach(compiler -> timers.until(TimeUnit.SECONDS.toNanos(1), compiler::turn));
         }
-        SlowReadLog slowReads =
-                new SlowReadLog(
-                        consensus::slowReadIndexes,
-                        consensus::failedReadIndexes,
-                        config.raft().requestTimeoutNanos(),
-                        log);
-        timers.every(TimeUnit.SECONDS.toNanos(1), slowReads::turn);
-        var _ = loops.startOne(timers);
+        var _ = member.loops().startOne(timers);
 
         // Stops after the client listeners, which first wait for the calls in progress.
         parts.onClose("proposals", consensus);
@@ -258,18 +191,20 @@ final class Assembly {
         new LifeLog(config, log).serving(engine.membership().localId());
         parts.onClose(
                 "leadership",
-                new LeadershipOnStop(succession, config.raft().requestTimeoutNanos(), clock, log));
+                new LeadershipOnStop(
+                        member.succession(), config.raft().requestTimeoutNanos(), clock, log));
         // The log of a joining member does not mention the others yet.
         transport.join(engine.existing());
         consensus.begin();
         var _ =
-                threads.timer()
+                services.threads()
+                        .timer()
                         .scheduleWithFixedDelay(
                                 () -> consensus.expire(clock.monotonicNanos()),
                                 EXPIRY_SECONDS,
                                 EXPIRY_SECONDS,
                                 TimeUnit.SECONDS);
-        shortenFirstElection(engine, consensus, transport, threads.timer());
+        shortenFirstElection(engine, consensus, transport, services.threads().timer());
         parts.onClose(
                 "extensions",
                 () ->
@@ -331,60 +266,6 @@ final class Assembly {
                 "the member has been permanently removed from the cluster");
         log.warn("data-dir used by this member must be removed");
         lifecycle.end(0);
-    }
-
-    private void tellMetrics(Engine engine, Consensus consensus, BackendQuota quota) {
-        FixedMetrics.register(metrics, config);
-        ProcessMetrics.register(metrics);
-        MemberMetrics sources = new MemberMetrics(metrics);
-        sources.log(engine.found().log(), consensus::logMemoryBytes);
-        sources.database(engine.backend(), engine.store(), quota);
-        sources.disks(dir.snap(), dir.wal());
-        sources.consensus(consensus);
-        LocalMember local = consensus.member();
-        sources.member(local, () -> local.leaderId() == local.memberId());
-        sources.replica(() -> config.steward().isReplica() && local.isLearner());
-    }
-
-    /**
-     * Reports the log's disk as stalled if a sync takes longer than the request timeout, because no
-     * request that needs the log can succeed then.
-     */
-    private DiskWatchdog watchdog(EntryLog entryLog) {
-        long limitNanos = config.raft().requestTimeoutNanos();
-        return () -> {
-            long runningNanos =
-                    entryLog instanceof WalEntryLog log ? log.wal().commitRunningNanos() : 0;
-            return runningNanos < limitNanos
-                    ? null
-                    : "the log's sync on %s has been running for %s"
-                            .formatted(dir.wal(), GoDuration.format(runningNanos));
-        };
-    }
-
-    private ClusterActions clusterActions(
-            Engine engine,
-            ConsensusMember local,
-            NettyPeerTransport transport,
-            OwnLeases ownLeases,
-            CallThreads threads) {
-        RemoteCluster remote = new RemoteCluster(new PeerHttp(peerPort.dialer()));
-        long timeoutNanos = config.raft().requestTimeoutNanos();
-        return new ClusterActions(
-                new ClusterOperations(
-                        local,
-                        engine.membership()::view,
-                        transport,
-                        new ForwardedPromotions(local, peerPort.dialer(), timeoutNanos, clock),
-                        new PromotionMetrics(metrics),
-                        new ClusterOperations.Settings(config.cluster().isStrictReconfig(), clock)),
-                new LeaderLeases(local, ownLeases, peerPort.dialer(), timeoutNanos, clock),
-                new Downgrades(local, log),
-                new Upgrades(
-                        local,
-                        other -> remote.highestVersion(other.peerUrls(), Upgrades.ASK_NANOS),
-                        threads.background(),
-                        log));
     }
 
     private void ready(

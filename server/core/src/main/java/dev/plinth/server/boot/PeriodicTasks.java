@@ -71,12 +71,11 @@ final class PeriodicTasks {
     }
 
     /**
-     * Creates all tasks. One thread runs them.
+     * Adds the tasks that the replicas of keyspaces do not have.
      *
-     * @param auth the member's users, roles and tokens
      * @param onReady runs once, when the cluster knows the member
      */
-    Timers timers(AuthStore auth, CorruptionSchedule corruption, Runnable onReady) {
+    void addMainTasks(Timers timers, Runnable onReady) {
         LocalMember local = services.state().member();
         Announcer announcer =
                 new Announcer(
@@ -94,23 +93,6 @@ final class PeriodicTasks {
         VersionKeeper versions = new VersionKeeper(local, releases, log);
         DowngradeWatch downgrade =
                 new DowngradeWatch(local, releases, services.cluster().downgrades());
-        LeaseReaper leases =
-                new LeaseReaper(
-                        local,
-                        engine.lessor(),
-                        auth::root,
-                        config.gates().isOn(Gate.PRIORITY_REQUEST),
-                        clock,
-                        log);
-        metrics.counter(
-                "etcd_debugging_server_lease_expired_total",
-                "The total number of expired leases.",
-                leases::expiredCount);
-        metrics.gauge(
-                "etcd_debugging_auth_revision",
-                "The current revision of auth store.",
-                auth::revision);
-        Timers timers = new Timers(clock);
         timers.until(10 * MILLI, announcer::turn);
         Runnable keepVersion =
                 () -> {
@@ -129,6 +111,34 @@ final class PeriodicTasks {
         if (downgradeCheckNanos > 0) {
             timers.every(downgradeCheckNanos, downgrade::turn);
         }
+        OldGenerationWatch.ofProcess(services.measurements().recorder().operations()::count)
+                .ifPresent(watch -> timers.every(SECOND, watch::turn));
+    }
+
+    /**
+     * Creates the tasks of every store. One thread runs them.
+     *
+     * @param auth the member's users, roles and tokens
+     */
+    Timers timers(AuthStore auth, CorruptionSchedule corruption) {
+        LocalMember local = services.state().member();
+        LeaseReaper leases =
+                new LeaseReaper(
+                        local,
+                        engine.lessor(),
+                        auth::root,
+                        config.gates().isOn(Gate.PRIORITY_REQUEST),
+                        clock,
+                        log);
+        metrics.counter(
+                "etcd_debugging_server_lease_expired_total",
+                "The total number of expired leases.",
+                leases::expiredCount);
+        metrics.gauge(
+                "etcd_debugging_auth_revision",
+                "The current revision of auth store.",
+                auth::revision);
+        Timers timers = new Timers(clock);
         timers.every(500 * MILLI, leases::turn);
         timers.every(SECOND, auth.tokens()::sweep);
         AutoCompaction compaction = autoCompaction(local);
@@ -140,9 +150,6 @@ final class PeriodicTasks {
         FilePurge databases = new FilePurge(disk, dir.snap(), "snap.db", snapshotsMax, log);
         corruption.addTo(timers, services.threads().computations());
         timers.every(30 * SECOND, () -> purge(snapshots, databases));
-        OldGenerationWatch.ofProcess(services.measurements().recorder().operations()::count)
-                .ifPresent(watch -> timers.every(SECOND, watch::turn));
-
         return timers;
     }
 

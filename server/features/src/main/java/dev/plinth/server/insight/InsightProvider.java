@@ -28,8 +28,10 @@ public final class InsightProvider implements ExtensionProvider {
         return new MemberExtension() {
             @Override
             public void attach(RunningMember member) {
-                InsightService service =
-                        new InsightService(member.services(), recordSlowCalls(member, clock, log));
+                // The record needs a timer, and tells of the whole process.
+                SlowCallRecord slowCalls =
+                        config.identity().isKeyspace() ? null : recordSlowCalls(member, clock, log);
+                InsightService service = new InsightService(member.services(), slowCalls);
                 member.serve(InsightCalls.DU, service::du);
                 member.serve(InsightCalls.TOP, service::top);
                 member.serve(InsightCalls.DOCTOR, service::doctor);

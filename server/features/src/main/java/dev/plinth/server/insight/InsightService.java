@@ -25,6 +25,7 @@ import java.util.concurrent.Semaphore;
 import java.util.concurrent.ThreadLocalRandom;
 import java.util.concurrent.TimeUnit;
 import java.util.stream.Collectors;
+import org.jspecify.annotations.Nullable;
 
 /** Serves {@code du}, {@code top} and {@code doctor} from this member's own state. */
 final class InsightService {
@@ -43,13 +44,13 @@ final class InsightService {
 
     private final ServiceContext context;
     private final MemberState state;
-    private final SlowCallRecord slowCalls;
+    private final @Nullable SlowCallRecord slowCalls;
 
     private final Semaphore scans = new Semaphore(CONCURRENT_MAX);
     private final Semaphore intervals = new Semaphore(CONCURRENT_MAX);
     private final Semaphore examinations = new Semaphore(CONCURRENT_MAX);
 
-    InsightService(ServiceContext context, SlowCallRecord slowCalls) {
+    InsightService(ServiceContext context, @Nullable SlowCallRecord slowCalls) {
         this.slowCalls = slowCalls;
         this.context = context;
         this.state = context.state();
@@ -78,7 +79,12 @@ final class InsightService {
                 call,
                 examinations,
                 context.threads().background(),
-                (asked, _, _) -> Examination.of(vitals(), slowCalls.report(asked.recentSeconds())));
+                (asked, _, _) ->
+                        Examination.of(
+                                vitals(),
+                                slowCalls == null
+                                        ? null
+                                        : slowCalls.report(asked.recentSeconds())));
     }
 
     private void serve(

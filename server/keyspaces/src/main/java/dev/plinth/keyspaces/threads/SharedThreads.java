@@ -103,7 +103,8 @@ public final class SharedThreads implements ReplicaThreads, AutoCloseable {
     }
 
     private static ThreadFactory threads(String name, UnaryOperator<Runnable> slice) {
-        ThreadFactory named = Thread.ofPlatform().daemon().name("shared-" + name + "-", 0).factory();
+        ThreadFactory named =
+                Thread.ofPlatform().daemon().name("shared-" + name + "-", 0).factory();
         return work -> named.newThread(slice.apply(work));
     }
 

@@ -1,5 +1,6 @@
 package dev.plinth.tools.util;
 
+import dev.plinth.server.state.snapshot.SavedSnapshot;
 import dev.plinth.tools.cli.ToolFailure;
 import dev.plinth.tools.text.Console;
 import dev.plinth.tools.text.FileErrors;
@@ -16,7 +17,6 @@ import java.nio.file.StandardOpenOption;
 import java.nio.file.attribute.PosixFilePermissions;
 import java.security.DigestOutputStream;
 import java.security.MessageDigest;
-import java.security.NoSuchAlgorithmException;
 import java.util.Arrays;
 import java.util.EnumSet;
 import java.util.HexFormat;
@@ -33,21 +33,10 @@ import java.util.zip.ZipFile;
 /**
  * Copies the database out of a snapshot file and checks it against the SHA-256 that follows the
  * database in the file. The file may be packed with gzip or zip, as k3s and RKE2 save it.
- *
- * <pre>
- * snapshot file   database, a multiple of 512 bytes; 32 bytes SHA-256 of it (absent from a copy of a
- *                 member's own file)
- * </pre>
  */
 final class SnapshotCopy {
-    private static final int GRAIN_BYTES = 512;
-    private static final int CHECKSUM_BYTES = 32;
     private static final int MAGIC_BYTES = 4;
     private static final int BUFFER_BYTES = 1 << 20;
-
-    private interface Progress {
-        void copied(long bytes) throws IOException;
-    }
 
     private SnapshotCopy() {}
 
@@ -66,7 +55,7 @@ final class SnapshotCopy {
             byte[] magic = in.readNBytes(MAGIC_BYTES);
             in.unread(magic);
             String packer = packer(HexFormat.of().formatHex(magic));
-            Progress inFile = _ -> progress.update(file.position(), size);
+            SavedSnapshot.Progress inFile = _ -> progress.update(file.position(), size);
             switch (packer) {
                 case "" -> copy(in, database, skipsCheck, inFile);
                 case "gzip" -> {
@@ -137,7 +126,7 @@ final class SnapshotCopy {
     }
 
     private static void copy(
-            InputStream source, Path database, boolean skipsCheck, Progress progress)
+            InputStream source, Path database, boolean skipsCheck, SavedSnapshot.Progress progress)
             throws IOException, ToolFailure {
         try (FileChannel target =
                 FileChannel.open(
@@ -145,24 +134,14 @@ final class SnapshotCopy {
                         EnumSet.of(StandardOpenOption.CREATE_NEW, StandardOpenOption.WRITE),
                         PosixFilePermissions.asFileAttribute(
                                 PosixFilePermissions.fromString("rw-------")))) {
-            MessageDigest digest = sha256();
-            OutputStream out = new DigestOutputStream(Channels.newOutputStream(target), digest);
-            byte[] buffer = new byte[BUFFER_BYTES];
-            int read;
-            while ((read = source.readNBytes(buffer, 0, BUFFER_BYTES)) == BUFFER_BYTES) {
-                out.write(buffer);
-                progress.copied(target.position());
-            }
-            // The buffer is a multiple of the grain, so the last part has the whole checksum.
-            boolean hasChecksum = read % GRAIN_BYTES == CHECKSUM_BYTES;
-            int end = hasChecksum ? read - CHECKSUM_BYTES : read;
-            out.write(buffer, 0, end);
-            progress.copied(target.position());
+            SavedSnapshot copied =
+                    SavedSnapshot.copy(source, Channels.newOutputStream(target), progress);
             if (!skipsCheck) {
-                if (!hasChecksum) {
+                byte[] expected = copied.expected();
+                if (expected == null) {
                     throw ToolFailure.error("snapshot missing hash but --skip-hash-check=false");
                 }
-                requireSame(digest.digest(), Arrays.copyOfRange(buffer, end, read));
+                requireSame(copied.found(), expected);
             }
             target.force(true);
         }
@@ -173,7 +152,7 @@ final class SnapshotCopy {
         try (FileChannel file =
                 FileChannel.open(database, StandardOpenOption.READ, StandardOpenOption.WRITE)) {
             file.truncate(bytes);
-            MessageDigest digest = sha256();
+            MessageDigest digest = SavedSnapshot.sha256();
             Channels.newInputStream(file)
                     .transferTo(new DigestOutputStream(OutputStream.nullOutputStream(), digest));
             Channels.newOutputStream(file).write(digest.digest());
@@ -195,13 +174,5 @@ final class SnapshotCopy {
             text.add(Integer.toString(each & 0xFF));
         }
         return text.toString();
-    }
-
-    private static MessageDigest sha256() {
-        try {
-            return MessageDigest.getInstance("SHA-256");
-        } catch (NoSuchAlgorithmException e) {
-            throw new IllegalStateException("every Java has SHA-256", e);
-        }
     }
 }

@@ -10,22 +10,15 @@ import dev.plinth.pagestore.WriteTransaction;
 import dev.plinth.pagestore.error.DatabaseException;
 import dev.plinth.pagestore.options.Options;
 import dev.plinth.server.shared.config.CompatVersion;
-import dev.plinth.server.state.apply.AlarmStore;
 import dev.plinth.server.state.cluster.ClusterMember;
-import dev.plinth.server.state.cluster.ConfStateJson;
 import dev.plinth.server.state.cluster.MemberIds;
-import dev.plinth.server.state.cluster.MemberJson;
-import dev.plinth.server.state.cluster.Versions;
+import dev.plinth.server.state.storage.RestoredDatabase;
 import dev.plinth.server.state.storage.RestoredMember;
 import dev.plinth.tools.cli.Command;
 import dev.plinth.tools.cli.Flag;
 import dev.plinth.tools.cli.ParsedFlags;
 import dev.plinth.tools.cli.ToolFailure;
 import java.io.IOException;
-import java.lang.foreign.MemorySegment;
-import java.lang.foreign.ValueLayout;
-import java.nio.ByteBuffer;
-import java.nio.charset.StandardCharsets;
 import java.nio.file.Path;
 import java.util.List;
 
@@ -34,9 +27,6 @@ import java.util.List;
  * snapshot. It keeps the keys, leases, users, roles and alarms, and drops the old membership.
  */
 record SnapshotRestore(UtilContext context) {
-    private static final byte[] CLUSTER_VERSION =
-            "clusterVersion".getBytes(StandardCharsets.US_ASCII);
-
     /** Default of a flag of etcdutl that this program accepts and logs, but does not need. */
     private static final long DEFAULT_MAP_BYTES = 10L << 30;
 
@@ -176,8 +166,8 @@ record SnapshotRestore(UtilContext context) {
                         Options.etcd().withLockWait(context.lockWait(flags)))) {
             opened.update(change -> {
                 rewrite(change, cluster, flags.number("bump-revision"));
-                lowerVersion(change, compat);
-                endPause(change);
+                RestoredDatabase.lowerVersion(change, compat);
+                RestoredDatabase.endPause(change);
             });
         } catch (DatabaseException e) {
             throw ToolFailure.of(e);
@@ -208,17 +198,14 @@ record SnapshotRestore(UtilContext context) {
 
     private void rewrite(WriteTransaction change, RestoredCluster cluster, long bump) {
         context.log().info("Trimming membership information from the backend...");
-        clear(change, SchemaBucket.MEMBERS_REMOVED);
-        Bucket members = clear(change, SchemaBucket.MEMBERS);
+        // The new log will begin with one entry for each member. They count as applied.
+        RestoredDatabase.setMembers(change, cluster.members(), cluster.members().members().size());
         Bucket meta = change.createBucketIfMissing(SchemaBucket.META.nameBytes());
         if (bump != 0) {
             byte[] latest = bump(change, bump);
             meta.put(MetaKeys.scheduledCompactRevision(), latest);
         }
         for (ClusterMember member : cluster.members().list()) {
-            members.put(
-                    MemberIds.text(member.id()).getBytes(StandardCharsets.US_ASCII),
-                    MemberJson.write(member).getBytes(StandardCharsets.UTF_8));
             context.log()
                     .info(
                             "added member",
@@ -233,48 +220,6 @@ record SnapshotRestore(UtilContext context) {
                             "added-peer-is-learner",
                             false);
         }
-        // The new log will begin with one entry for each member. They count as applied.
-        meta.put(MetaKeys.consistentIndex(), number(cluster.members().members().size()));
-        meta.put(MetaKeys.term(), number(RestoredMember.TERM));
-        meta.put(
-                MetaKeys.confState(),
-                ConfStateJson.write(cluster.members().confState())
-                        .getBytes(StandardCharsets.UTF_8));
-    }
-
-    /**
-     * Forgets the cluster's version if the member is to run as an older release. It would refuse to
-     * start, and determines the version anew.
-     */
-    private static void lowerVersion(WriteTransaction change, CompatVersion compat) {
-        Bucket cluster = change.root().bucket(SchemaBucket.CLUSTER.nameBytes());
-        MemorySegment version = cluster == null ? null : cluster.get(CLUSTER_VERSION);
-        if (version != null
-                && Versions.compare(
-                                new String(
-                                        version.toArray(ValueLayout.JAVA_BYTE),
-                                        StandardCharsets.US_ASCII),
-                                compat.clusterVersion())
-                        > 0) {
-            clear(change, SchemaBucket.CLUSTER);
-            change.createBucketIfMissing(SchemaBucket.META.nameBytes())
-                    .delete(MetaKeys.storageVersion());
-        }
-    }
-
-    /** A pause of the autopilot was meant for work on the old cluster. */
-    private static void endPause(WriteTransaction change) {
-        Bucket cluster = change.root().bucket(SchemaBucket.CLUSTER.nameBytes());
-        if (cluster != null) {
-            cluster.delete(AlarmStore.pauseKey());
-        }
-    }
-
-    private static Bucket clear(WriteTransaction change, SchemaBucket bucket) {
-        if (change.root().bucket(bucket.nameBytes()) != null) {
-            change.deleteBucket(bucket.nameBytes());
-        }
-        return change.createBucket(bucket.nameBytes());
     }
 
     /**
@@ -299,9 +244,5 @@ record SnapshotRestore(UtilContext context) {
         keys.put(revision, EMPTY);
         context.log().info("marking revision compacted", "revision", bumped);
         return revision;
-    }
-
-    private static byte[] number(long value) {
-        return ByteBuffer.allocate(Long.BYTES).putLong(value).array();
     }
 }

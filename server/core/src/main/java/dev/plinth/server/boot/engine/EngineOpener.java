@@ -204,7 +204,8 @@ public final class EngineOpener {
                     MemberIds.text(metadata.memberId()),
                     "commit-index",
                     found.state().commit());
-            if (found.snapshotIndex() == 0
+            if (!config.identity().isKeyspace()
+                    && found.snapshotIndex() == 0
                     && found.state().isEmpty()
                     && found.entries().isEmpty()
                     && backend.consistentIndex() == 0) {

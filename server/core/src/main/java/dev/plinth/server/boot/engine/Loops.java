@@ -1,14 +1,15 @@
 package dev.plinth.server.boot.engine;
 
 import dev.plinth.mvcc.watch.WatchHub;
-import dev.plinth.server.boot.process.Lifecycle;
 import dev.plinth.server.replication.consensus.ApplyLoop;
 import dev.plinth.server.replication.consensus.Consensus;
 import dev.plinth.server.replication.consensus.PeerTransport;
 import dev.plinth.server.replication.consensus.RaftLoop;
 import dev.plinth.server.replication.consensus.WalWriter;
 import dev.plinth.server.shared.agent.Agent;
-import dev.plinth.server.shared.agent.AgentThread;
+import dev.plinth.server.shared.agent.AgentRunner;
+import dev.plinth.server.shared.agent.AgentRunner.Driver;
+import dev.plinth.server.shared.agent.AgentRunner.Work;
 import dev.plinth.server.shared.agent.RaftTurns;
 import dev.plinth.server.shared.agent.SharedAgent;
 import dev.plinth.server.shared.agent.TurnAgent;
@@ -19,34 +20,25 @@ import dev.plinth.server.state.storage.CompactionTimer;
 import dev.plinth.walio.io.Clock;
 import io.netty.util.concurrent.EventExecutor;
 import java.util.List;
+import java.util.function.IntSupplier;
 
 /**
- * The threads of a member's main work: raft, log, apply, committer, compactor, and watches that
- * have fallen behind. Each runs one agent, a loop that does the available work and then sleeps.
+ * The loops of a member's main work: raft, log, apply, committer, compactor, and watches that have
+ * fallen behind. Each is an agent, which does the available work and then sleeps.
  */
 public final class Loops {
     private static final long MILLI = 1_000_000L;
 
-    /** How often a loop looks for more work before it sleeps. */
-    private static final int SPINS = 200;
-
     private final Clock clock;
     private final Metrics metrics;
-    private final Lifecycle lifecycle;
+    private final AgentRunner runner;
     private final RunningParts parts;
-    private final int spins;
 
-    /**
-     * Creates the loops of a member.
-     *
-     * @param cores number of cores; with more than two, loops spin before they sleep
-     */
-    public Loops(Clock clock, Metrics metrics, Lifecycle lifecycle, RunningParts parts, int cores) {
+    public Loops(Clock clock, Metrics metrics, AgentRunner runner, RunningParts parts) {
         this.clock = clock;
         this.metrics = metrics;
-        this.lifecycle = lifecycle;
+        this.runner = runner;
         this.parts = parts;
-        this.spins = cores > 2 ? SPINS : 0;
     }
 
     /**
@@ -94,6 +86,9 @@ public final class Loops {
         parts.onClose(
                 "last checkpoint",
                 () -> {
+                    if (runner.hasFailed()) {
+                        return;
+                    }
                     engine.store().compactor().saveIndexForStart();
                     // The checkpoint may cause a snapshot, which must be noted in the log. The log
                     // writer's thread has ended, so this one can do that.
@@ -103,22 +98,18 @@ public final class Loops {
                     consensus.walWriter().doWork();
                 });
         Agents agents = Agents.of(engine, consensus, clock, metrics);
-        AgentThread committer = thread(agents.committer(), 0);
-        AgentThread compactor = thread(agents.compactor(), 0);
-        AgentThread watches = thread(agents.watches(), 0);
+        Driver committer = runner.drive(agents.committer(), Work.COMMIT);
+        Driver compactor = runner.drive(agents.compactor(), Work.UPKEEP);
+        Driver watches = runner.drive(agents.watches(), Work.UPKEEP);
         agents.committer().onWork(committer::wake);
         engine.store().compactor().onWork(compactor::wake);
         engine.store().watchHub().onWork(watches::wake);
-        SharedAgent applier =
-                new SharedAgent(
-                        agents.apply(), agents.apply()::doWorkAsGuest, lifecycle::agentFailed);
-        AgentThread apply = thread(applier, spins);
+        SharedAgent applier = withGuests(agents.apply(), agents.apply()::doWorkAsGuest);
+        Driver apply = runner.drive(applier, Work.APPLY);
         applier.wakeWith(apply::wake);
-        AgentThread wal = thread(agents.wal(), spins);
-        SharedAgent shared =
-                new SharedAgent(
-                        agents.raft(), agents.raft()::doWorkAsGuest, lifecycle::agentFailed);
-        AgentThread raft = thread(shared, spins);
+        Driver wal = runner.drive(agents.wal(), Work.LOG);
+        SharedAgent shared = withGuests(agents.raft(), agents.raft()::doWorkAsGuest);
+        Driver raft = runner.drive(shared, Work.RAFT);
         shared.wakeWith(raft::wake);
         consensus.connect(
                 transport,
@@ -127,7 +118,7 @@ public final class Loops {
                 apply::wake);
         parts.onClose("apply turns of other threads", applier::stop);
         // They stop in the reverse order: first raft, which gives work to the others.
-        for (AgentThread loop : List.of(committer, compactor, watches, apply, wal)) {
+        for (Driver loop : List.of(committer, compactor, watches, apply, wal)) {
             loop.start();
             parts.onClose("loop", loop);
         }
@@ -136,15 +127,16 @@ public final class Loops {
         parts.onClose("loop", raft);
     }
 
-    /** Starts another agent on a separate thread, and returns its waker. The member stops it. */
+    /** Starts another agent, and returns its waker. The member stops it. */
     public Runnable startOne(Agent agent) {
-        AgentThread thread = thread(agent, 0);
-        thread.start();
-        parts.onClose(agent.name(), thread);
-        return thread::wake;
+        Driver driver = runner.drive(agent, Work.UPKEEP);
+        driver.start();
+        parts.onClose(agent.name(), driver);
+        return driver::wake;
     }
 
-    private AgentThread thread(Agent agent, int spins) {
-        return new AgentThread(agent, spins, lifecycle::agentFailed);
+    private SharedAgent withGuests(Agent agent, IntSupplier guestWork) {
+        return new SharedAgent(
+                agent, () -> runner.hasFailed() ? 0 : guestWork.getAsInt(), runner::agentFailed);
     }
 }

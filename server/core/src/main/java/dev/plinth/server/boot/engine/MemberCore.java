@@ -271,6 +271,7 @@ public record MemberCore(
                 engine.backend().get(),
                 TokenKinds.make(
                         config.auth().tokens(),
+                        config.identity().keyspaceId(),
                         () -> new SimpleTokens(ttlNanos, clock, random),
                         clock,
                         around.log()),
@@ -288,8 +289,9 @@ public record MemberCore(
         ServerConfig config = around.config();
         ServerConfig.Raft raft = config.raft();
         FoundLog found = engine.found();
-        // While the member is alone, its raft loop does the work of the other two.
-        boolean drivesWorkers = true;
+        // While the member is alone, its raft loop does the work of the other two. That would
+        // block a thread that the raft loops of all keyspaces share.
+        boolean drivesWorkers = !config.identity().isKeyspace();
         try {
             return new Consensus(
                     new Consensus.Settings(

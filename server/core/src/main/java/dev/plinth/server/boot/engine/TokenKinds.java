@@ -5,6 +5,7 @@ import dev.plinth.server.shared.lifecycle.StartException;
 import dev.plinth.server.shared.observe.Log;
 import dev.plinth.server.state.auth.JwtException;
 import dev.plinth.server.state.auth.JwtOptions;
+import dev.plinth.server.state.auth.JwtTokens;
 import dev.plinth.server.state.auth.NoTokens;
 import dev.plinth.server.state.auth.Tokens;
 import dev.plinth.walio.io.Clock;
@@ -24,17 +25,24 @@ final class TokenKinds {
      * Creates the tokens' issuer.
      *
      * @param flag type of token, then its options: {@code jwt,sign-method=RS256,ttl=10m}
+     * @param keyspaceId 0 for the member's own store
      * @param simple creates the issuer for type {@code simple}
      */
-    static Tokens make(String flag, Supplier<? extends Tokens> simple, Clock clock, Log log)
+    static Tokens make(
+            String flag, long keyspaceId, Supplier<? extends Tokens> simple, Clock clock, Log log)
             throws StartException {
+        // The member has warned of the flag, so its keyspaces need not.
+        Log warnings =
+                keyspaceId == 0
+                        ? log
+                        : log.scoped("keyspace-id", Long.toHexString(keyspaceId), _ -> true);
         int comma = flag.indexOf(',');
         String kind = comma < 0 ? flag : flag.substring(0, comma);
         try {
             JwtOptions options = JwtOptions.parse(comma < 0 ? "" : flag.substring(comma));
             return switch (kind) {
                 case "simple" -> {
-                    log.warn(
+                    warnings.warn(
                             "simple token is not cryptographically signed",
                             "remedy",
                             "--auth-token=jwt with keys, where tokens may be guessed or survive a"
@@ -43,9 +51,10 @@ final class TokenKinds {
                 }
                 case "jwt" -> {
                     for (String option : options.unknown()) {
-                        log.warn("unknown JWT options", "option", option);
+                        warnings.warn("unknown JWT options", "option", option);
                     }
-                    yield options.tokens(TokenKinds::read, TokenKinds::nanos, clock);
+                    JwtTokens tokens = options.tokens(TokenKinds::read, TokenKinds::nanos, clock);
+                    yield keyspaceId == 0 ? tokens : tokens.onlyFor(keyspaceId);
                 }
                 case "" -> new NoTokens();
                 default -> {

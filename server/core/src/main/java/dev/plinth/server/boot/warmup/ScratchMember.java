@@ -7,7 +7,6 @@ import dev.plinth.server.boot.engine.MemberCore;
 import dev.plinth.server.boot.engine.PromotionMetrics;
 import dev.plinth.server.boot.engine.Surroundings;
 import dev.plinth.server.boot.formation.NewCluster;
-import dev.plinth.server.boot.process.Lifecycle;
 import dev.plinth.server.clients.api.OwnLeases;
 import dev.plinth.server.clients.context.ClusterActions;
 import dev.plinth.server.clients.context.ServiceContext;
@@ -17,6 +16,7 @@ import dev.plinth.server.replication.consensus.PeerTransport;
 import dev.plinth.server.replication.reconfiguration.ClusterOperations;
 import dev.plinth.server.replication.versions.Downgrades;
 import dev.plinth.server.replication.versions.Upgrades;
+import dev.plinth.server.shared.agent.OwnThreads;
 import dev.plinth.server.shared.config.ConfigException;
 import dev.plinth.server.shared.config.ConfigRules;
 import dev.plinth.server.shared.config.FlagException;
@@ -117,7 +117,7 @@ final class ScratchMember implements AutoCloseable {
                         () -> {});
         CallThreads threads = pools.calls();
         // If a loop fails, calls get no response, and the warm-up ends at its time limit.
-        new Loops(clock, metrics, new Lifecycle(log, () -> {}, _ -> {}), parts, 1)
+        new Loops(clock, metrics, new OwnThreads((_, _) -> {}, 1), parts)
                 .start(engine, core.consensus(), PeerTransport.NONE, List.of());
         parts.onClose("proposals", core.consensus());
         core.consensus().begin();

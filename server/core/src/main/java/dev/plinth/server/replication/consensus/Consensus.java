@@ -316,6 +316,11 @@ public final class Consensus implements AutoCloseable {
         listen(hooks);
     }
 
+    /** Adds a listener for changes of the leader, term or role. Only before the loops start. */
+    public void onStatus(Runnable listener) {
+        raft.onStatus(_ -> listener.run());
+    }
+
     /** Lets slow followers catch up from the log's files. */
     public void catchUpFrom(TieredStorage.Files files) {
         tiers.use(files);

@@ -1,7 +1,7 @@
 package dev.plinth.server.shared.agent;
 
 /** Gives the agents of one member their turns, and learns of their failures. */
-public interface AgentRunner extends AgentThread.FailureHandler {
+public interface AgentRunner {
     /** What an agent's turns do. Turns of one kind never wait for a thread behind another kind. */
     enum Work {
         RAFT,
@@ -25,6 +25,9 @@ public interface AgentRunner extends AgentThread.FailureHandler {
 
     /** The agent has no turn before {@link Driver#start}. */
     Driver drive(Agent agent, Work work);
+
+    /** Call this when an agent has thrown in a turn that another thread has run. */
+    void agentFailed(String name, Throwable cause);
 
     /** Whether an agent has failed, so that the others must not go on. */
     default boolean hasFailed() {

@@ -11,8 +11,8 @@ import java.util.concurrent.locks.LockSupport;
  * the flag. The thread also checks the flag again just before parking. If the agent has waited for
  * a lock in either of its methods, that wait may have consumed the permit of a wake-up.
  */
-public final class AgentThread implements AutoCloseable {
-    /** Handles the failure of an agent. It must end the process. */
+public final class AgentThread implements AgentRunner.Driver {
+    /** Handles the failure of an agent. It must keep its member from writing any more. */
     public interface FailureHandler {
         /** Called on the agent's thread. */
         void agentFailed(String name, Throwable cause);
@@ -37,11 +37,12 @@ public final class AgentThread implements AutoCloseable {
         thread.setDaemon(true);
     }
 
+    @Override
     public void start() {
         thread.start();
     }
 
-    /** Wakes the thread because there may be work. */
+    @Override
     public void wake() {
         if (isParked) {
             isParked = false;

@@ -40,6 +40,17 @@ public record BackupConfig(
         return !url.isEmpty();
     }
 
+    BackupConfig off() {
+        return new BackupConfig(
+                "",
+                keyFile,
+                bufferBytes,
+                intervalNanos,
+                copyIntervalNanos,
+                retentionNanos,
+                retentionCount);
+    }
+
     void check() throws ConfigException {
         refuseIf(
                 bufferBytes < BUFFER_BYTES_MIN || bufferBytes > BUFFER_BYTES_MAX,

@@ -46,6 +46,44 @@ public record ServerConfig(
         return with(cluster.initial(), cluster.token(), true);
     }
 
+    /**
+     * Returns the settings of a keyspace's replica on this member. It listens nowhere, and the
+     * member's root password, steward and backup are not its own.
+     *
+     * @param isForced whether it makes itself its group's only member
+     */
+    public ServerConfig forKeyspace(Identity place, long quotaBytes, boolean isForced) {
+        return new ServerConfig(
+                place,
+                new Listeners(List.of(), List.of(), List.of(), List.of(), false, false),
+                new Cluster(
+                        cluster.advertisePeer(),
+                        List.of(),
+                        cluster.initial(),
+                        true,
+                        cluster.token(),
+                        // The cluster has checked each change of its members already.
+                        /* isStrictReconfig= */ false,
+                        /* learnersMax= */ Long.MAX_VALUE,
+                        isForced),
+                raft,
+                storage.with(quotaBytes, isForced && storage.allowsLostLog()),
+                requests,
+                log,
+                clients,
+                peers,
+                new AuthConfig(auth.tokens(), auth.tokenNanos(), auth.bcryptCost(), null),
+                maintenance,
+                discovery,
+                steward.passive(),
+                backup.off(),
+                tracing,
+                compat,
+                isCompatFixed,
+                gates,
+                flags);
+    }
+
     private ServerConfig with(InitialCluster initial, String token, boolean forceNewCluster) {
         return new ServerConfig(
                 identity,
@@ -82,9 +120,23 @@ public record ServerConfig(
      *
      * @param walDir directory of the log if it is separate, otherwise null
      * @param wasDataDirDefaulted whether the data directory was derived from the name
+     * @param keyspaceId the cluster ID of the keyspace whose replica this is; 0 for a member itself
      */
     public record Identity(
-            String name, Path dataDir, @Nullable Path walDir, boolean wasDataDirDefaulted) {}
+            String name,
+            Path dataDir,
+            @Nullable Path walDir,
+            boolean wasDataDirDefaulted,
+            long keyspaceId) {
+        public Identity(
+                String name, Path dataDir, @Nullable Path walDir, boolean wasDataDirDefaulted) {
+            this(name, dataDir, walDir, wasDataDirDefaulted, 0);
+        }
+
+        public boolean isKeyspace() {
+            return keyspaceId != 0;
+        }
+    }
 
     /**
      * Addresses to listen on.
@@ -198,7 +250,25 @@ public record ServerConfig(
             boolean isLockedInMemory,
             String walWritePath,
             long startDefragMegabytes,
-            String v2Deprecation) {}
+            String v2Deprecation) {
+        private Storage with(long newQuotaBytes, boolean newAllowsLostLog) {
+            return new Storage(
+                    newQuotaBytes,
+                    batchIntervalNanos,
+                    batchLimit,
+                    snapshotsMax,
+                    walsMax,
+                    compactionBatch,
+                    compactionPauseNanos,
+                    isUnsafeNoSync,
+                    newAllowsLostLog,
+                    isStrict,
+                    isLockedInMemory,
+                    walWritePath,
+                    startDefragMegabytes,
+                    v2Deprecation);
+        }
+    }
 
     /**
      * Limits for requests and connections.

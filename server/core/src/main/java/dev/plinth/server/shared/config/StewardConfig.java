@@ -37,6 +37,20 @@ public record StewardConfig(
                 flags.number("scrub-rate"));
     }
 
+    /** These settings without anything that acts by itself. */
+    StewardConfig passive() {
+        return new StewardConfig(
+                false,
+                false,
+                isReplica,
+                false,
+                intervalNanos,
+                leaderPriority,
+                false,
+                scrubIntervalNanos,
+                scrubBytesPerSecond);
+    }
+
     void check(FlagValues flags) throws ConfigException {
         refuseIf(
                 intervalNanos < 10_000_000L || intervalNanos > 60_000_000_000L,

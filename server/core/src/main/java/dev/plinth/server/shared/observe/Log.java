@@ -5,6 +5,7 @@ import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
 import java.util.ResourceBundle;
+import java.util.function.Predicate;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
@@ -26,7 +27,11 @@ public final class Log implements System.Logger {
             Pattern.compile("(.*?): ([a-z-]+=[^,]*(?:, [a-z-]+=[^,]*)*)");
     private static final Pattern PLACEHOLDER = Pattern.compile("\\{(\\d{1,2})}");
 
+    /** What all loggers of one part of the process have in common. */
+    private record Scope(String key, String value, Predicate<LogLevel> isRoutine) {}
+
     private final LogSink sink;
+    private final @Nullable Scope scope;
     private final String name;
     private final @Nullable String shownName;
     private final @Nullable Object[] firstFields;
@@ -36,10 +41,11 @@ public final class Log implements System.Logger {
      *     package {@code dev.plinth.raft}, which appears as {@code raft}, as in etcd
      */
     public Log(LogSink sink, String name) {
-        this(sink, name, NO_FIELDS);
+        this(sink, null, name, NO_FIELDS);
     }
 
-    private Log(LogSink sink, String name, @Nullable Object[] firstFields) {
+    private Log(LogSink sink, @Nullable Scope scope, String name, @Nullable Object[] firstFields) {
+        this.scope = scope;
         this.firstFields = firstFields;
         this.sink = sink;
         this.name = name;
@@ -56,12 +62,38 @@ public final class Log implements System.Logger {
 
     /** A logger with another name and the same sink. */
     public Log named(String otherName) {
-        return new Log(sink, otherName);
+        return new Log(sink, scope, otherName, NO_FIELDS);
     }
 
     /** A logger whose lines from {@link #debug} to {@link #fatal} begin with these fields. */
     public Log with(@Nullable Object... keysAndValues) {
-        return new Log(sink, name, fields(keysAndValues));
+        return new Log(sink, scope, name, fields(keysAndValues));
+    }
+
+    /**
+     * A logger for one of many like parts. All its lines begin with this field, and so do those of
+     * the loggers that are made from it.
+     *
+     * @param isRoutine whether lines of a level are only for debugging at the moment
+     */
+    public Log scoped(String key, String value, Predicate<LogLevel> isRoutine) {
+        return new Log(sink, new Scope(key, value, isRoutine), name, firstFields);
+    }
+
+    private LogLevel shown(LogLevel level) {
+        return scope != null && scope.isRoutine().test(level) ? LogLevel.DEBUG : level;
+    }
+
+    private void write(
+            LogLevel level, String message, @Nullable Object[] fields, @Nullable Throwable thrown) {
+        @Nullable Object[] all = fields;
+        if (scope != null) {
+            all = new Object[fields.length + 2];
+            all[0] = scope.key();
+            all[1] = scope.value();
+            System.arraycopy(fields, 0, all, 2, fields.length);
+        }
+        sink.write(shown(level), shownName, message, all, thrown);
     }
 
     private @Nullable Object[] fields(@Nullable Object[] more) {
@@ -74,29 +106,29 @@ public final class Log implements System.Logger {
     }
 
     public void debug(String message, @Nullable Object... keysAndValues) {
-        sink.write(LogLevel.DEBUG, shownName, message, fields(keysAndValues), null);
+        write(LogLevel.DEBUG, message, fields(keysAndValues), null);
     }
 
     public void info(String message, @Nullable Object... keysAndValues) {
-        sink.write(LogLevel.INFO, shownName, message, fields(keysAndValues), null);
+        write(LogLevel.INFO, message, fields(keysAndValues), null);
     }
 
     /** Logs something that an operator should look at. */
     public void warn(String message, @Nullable Object... keysAndValues) {
-        sink.write(LogLevel.WARN, shownName, message, fields(keysAndValues), null);
+        write(LogLevel.WARN, message, fields(keysAndValues), null);
     }
 
     public void error(String message, @Nullable Object... keysAndValues) {
-        sink.write(LogLevel.ERROR, shownName, message, fields(keysAndValues), null);
+        write(LogLevel.ERROR, message, fields(keysAndValues), null);
     }
 
     public void error(String message, Throwable cause, @Nullable Object... keysAndValues) {
-        sink.write(LogLevel.ERROR, shownName, message, fields(keysAndValues), cause);
+        write(LogLevel.ERROR, message, fields(keysAndValues), cause);
     }
 
     /** Logs the last line before the process ends. The caller must end the process. */
     public void fatal(String message, @Nullable Object... keysAndValues) {
-        sink.write(LogLevel.FATAL, shownName, message, fields(keysAndValues), null);
+        write(LogLevel.FATAL, message, fields(keysAndValues), null);
     }
 
     @Override
@@ -107,7 +139,9 @@ public final class Log implements System.Logger {
     @Override
     public boolean isLoggable(Level level) {
         // OFF and ALL are thresholds, not levels of a line.
-        return level != Level.OFF && level != Level.ALL && sink.isEnabled(LogLevel.of(level));
+        return level != Level.OFF
+                && level != Level.ALL
+                && sink.isEnabled(shown(LogLevel.of(level)));
     }
 
     @Override
@@ -117,8 +151,7 @@ public final class Log implements System.Logger {
             @Nullable String message,
             @Nullable Throwable thrown) {
         if (isLoggable(level)) {
-            sink.write(
-                    LogLevel.of(level), shownName, localized(bundle, message), NO_FIELDS, thrown);
+            write(LogLevel.of(level), localized(bundle, message), NO_FIELDS, thrown);
         }
     }
 
@@ -133,15 +166,15 @@ public final class Log implements System.Logger {
         }
         String text = localized(bundle, format);
         if (params == null || params.length == 0) {
-            sink.write(LogLevel.of(level), shownName, text, NO_FIELDS, null);
+            write(LogLevel.of(level), text, NO_FIELDS, null);
         } else if (text.contains("{0")) {
             if (writeWithFields(LogLevel.of(level), text, params)) {
                 return;
             }
             String message = MessageFormat.format(text, params);
-            sink.write(LogLevel.of(level), shownName, message, NO_FIELDS, null);
+            write(LogLevel.of(level), message, NO_FIELDS, null);
         } else {
-            sink.write(LogLevel.of(level), shownName, text, params, null);
+            write(LogLevel.of(level), text, params, null);
         }
     }
 
@@ -161,7 +194,7 @@ public final class Log implements System.Logger {
                     index < params.length ? params[index] : MessageFormat.format(parts[1], params));
         }
         String message = MessageFormat.format(whole.group(1), params);
-        sink.write(level, shownName, message, fields.toArray(), null);
+        write(level, message, fields.toArray(), null);
         return true;
     }
 

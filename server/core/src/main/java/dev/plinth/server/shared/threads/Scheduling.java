@@ -108,7 +108,7 @@ public final class Scheduling {
     }
 
     /** The same for a thread with long work, which would inherit the slice of a socket's thread. */
-    static Runnable patiently(Runnable work) {
+    public static Runnable patiently(Runnable work) {
         return withSlice(LONG_SLICE_NANOS, work);
     }
 

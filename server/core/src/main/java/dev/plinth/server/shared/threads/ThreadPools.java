@@ -13,7 +13,7 @@ import java.util.concurrent.TimeUnit;
 /** Creates the pools of threads for work that may block. They end with the member's other parts. */
 public final class ThreadPools {
     /** How many tasks may wait for a password thread. Further ones are rejected. */
-    private static final int PASSWORDS_WAITING_MAX = 1024;
+    public static final int PASSWORDS_WAITING_MAX = 1024;
 
     private final RunningParts parts;
     private final int cores;

@@ -19,15 +19,20 @@ public final class BackendQuota {
 
     private static final long PUT_OVERHEAD_BYTES = 256;
 
-    private final long limitBytes;
+    private volatile long limitBytes;
     private final LongSupplier sizeBytes;
 
     /**
      * @param configuredBytes 0 for the default; negative for no limit
      */
     public BackendQuota(long configuredBytes, LongSupplier sizeBytes) {
-        this.limitBytes = configuredBytes == 0 ? DEFAULT_BYTES : configuredBytes;
         this.sizeBytes = sizeBytes;
+        limitTo(configuredBytes);
+    }
+
+    /** Changes the limit. An alarm that the old one has raised stays. */
+    public void limitTo(long configuredBytes) {
+        limitBytes = configuredBytes == 0 ? DEFAULT_BYTES : configuredBytes;
     }
 
     /** The limit in effect; negative if there is none. */
@@ -37,9 +42,8 @@ public final class BackendQuota {
 
     /** Whether a request with this charge is allowed. */
     public boolean admits(long chargeBytes) {
-        return limitBytes < 0
-                || chargeBytes == 0
-                || sizeBytes.getAsLong() + chargeBytes < limitBytes;
+        long limit = limitBytes;
+        return limit < 0 || chargeBytes == 0 || sizeBytes.getAsLong() + chargeBytes < limit;
     }
 
     public static long charge(PutRequest request) {

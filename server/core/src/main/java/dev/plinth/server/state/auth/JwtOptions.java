@@ -81,7 +81,7 @@ public record JwtOptions(Map<String, String> values) {
         long ttlMillis =
                 ttl.isEmpty() ? TTL_DEFAULT_MILLIS : durations.nanos(ttl) / NANOS_PER_MILLI;
         JwtKeys keys = JwtKeys.read(method, file(PUBLIC_KEY, files), file(PRIVATE_KEY, files));
-        return new JwtTokens(keys, ttlMillis, clock);
+        return new JwtTokens(keys, ttlMillis, clock, null);
     }
 
     private byte @Nullable [] file(String option, KeyFile files) throws JwtException {

@@ -14,6 +14,7 @@ import dev.plinth.server.state.result.RefusedException;
 import dev.plinth.walio.io.Clock;
 import java.text.ParseException;
 import java.time.Instant;
+import java.util.HashMap;
 import java.util.Map;
 import java.util.TreeMap;
 import java.util.regex.Pattern;
@@ -28,23 +29,35 @@ import org.jspecify.annotations.Nullable;
  * <p>The member that responds to the request signs the token, not the apply thread, because a
  * signature takes a millisecond of CPU time and the other members do not need it. Each call
  * verifies its token's signature.
+ *
+ * <p>All keyspaces sign with the member's key, so their tokens name the keyspace. They also have
+ * the user in another claim, because etcd and older releases ignore claims that they do not know.
  */
 public final class JwtTokens implements Tokens {
     /** Nimbus skips other characters when it decodes base64. */
     private static final Pattern COMPACT = Pattern.compile("[\\w-]+\\.[\\w-]+\\.[\\w-]+");
 
     private static final String USER = "username";
+    private static final String KEYSPACE = "keyspace";
+    private static final String KEYSPACE_USER = "keyspace-username";
     private static final String REVISION = "revision";
     private static final int MILLIS_PER_SECOND = 1000;
 
     private final JwtKeys keys;
     private final long ttlMillis;
     private final Clock clock;
+    private final @Nullable String keyspace;
 
-    JwtTokens(JwtKeys keys, long ttlMillis, Clock clock) {
+    JwtTokens(JwtKeys keys, long ttlMillis, Clock clock, @Nullable String keyspace) {
+        this.keyspace = keyspace;
         this.keys = keys;
         this.ttlMillis = ttlMillis;
         this.clock = clock;
+    }
+
+    /** Returns tokens with the same keys that are valid only in the keyspace with this ID. */
+    public JwtTokens onlyFor(long keyspaceId) {
+        return new JwtTokens(keys, ttlMillis, clock, Long.toHexString(keyspaceId));
     }
 
     /** Empty, because the log contains no part of the token. */
@@ -67,7 +80,12 @@ public final class JwtTokens implements Tokens {
         }
         long expiry = (clock.wallMillis() + ttlMillis) / MILLIS_PER_SECOND;
         Base64URL header = encoded(Map.of("alg", keys.method().getName(), "typ", "JWT"));
-        Base64URL claims = encoded(Map.of("exp", expiry, REVISION, authRevision, USER, user));
+        Map<String, Object> fields = new HashMap<>(Map.of("exp", expiry, REVISION, authRevision));
+        fields.putAll(
+                keyspace == null
+                        ? Map.of(USER, user)
+                        : Map.of(KEYSPACE, keyspace, KEYSPACE_USER, user));
+        Base64URL claims = encoded(fields);
         try {
             JWSObject token = new JWSObject(JWSHeader.parse(header), new Payload(claims));
             token.sign(signer);
@@ -109,8 +127,11 @@ public final class JwtTokens implements Tokens {
             return null;
         }
         JWTClaimsSet claims = token.getJWTClaimsSet();
+        if (keyspace != null && !keyspace.equals(claims.getStringClaim(KEYSPACE))) {
+            return null;
+        }
         Instant now = Instant.ofEpochMilli(clock.wallMillis());
-        String user = claims.getStringClaim(USER);
+        String user = claims.getStringClaim(keyspace == null ? USER : KEYSPACE_USER);
         Long revision = claims.getLongClaim(REVISION);
         boolean isTooOld =
                 claims.getExpirationTime() != null

@@ -1,6 +1,7 @@
 package dev.plinth.server.state.auth;
 
 import at.favre.lib.crypto.bcrypt.BCrypt;
+import at.favre.lib.crypto.bcrypt.IllegalBCryptFormatException;
 import at.favre.lib.crypto.bcrypt.LongPasswordStrategies;
 import dev.plinth.server.state.result.RefusedException;
 import java.nio.charset.StandardCharsets;
@@ -20,7 +21,11 @@ public final class Passwords {
     private static final int COST_MAX = 31;
     private static final int COST_DEFAULT = 10;
 
+    /** Such a check takes about a second, and each step doubles that. */
+    private static final int SHARED_COST_MAX = 14;
+
     private final int cost;
+    private final int checkedCostMax;
     private final SecureRandom random;
     private final Executor threads;
 
@@ -29,8 +34,21 @@ public final class Passwords {
      * @param threads a few platform threads for this work; rejects tasks if too many are waiting
      */
     public Passwords(long cost, SecureRandom random, Executor threads) {
+        this(cost, COST_MAX, random, threads);
+    }
+
+    /**
+     * For threads that other keyspaces need too. Clients can store hashes of any cost, and nothing
+     * interrupts a check. So no password matches a hash that costs far more than usual.
+     */
+    public static Passwords onSharedThreads(long cost, SecureRandom random, Executor threads) {
+        return new Passwords(cost, SHARED_COST_MAX, random, threads);
+    }
+
+    private Passwords(long cost, int checkedCostMax, SecureRandom random, Executor threads) {
         this.threads = threads;
         this.cost = cost >= COST_MIN && cost <= COST_MAX ? (int) cost : COST_DEFAULT;
+        this.checkedCostMax = Math.max(this.cost, checkedCostMax);
         this.random = random;
     }
 
@@ -59,8 +77,9 @@ public final class Passwords {
         byte[] bytes = password.getBytes(StandardCharsets.UTF_8);
         try {
             return bytes.length <= PASSWORD_BYTES_MAX
+                    && BCrypt.Version.VERSION_2A.parser.parse(hash).cost <= checkedCostMax
                     && BCrypt.verifyer().verify(bytes, hash).verified;
-        } catch (IllegalArgumentException _) {
+        } catch (IllegalArgumentException | IllegalBCryptFormatException _) {
             return false;
         }
     }

@@ -57,8 +57,8 @@ public final class Membership implements ClusterState {
 
     /**
      * Adds a listener, which runs on the apply loop and must not block. It hears when a member is
-     * added, changed or removed, or has announced itself, and when a leader's snapshot has replaced
-     * the database.
+     * added, changed or removed, or has announced itself, when the cluster version is set, and when
+     * a leader's snapshot has replaced the database.
      */
     public void onChange(Runnable listener) {
         listeners.add(listener);
@@ -334,6 +334,7 @@ public final class Membership implements ClusterState {
             logWithIds().info("updated cluster version", "from", minor(old), "to", minor(version));
         }
         log.info("enabled capabilities for version", "cluster-version", minor(version));
+        listeners.forEach(Runnable::run);
     }
 
     @Override

@@ -84,7 +84,14 @@ public final class DataDir {
         }
         List<String> unknown = new ArrayList<>(names);
         // "fixtures" contains self-made certificates. After a crash, there may be a ".touch".
-        unknown.removeAll(List.of("member", "member.former", "fixtures", ".touch", "lost+found"));
+        unknown.removeAll(
+                List.of(
+                        "member",
+                        "member.former",
+                        "keyspaces",
+                        "fixtures",
+                        ".touch",
+                        "lost+found"));
         for (String name : unknown) {
             log.warn(
                     "found invalid file under data directory",

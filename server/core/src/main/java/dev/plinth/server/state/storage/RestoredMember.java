@@ -1,5 +1,8 @@
 package dev.plinth.server.state.storage;
 
+import dev.plinth.api.etcdserverpb.InternalRaftRequest;
+import dev.plinth.api.etcdserverpb.RequestHeader;
+import dev.plinth.api.membershippb.ClusterVersionSetRequest;
 import dev.plinth.raft.Bytes;
 import dev.plinth.raft.ConfChange;
 import dev.plinth.raft.ConfChangeType;
@@ -11,6 +14,7 @@ import dev.plinth.raft.SnapshotMetadata;
 import dev.plinth.raft.WireForm;
 import dev.plinth.server.shared.config.CompatVersion;
 import dev.plinth.server.shared.observe.Metrics;
+import dev.plinth.server.state.apply.EntryWriter;
 import dev.plinth.server.state.cluster.ClusterMember;
 import dev.plinth.server.state.cluster.ClusterView;
 import dev.plinth.server.state.cluster.MemberJson;
@@ -57,12 +61,32 @@ public final class RestoredMember {
             ClusterView founders,
             CompatVersion compat)
             throws IOException {
+        write(
+                disk,
+                clock,
+                snapshots,
+                log,
+                new WalMetadata(memberId, clusterId),
+                founders,
+                compat,
+                WalOptions.defaults());
+    }
+
+    /** The same with other sizes of the log's files. */
+    public static void write(
+            Disk disk,
+            Clock clock,
+            Path snapshots,
+            Path log,
+            WalMetadata owner,
+            ClusterView founders,
+            CompatVersion compat,
+            WalOptions options)
+            throws IOException {
         WireForm form = WalFiles.form(compat);
-        byte[] identity = new WalMetadata(memberId, clusterId).encode();
         SnapshotMetadata metadata =
                 new SnapshotMetadata(founders.confState(), founders.members().size(), TERM);
-        try (WriteAheadLog wal =
-                WriteAheadLog.create(disk, clock, log, identity, WalOptions.defaults())) {
+        try (WriteAheadLog wal = WriteAheadLog.create(disk, clock, log, owner.encode(), options)) {
             WalEntryLog entries = new WalEntryLog(wal, form);
             entries.append(additions(founders, form));
             // As in etcd, the first member has this member's vote.
@@ -72,6 +96,42 @@ public final class RestoredMember {
             new SnapFiles(disk, snapshots, form, clock, new Metrics())
                     .save(new Snapshot(content, metadata));
             entries.saveSnapshot(metadata);
+            entries.sync();
+        }
+    }
+
+    /**
+     * Writes the log of a cluster without content. It has no snapshot, so other members can catch
+     * up from its first entry. One entry adds each founder, and the last one sets the version.
+     *
+     * @param founders none for a member that will join the cluster; its log has no entries
+     */
+    public static void writeEmpty(
+            Disk disk,
+            Clock clock,
+            Path log,
+            WalMetadata owner,
+            ClusterView founders,
+            CompatVersion version,
+            WalOptions options)
+            throws IOException {
+        WireForm form = WalFiles.form(version);
+        try (WriteAheadLog wal = WriteAheadLog.create(disk, clock, log, owner.encode(), options)) {
+            if (founders.members().isEmpty()) {
+                return;
+            }
+            List<Entry> first = additions(founders, form);
+            byte[] request =
+                    EntryWriter.encode(
+                            InternalRaftRequest.CLUSTER_VERSION_SET_FIELD_NUMBER,
+                            ClusterVersionSetRequest.newBuilder()
+                                    .setVer(version.clusterVersion())
+                                    .build(),
+                            RequestHeader.getDefaultInstance());
+            first.add(Entry.of(TERM, first.size() + 1L, EntryType.NORMAL, Bytes.wrap(request)));
+            WalEntryLog entries = new WalEntryLog(wal, form);
+            entries.append(first);
+            entries.saveState(new HardState(TERM, 0, first.size()));
             entries.sync();
         }
     }

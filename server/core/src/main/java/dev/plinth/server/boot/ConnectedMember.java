@@ -1,0 +1,178 @@
+package dev.plinth.server.boot;
+
+import dev.plinth.server.boot.engine.DamageSetup;
+import dev.plinth.server.boot.engine.Engine;
+import dev.plinth.server.boot.engine.Loops;
+import dev.plinth.server.boot.engine.MemberCore;
+import dev.plinth.server.boot.engine.PromotionMetrics;
+import dev.plinth.server.boot.engine.Surroundings;
+import dev.plinth.server.clients.api.OwnLeases;
+import dev.plinth.server.clients.context.ClusterActions;
+import dev.plinth.server.clients.context.ServiceContext;
+import dev.plinth.server.replication.consensus.Consensus;
+import dev.plinth.server.replication.consensus.ConsensusMember;
+import dev.plinth.server.replication.consensus.PeerTransport;
+import dev.plinth.server.replication.member.ClusterCalls;
+import dev.plinth.server.replication.member.LeaseCalls;
+import dev.plinth.server.replication.peer.endpoints.ForwardedPromotions;
+import dev.plinth.server.replication.peer.endpoints.HashEndpoint;
+import dev.plinth.server.replication.peer.endpoints.LeaderLeases;
+import dev.plinth.server.replication.peer.endpoints.RemoteCluster;
+import dev.plinth.server.replication.peer.http.PeerDialer;
+import dev.plinth.server.replication.peer.http.PeerHttp;
+import dev.plinth.server.replication.reads.SlowReadLog;
+import dev.plinth.server.replication.reconfiguration.ClusterOperations;
+import dev.plinth.server.replication.reconfiguration.Succession;
+import dev.plinth.server.replication.versions.Downgrades;
+import dev.plinth.server.replication.versions.Upgrades;
+import dev.plinth.server.shared.agent.Timers;
+import dev.plinth.server.shared.config.ServerConfig;
+import dev.plinth.server.shared.lifecycle.StartException;
+import dev.plinth.server.shared.observe.Log;
+import dev.plinth.server.shared.threads.CallThreads;
+import dev.plinth.walio.io.Clock;
+import java.util.Set;
+import java.util.concurrent.CompletionStage;
+import java.util.concurrent.TimeUnit;
+import java.util.function.Consumer;
+import java.util.function.Supplier;
+import java.util.function.UnaryOperator;
+
+/** The second half of a {@link MemberAssembly}: its loops run, and its services exist. */
+public final class ConnectedMember {
+    /**
+     * The way to the other members.
+     *
+     * @param dialer for all requests besides raft's messages
+     * @param fitToLead as {@link dev.plinth.server.boot.extension.MemberExtension#fitToLead}
+     */
+    public record Peers(
+            PeerTransport transport,
+            PeerDialer dialer,
+            Supplier<CompletionStage<Set<Long>>> fitToLead) {}
+
+    private final Engine engine;
+    private final Succession succession;
+    private final Loops loops;
+    private final OwnLeases ownLeases;
+    private final ClusterCalls members;
+    private final ServiceContext services;
+    private final PeriodicTasks periodic;
+    private final Timers timers;
+
+    ConnectedMember(
+            MemberAssembly wired,
+            Peers peers,
+            UnaryOperator<ClusterCalls> forClients,
+            Runnable startAgain)
+            throws StartException {
+        Surroundings around = wired.around;
+        ServerConfig config = around.config();
+        Clock clock = around.clock();
+        Log log = around.log();
+        long timeoutNanos = config.raft().requestTimeoutNanos();
+        engine = wired.engine();
+        MemberCore core = wired.core();
+        Consensus consensus = core.consensus();
+        ConsensusMember local = consensus.member();
+        PeerTransport transport = peers.transport();
+
+        RemoteCluster remote = new RemoteCluster(PeerHttp.keepingConnections(peers.dialer()));
+        CorruptionSchedule corruption =
+                new CorruptionSchedule(config, local, engine.store(), remote, log);
+        boolean isRestart = engine.peers().isEmpty() && engine.existing().isEmpty();
+        corruption.checkStart(isRestart);
+
+        // The pools end after the loops, which still pass tasks to them.
+        CallThreads threads = wired.threads.calls().get();
+        succession =
+                new Succession(
+                        local,
+                        id -> transport.connectedSinceNanos(id).isPresent(),
+                        peers.fitToLead());
+        Consumer<Timers> damageWatch =
+                new DamageSetup(around).watch(engine, core, succession, startAgain);
+        loops = new Loops(clock, around.metrics(), wired.threads.agents(), wired.files().parts());
+        loops.start(engine, consensus, transport, wired.threads.sockets());
+
+        ownLeases =
+                new OwnLeases(
+                        local,
+                        engine.lessor(),
+                        (int) config.requests().requestBytesMax(),
+                        threads.background(),
+                        clock);
+        members =
+                new ClusterOperations(
+                        local,
+                        engine.membership()::view,
+                        transport,
+                        new ForwardedPromotions(local, peers.dialer(), timeoutNanos, clock),
+                        new PromotionMetrics(around.metrics()),
+                        new ClusterOperations.Settings(config.cluster().isStrictReconfig(), clock));
+        RemoteCluster askedOnce = new RemoteCluster(new PeerHttp(peers.dialer()));
+        ClusterActions cluster =
+                new ClusterActions(
+                        forClients.apply(members),
+                        new LeaderLeases(local, ownLeases, peers.dialer(), timeoutNanos, clock),
+                        new Downgrades(local, log),
+                        new Upgrades(
+                                local,
+                                other ->
+                                        askedOnce.highestVersion(
+                                                other.peerUrls(), Upgrades.ASK_NANOS),
+                                threads.background(),
+                                log));
+        services = core.services(around, engine, cluster, threads, wired.passwords, wired.random);
+
+        periodic = new PeriodicTasks(around, engine, core.received(), services, remote);
+        timers = periodic.timers(core.auth(), corruption);
+        damageWatch.accept(timers);
+        SlowReadLog slowReads =
+                new SlowReadLog(
+                        consensus::slowReadIndexes,
+                        consensus::failedReadIndexes,
+                        timeoutNanos,
+                        log);
+        timers.every(TimeUnit.SECONDS.toNanos(1), slowReads::turn);
+    }
+
+    public ServiceContext services() {
+        return services;
+    }
+
+    /** Changes the membership, whatever clients may do. */
+    public ClusterCalls members() {
+        return members;
+    }
+
+    public Loops loops() {
+        return loops;
+    }
+
+    /** The periodic tasks of every store. They are not started, so the caller can add its own. */
+    public Timers timers() {
+        return timers;
+    }
+
+    /** Serves the requests for leases that other members forward. */
+    public LeaseCalls ownLeases() {
+        return ownLeases;
+    }
+
+    public HashEndpoint hashEndpoint() {
+        return new HashEndpoint(
+                services.state().member(),
+                engine.store()::hashKv,
+                services.threads().computations());
+    }
+
+    Succession succession() {
+        return succession;
+    }
+
+    /** See {@link PeriodicTasks#addMainTasks}. */
+    void addMainTasks(Runnable onReady) {
+        periodic.addMainTasks(timers, onReady);
+    }
+}

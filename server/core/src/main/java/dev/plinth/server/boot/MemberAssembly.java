@@ -1,0 +1,140 @@
+package dev.plinth.server.boot;
+
+import dev.plinth.server.boot.engine.Engine;
+import dev.plinth.server.boot.engine.MemberCore;
+import dev.plinth.server.boot.engine.MemberMetrics;
+import dev.plinth.server.boot.engine.MemberThreads;
+import dev.plinth.server.boot.engine.Surroundings;
+import dev.plinth.server.boot.extension.OpenedMember;
+import dev.plinth.server.clients.status.DiskWatchdog;
+import dev.plinth.server.replication.consensus.Consensus;
+import dev.plinth.server.replication.consensus.EntryLog;
+import dev.plinth.server.replication.member.ClusterCalls;
+import dev.plinth.server.replication.member.LocalMember;
+import dev.plinth.server.shared.config.GoDuration;
+import dev.plinth.server.shared.lifecycle.RunningParts;
+import dev.plinth.server.shared.lifecycle.StartException;
+import dev.plinth.server.state.auth.Passwords;
+import dev.plinth.server.state.cluster.MemberIds;
+import dev.plinth.server.state.storage.WalEntryLog;
+import java.security.SecureRandom;
+import java.util.function.UnaryOperator;
+
+/**
+ * Assembles a member from its opened files, on the threads and with the peers that it is given. It
+ * has no sockets, so it serves for the member of a process and for each replica of a keyspace. This
+ * is the first half, in which nothing runs yet; {@link ConnectedMember} is the second.
+ */
+public final class MemberAssembly {
+    final Surroundings around;
+    final MemberThreads threads;
+    final SecureRandom random;
+    final Passwords passwords;
+    private final Engine engine;
+    private final MemberCore core;
+    private final OpenedMember files;
+
+    /**
+     * @param parts gets every part that must be stopped, as soon as it runs
+     * @param removal runs when the cluster has removed the member
+     */
+    public MemberAssembly(
+            Surroundings around,
+            Engine opened,
+            MemberThreads threads,
+            SecureRandom random,
+            RunningParts parts,
+            Runnable removal)
+            throws StartException {
+        this.around = around;
+        this.threads = threads;
+        this.random = random;
+        long cost = around.config().auth().bcryptCost();
+        passwords =
+                around.config().identity().isKeyspace()
+                        ? Passwords.onSharedThreads(cost, random, threads.passwords())
+                        : new Passwords(cost, random, threads.passwords());
+        core =
+                MemberCore.wire(
+                        around,
+                        opened,
+                        Runtime.getRuntime().maxMemory(),
+                        random,
+                        passwords,
+                        threads.transfers(),
+                        removal);
+        // Raft deletes entries that it no longer needs. The other parts would keep all of them.
+        engine = opened.withoutEntries();
+        files = OpenedMember.of(around, engine, core, parts);
+    }
+
+    public Engine engine() {
+        return engine;
+    }
+
+    public MemberCore core() {
+        return core;
+    }
+
+    public OpenedMember files() {
+        return files;
+    }
+
+    /**
+     * Starts the loops, and creates the services. The caller then starts the {@link
+     * ConnectedMember#timers}, and calls {@link Consensus#begin}.
+     *
+     * @param forClients limits what clients can do to the membership
+     * @param startAgain runs when only a new start can install a leader's snapshot over damage
+     */
+    public ConnectedMember connect(
+            ConnectedMember.Peers peers,
+            UnaryOperator<ClusterCalls> forClients,
+            Runnable startAgain)
+            throws StartException {
+        tellMetrics();
+        LocalMember member = core.consensus().member();
+        String clusterVersion = member.clusterVersion();
+        around.log()
+                .info(
+                        "starting etcd server",
+                        "local-member-id",
+                        MemberIds.text(member.memberId()),
+                        "local-server-version",
+                        member.serverVersion(),
+                        "cluster-id",
+                        MemberIds.text(member.clusterId()),
+                        "cluster-version",
+                        clusterVersion == null ? "to_be_decided" : clusterVersion);
+        return new ConnectedMember(this, peers, forClients, startAgain);
+    }
+
+    private void tellMetrics() {
+        Consensus consensus = core.consensus();
+        MemberMetrics sources = new MemberMetrics(around.metrics());
+        sources.log(engine.found().log(), consensus::logMemoryBytes);
+        sources.database(engine.backend(), engine.store(), core.quota());
+        sources.disks(around.dir().snap(), around.dir().wal());
+        sources.consensus(consensus);
+        LocalMember local = consensus.member();
+        sources.member(local, () -> local.leaderId() == local.memberId());
+        sources.replica(() -> around.config().steward().isReplica() && local.isLearner());
+    }
+
+    /**
+     * Reports the log's disk as stalled if a sync takes longer than the request timeout, because no
+     * request that needs the log can succeed then.
+     */
+    public DiskWatchdog watchdog() {
+        long limitNanos = around.config().raft().requestTimeoutNanos();
+        EntryLog entryLog = engine.found().log();
+        return () -> {
+            long runningNanos =
+                    entryLog instanceof WalEntryLog log ? log.wal().commitRunningNanos() : 0;
+            return runningNanos < limitNanos
+                    ? null
+                    : "the log's sync on %s has been running for %s"
+                            .formatted(around.dir().wal(), GoDuration.format(runningNanos));
+        };
+    }
+}

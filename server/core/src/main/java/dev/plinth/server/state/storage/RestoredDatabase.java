@@ -1,0 +1,129 @@
+package dev.plinth.server.state.storage;
+
+import dev.plinth.mvcc.backend.MetaKeys;
+import dev.plinth.mvcc.backend.SchemaBucket;
+import dev.plinth.pagestore.Bucket;
+import dev.plinth.pagestore.Cursor;
+import dev.plinth.pagestore.WriteTransaction;
+import dev.plinth.server.shared.config.CompatVersion;
+import dev.plinth.server.state.apply.AlarmStore;
+import dev.plinth.server.state.cluster.ClusterMember;
+import dev.plinth.server.state.cluster.ClusterView;
+import dev.plinth.server.state.cluster.ConfStateJson;
+import dev.plinth.server.state.cluster.MemberIds;
+import dev.plinth.server.state.cluster.MemberJson;
+import dev.plinth.server.state.cluster.Versions;
+import java.lang.foreign.MemorySegment;
+import java.lang.foreign.ValueLayout;
+import java.nio.ByteBuffer;
+import java.nio.charset.StandardCharsets;
+import java.util.ArrayList;
+import java.util.Arrays;
+import java.util.List;
+import org.jspecify.annotations.Nullable;
+
+/** Changes the database from a saved snapshot, so that it belongs to a new cluster. */
+public final class RestoredDatabase {
+    private static final byte[] CLUSTER_VERSION =
+            "clusterVersion".getBytes(StandardCharsets.US_ASCII);
+
+    /** What clients have stored, and what is needed to read it. */
+    private static final List<SchemaBucket> CONTENT =
+            List.of(
+                    SchemaBucket.AUTH,
+                    SchemaBucket.AUTH_ROLES,
+                    SchemaBucket.AUTH_USERS,
+                    SchemaBucket.KEY,
+                    SchemaBucket.LEASE,
+                    SchemaBucket.META);
+
+    private RestoredDatabase() {}
+
+    /**
+     * Replaces the members, and the position in the log.
+     *
+     * @param appliedIndex the last entry of the new log, which {@link RestoredMember} writes
+     */
+    public static void setMembers(
+            WriteTransaction change, ClusterView founders, long appliedIndex) {
+        clear(change, SchemaBucket.MEMBERS_REMOVED);
+        Bucket members = clear(change, SchemaBucket.MEMBERS);
+        for (ClusterMember member : founders.list()) {
+            members.put(
+                    MemberIds.text(member.id()).getBytes(StandardCharsets.US_ASCII),
+                    MemberJson.write(member).getBytes(StandardCharsets.UTF_8));
+        }
+        Bucket meta = change.createBucketIfMissing(SchemaBucket.META.nameBytes());
+        meta.put(MetaKeys.consistentIndex(), number(appliedIndex));
+        meta.put(MetaKeys.term(), number(RestoredMember.TERM));
+        meta.put(
+                MetaKeys.confState(),
+                ConfStateJson.write(founders.confState()).getBytes(StandardCharsets.UTF_8));
+    }
+
+    /**
+     * Keeps only the keys, leases, users and roles, and sets the cluster version. What is dropped
+     * stays in the file's free pages.
+     */
+    public static void keepOnlyContent(WriteTransaction change, String clusterVersion) {
+        List<byte[]> names = new ArrayList<>();
+        Cursor buckets = change.root().cursor();
+        for (boolean has = buckets.first(); has; has = buckets.next()) {
+            names.add(buckets.keyBytes());
+        }
+        for (byte[] name : names) {
+            if (CONTENT.stream().noneMatch(kept -> Arrays.equals(kept.nameBytes(), name))) {
+                change.deleteBucket(name);
+            }
+        }
+        for (SchemaBucket bucket : SchemaBucket.values()) {
+            change.createBucketIfMissing(bucket.nameBytes());
+        }
+        change.createBucketIfMissing(SchemaBucket.CLUSTER.nameBytes())
+                .put(CLUSTER_VERSION, clusterVersion.getBytes(StandardCharsets.US_ASCII));
+        // The member derives it from the cluster version.
+        change.createBucketIfMissing(SchemaBucket.META.nameBytes())
+                .delete(MetaKeys.storageVersion());
+    }
+
+    /** The version of the cluster that has written the database; null if it has none. */
+    public static @Nullable String clusterVersion(WriteTransaction change) {
+        Bucket cluster = change.root().bucket(SchemaBucket.CLUSTER.nameBytes());
+        MemorySegment version = cluster == null ? null : cluster.get(CLUSTER_VERSION);
+        return version == null
+                ? null
+                : new String(version.toArray(ValueLayout.JAVA_BYTE), StandardCharsets.US_ASCII);
+    }
+
+    /**
+     * Forgets the cluster's version if the member is to run as an older release. It would refuse to
+     * start, and determines the version anew.
+     */
+    public static void lowerVersion(WriteTransaction change, CompatVersion compat) {
+        String version = clusterVersion(change);
+        if (version != null && Versions.compare(version, compat.clusterVersion()) > 0) {
+            clear(change, SchemaBucket.CLUSTER);
+            change.createBucketIfMissing(SchemaBucket.META.nameBytes())
+                    .delete(MetaKeys.storageVersion());
+        }
+    }
+
+    /** A pause of the autopilot was meant for work on the old cluster. */
+    public static void endPause(WriteTransaction change) {
+        Bucket cluster = change.root().bucket(SchemaBucket.CLUSTER.nameBytes());
+        if (cluster != null) {
+            cluster.delete(AlarmStore.pauseKey());
+        }
+    }
+
+    private static Bucket clear(WriteTransaction change, SchemaBucket bucket) {
+        if (change.root().bucket(bucket.nameBytes()) != null) {
+            change.deleteBucket(bucket.nameBytes());
+        }
+        return change.createBucket(bucket.nameBytes());
+    }
+
+    private static byte[] number(long value) {
+        return ByteBuffer.allocate(Long.BYTES).putLong(value).array();
+    }
+}
