@@ -326,6 +326,21 @@ public final class Database implements AutoCloseable {
         }
     }
 
+    /**
+     * Frees the memory that large transactions have left for the next ones. Does nothing while a
+     * write transaction is open.
+     */
+    public void shrinkBuffers() {
+        if (writer.tryAcquire()) {
+            try {
+                commits.arena().shrink();
+                commits.commitBuffer().shrink();
+            } finally {
+                writer.release();
+            }
+        }
+    }
+
     // ---------------------------------------------------------------- checksums
 
     /** Whether this was opened by {@link #openWithChecksums}. */
@@ -365,6 +380,16 @@ public final class Database implements AutoCloseable {
      */
     public void expireChecks() {
         pageFile.expireChecks();
+    }
+
+    /** Whether {@link #expireChecks} has anything to do. */
+    public boolean hasChecks() {
+        return pageFile.checked().isUsed();
+    }
+
+    /** Sets a callback that runs, on any thread, when {@link #hasChecks} becomes true. */
+    public void onFirstCheck(Runnable callback) {
+        pageFile.checked().onUse(callback);
     }
 
     /** The files {@code NAME.KIND.N} beside the database, for what the caller derives from it. */

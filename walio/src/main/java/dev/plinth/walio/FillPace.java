@@ -8,6 +8,9 @@ import java.util.concurrent.TimeUnit;
  * used half of the room in the current one. An idle log gets its zeros anyway, so that a burst
  * finds them.
  *
+ * <p>An elastic log gets nothing while it is idle, and its first piece only after a quarter of the
+ * current segment. By then, its pace is known.
+ *
  * <p>The log writer calls {@link #advanceTo}. The other methods need the allocator's lock.
  */
 final class FillPace {
@@ -22,7 +25,9 @@ final class FillPace {
 
     private static final long NEVER = Long.MAX_VALUE;
 
-    private final long segmentBytes;
+    private final boolean isElastic;
+    private long currentBytes;
+    private long nextBytes;
 
     /** Where the log was in its segment when the work on the next one began. */
     private long start;
@@ -35,7 +40,24 @@ final class FillPace {
     private long seenNanos;
 
     FillPace(long segmentBytes) {
-        this.segmentBytes = segmentBytes;
+        this(segmentBytes, false);
+    }
+
+    FillPace(long segmentBytes, boolean isElastic) {
+        this.isElastic = isElastic;
+        this.currentBytes = segmentBytes;
+        this.nextBytes = segmentBytes;
+    }
+
+    /** Sets the sizes of the log's segment, and of the one that gets the zeros. */
+    void resize(long current, long next) {
+        currentBytes = current;
+        nextBytes = next;
+    }
+
+    /** Where the last commit has ended. Any thread. */
+    long position() {
+        return position;
     }
 
     /** Begins the next segment, while the log is at this offset of the current one. */
@@ -62,7 +84,7 @@ final class FillPace {
             seenPosition = reached;
             seenNanos = nowNanos;
         }
-        if (reached < due && nowNanos - seenNanos < IDLE_NANOS) {
+        if (reached < due && (isElastic || nowNanos - seenNanos < IDLE_NANOS)) {
             return 0;
         }
         wakePosition = NEVER;
@@ -77,7 +99,9 @@ final class FillPace {
     }
 
     private long duePosition(long zeroedTo) {
-        double share = (double) zeroedTo / segmentBytes;
-        return start + (long) (share * Math.max(0, segmentBytes - start) / 2);
+        double share = (double) zeroedTo / nextBytes;
+        long from = isElastic ? Math.max(start, currentBytes / 4) : start;
+        double span = Math.max(0, currentBytes - from) * (isElastic ? 2.0 / 3 : 0.5);
+        return from + (long) (share * span);
     }
 }

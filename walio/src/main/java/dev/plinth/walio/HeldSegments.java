@@ -46,6 +46,15 @@ final class HeldSegments {
         return segments.getLast().file;
     }
 
+    /** The size of all their files. */
+    synchronized long bytes() throws IOException {
+        long bytes = 0;
+        for (Held segment : segments) {
+            bytes += segment.file.writer().size();
+        }
+        return bytes;
+    }
+
     synchronized List<SegmentName> names() {
         return segments.stream().map(Held::name).toList();
     }
@@ -65,6 +74,15 @@ final class HeldSegments {
         if (keepFrom <= 0) {
             return List.of();
         }
+        return releaseBefore(keepFrom);
+    }
+
+    /** Removes and returns all segments but the last one. */
+    synchronized List<SegmentFile> releaseOlder() {
+        return releaseBefore(segments.size() - 1);
+    }
+
+    private List<SegmentFile> releaseBefore(int keepFrom) {
         List<Held> gone = segments.subList(0, keepFrom);
         List<SegmentFile> files = gone.stream().map(Held::file).toList();
         gone.clear();

@@ -12,6 +12,7 @@ import java.lang.foreign.MemorySegment;
 import java.nio.file.Path;
 import java.util.ArrayDeque;
 import java.util.Deque;
+import java.util.Optional;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.locks.Condition;
 import java.util.concurrent.locks.LockSupport;
@@ -31,8 +32,8 @@ import org.jspecify.annotations.Nullable;
  * blocks stay allocated, so the log keeps its space even when the disk fills up. They need zeros
  * too: only by these can a reader tell a torn write from damage.
  *
- * <p>One thread prepares the segments: the log's filler thread, or the caller of {@link #take} if
- * there is no filler. Any thread may call the other methods.
+ * <p>One thread at a time prepares the segments: the log's filler thread if it has one, and
+ * otherwise the callers of {@link #step} and {@link #take}. Any thread may call the other methods.
  */
 final class SegmentAllocator implements AutoCloseable {
     private static final System.Logger LOG = System.getLogger("dev.plinth.walio");
@@ -49,14 +50,25 @@ final class SegmentAllocator implements AutoCloseable {
     /** The pause between two steps that shrink a spare file. */
     static final long SHRINK_PAUSE_NANOS = TimeUnit.MILLISECONDS.toNanos(20);
 
+    /** Only segments of at least this part of the largest size are made from purged ones. */
+    private static final int RECYCLED_PARTS = 4;
+
+    /** An elastic log may be this many times larger than its pace asks for. */
+    private static final int SLACK = 4;
+
+    private static final MemorySegment ZEROS =
+            Arena.global().allocate(FillPace.LARGE_PIECE_BYTES, 4096);
+
     /** An unfinished segment. */
     private static final class Draft {
         final Path path;
         final SegmentFile file;
+        final long bytes;
         final boolean isRecycled;
         long zeroedTo;
 
-        Draft(Path path, SegmentFile file, boolean isRecycled) {
+        Draft(Path path, SegmentFile file, long bytes, boolean isRecycled) {
+            this.bytes = bytes;
             this.isRecycled = isRecycled;
             this.path = path;
             this.file = file;
@@ -64,7 +76,7 @@ final class SegmentAllocator implements AutoCloseable {
     }
 
     /** The next segment, locked and still under its temporary name. */
-    record Prepared(Path path, SegmentFile file) {}
+    record Prepared(Path path, SegmentFile file, long bytes) {}
 
     /** A small job for the filler thread. */
     interface Chore {
@@ -77,14 +89,17 @@ final class SegmentAllocator implements AutoCloseable {
     private final WalOptions options;
     private final WritePathChoice choice;
     private final BooleanSupplier isCommitRunning;
-    private final MemorySegment zeros = Arena.ofAuto().allocate(FillPace.LARGE_PIECE_BYTES, 4096);
+    private final SegmentSizes sizes;
     private final FillPace pace;
     private final SpareSegments spares;
+
+    /** Held during each piece of work if there is no filler thread. Taken before the lock. */
+    private final ReentrantLock working = new ReentrantLock();
 
     private final ReentrantLock lock = new ReentrantLock();
     private final Condition changed = lock.newCondition();
     private final Deque<Chore> chores = new ArrayDeque<>();
-    private @Nullable Draft draft;
+    private volatile @Nullable Draft draft;
     private @Nullable Prepared ready;
     private @Nullable Throwable failure;
 
@@ -97,12 +112,21 @@ final class SegmentAllocator implements AutoCloseable {
     private boolean isOutOfSpace;
     private boolean isClosed;
     private int published;
+
+    /** Lower while the log shrinks. Guarded by {@link #working}. */
+    private long nextBytesMax = Long.MAX_VALUE;
+
     private long shrunkNanos;
+    private long outOfSpaceNanos;
 
     /** Whether the device has zeroed the last piece. */
     private boolean doesDeviceZero;
 
     private @Nullable Thread thread;
+
+    /** Wakes the caller of {@link #step}; null if there is none. */
+    private volatile @Nullable Runnable driver;
+
     private volatile LongConsumer onBegin = _ -> {};
     private volatile LongConsumer onEnd = _ -> {};
 
@@ -119,7 +143,8 @@ final class SegmentAllocator implements AutoCloseable {
         this.options = options;
         this.choice = choice;
         this.isCommitRunning = isCommitRunning;
-        this.pace = new FillPace(options.segmentBytes());
+        this.sizes = new SegmentSizes(options, clock.monotonicNanos());
+        this.pace = new FillPace(sizes.current(), options.isElastic());
         this.spares = new SpareSegments(disk);
         this.shrunkNanos = clock.monotonicNanos();
     }
@@ -137,12 +162,40 @@ final class SegmentAllocator implements AutoCloseable {
      * Starts the filler thread if the options ask for one.
      *
      * @param logPosition where the log is in its current segment
+     * @param fileBytes the size of that segment
      */
-    void start(long logPosition) {
+    void start(long logPosition, long fileBytes) {
+        sizes.found(fileBytes, logPosition);
+        pace.resize(sizes.current(), sizes.current());
         pace.begin(logPosition);
+        spares.setWanted(isWorthRecycling(sizes.current()));
         if (options.backgroundFiller()) {
             thread = Thread.ofPlatform().name("wal-filler").daemon().start(this::run);
         }
+    }
+
+    /** See {@link WriteAheadLog#filler}. */
+    void driveWith(Runnable wakeUp) {
+        if (options.backgroundFiller()) {
+            throw new IllegalStateException("the log has a filler thread");
+        }
+        driver = wakeUp;
+    }
+
+    private boolean hasFiller() {
+        return options.backgroundFiller() || driver != null;
+    }
+
+    /** Call this without the lock. */
+    private void wakeDriver() {
+        Runnable wakeUp = driver;
+        if (wakeUp != null) {
+            wakeUp.run();
+        }
+    }
+
+    SegmentSizes sizes() {
+        return sizes;
     }
 
     /** See {@link WriteAheadLog#observeFiller}. */
@@ -154,18 +207,26 @@ final class SegmentAllocator implements AutoCloseable {
     private void run() {
         try {
             for (Chore work = awaitWork(); work != null; work = awaitWork()) {
-                onBegin.accept(clock.monotonicNanos());
-                work.run();
-                onEnd.accept(clock.monotonicNanos());
+                observed(work);
             }
         } catch (IOException | RuntimeException | Error e) {
-            lock.lock();
-            try {
-                failure = e;
-                changed.signalAll();
-            } finally {
-                lock.unlock();
-            }
+            fail(e);
+        }
+    }
+
+    private void observed(Chore work) throws IOException {
+        onBegin.accept(clock.monotonicNanos());
+        work.run();
+        onEnd.accept(clock.monotonicNanos());
+    }
+
+    private void fail(Throwable cause) {
+        lock.lock();
+        try {
+            failure = cause;
+            changed.signalAll();
+        } finally {
+            lock.unlock();
         }
     }
 
@@ -217,19 +278,49 @@ final class SegmentAllocator implements AutoCloseable {
         return pieceBytes == 0 ? null : () -> prepare(false, pieceBytes);
     }
 
-    /** Does one piece of the filler's work, for tests. Returns false if none is due. */
+    /** Does one piece of the filler's work. Returns false if none is due. */
     boolean step() throws IOException {
-        Chore work;
+        if (!working.tryLock()) {
+            return false; // The log writer wakes the driver afterwards.
+        }
+        try {
+            Chore work = nextStep();
+            if (work != null) {
+                observed(work);
+            }
+            return work != null;
+        } catch (IOException | RuntimeException | Error e) {
+            fail(e);
+            throw e;
+        } finally {
+            working.unlock();
+        }
+    }
+
+    private @Nullable Chore nextStep() {
         lock.lock();
         try {
-            work = dueWork();
+            isOutOfSpace &= clock.monotonicNanos() - outOfSpaceNanos < FULL_DISK_RETRY_NANOS;
+            return isClosed || failure != null ? null : dueWork();
         } finally {
             lock.unlock();
         }
-        if (work != null) {
-            work.run();
+    }
+
+    /** See {@link SegmentFiller#idleNanosMax}. */
+    long idleNanosMax() {
+        lock.lock();
+        try {
+            if (spares.hasSurplus()) {
+                return SHRINK_PAUSE_NANOS;
+            }
+            if (isOutOfSpace) {
+                return FULL_DISK_RETRY_NANOS;
+            }
+            return ready == null && !options.isElastic() ? FillPace.IDLE_NANOS : Long.MAX_VALUE;
+        } finally {
+            lock.unlock();
         }
-        return work != null;
     }
 
     /** Call this after each commit, with the offset at which it has ended. */
@@ -241,6 +332,7 @@ final class SegmentAllocator implements AutoCloseable {
             } finally {
                 lock.unlock();
             }
+            wakeDriver();
         }
     }
 
@@ -253,22 +345,22 @@ final class SegmentAllocator implements AutoCloseable {
     private void prepare(boolean hurried, int pieceBytes) throws IOException {
         try {
             if (draft == null) {
-                draft = openDraft();
+                draft = openDraft(nextBytes());
             }
             Draft current = draft;
             // The first piece is zeroed even in a hurry, because the next commits go there.
-            if (hurried && options.backgroundFiller() && current.zeroedTo > 0) {
+            if (hurried && hasFiller() && current.zeroedTo > 0) {
                 reserveRest(current);
             } else if (!options.zeroAhead()) {
                 reserveRest(current);
             } else {
                 zeroPiece(current, hurried, pieceBytes);
-                if (current.zeroedTo < options.segmentBytes()) {
+                if (current.zeroedTo < current.bytes) {
                     return;
                 }
             }
             current.file.writer().fsync();
-            publish(new Prepared(current.path, current.file));
+            publish(new Prepared(current.path, current.file, current.bytes));
         } catch (PosixException e) {
             if (e.errno() != Errno.ENOSPC && e.errno() != Errno.EDQUOT) {
                 throw e;
@@ -277,22 +369,36 @@ final class SegmentAllocator implements AutoCloseable {
         }
     }
 
-    private Draft openDraft() throws IOException {
+    private long nextBytes() throws IOException {
+        if (!options.isElastic()) {
+            return options.segmentBytes();
+        }
+        long bytes = sizes.next(pace.position(), freeBytes(), clock.monotonicNanos());
+        return Math.min(bytes, nextBytesMax);
+    }
+
+    private Draft openDraft(long bytes) throws IOException {
+        lock.lock();
+        try {
+            pace.resize(sizes.current(), bytes);
+        } finally {
+            lock.unlock();
+        }
         // Two names take turns: the log may not have renamed the segment that it took last. So a
         // failed attempt must not use up a name.
         Path name = directory.resolve(published % 2 + ".tmp");
-        boolean isRecycled = spares.takeAs(name);
+        boolean isRecycled = isWorthRecycling(bytes) && spares.takeAs(name);
         SegmentFile file = SegmentFile.create(disk, name, choice.path(), options.sync());
         try {
             DiskFile writer = file.writer();
             if (!isRecycled) {
                 // A leftover file of a crashed process may still contain a segment's head.
                 writer.ftruncate(0);
-            } else if (writer.size() > options.segmentBytes()) {
-                writer.ftruncate(options.segmentBytes());
+            } else if (writer.size() > bytes) {
+                writer.ftruncate(bytes);
             }
-            reserve(writer);
-            return new Draft(name, file, isRecycled);
+            reserve(writer, bytes);
+            return new Draft(name, file, bytes, isRecycled);
         } catch (IOException | RuntimeException e) {
             file.close();
             disk.unlink(name);
@@ -300,14 +406,18 @@ final class SegmentAllocator implements AutoCloseable {
         }
     }
 
-    private void reserve(DiskFile writer) throws IOException {
+    private boolean isWorthRecycling(long bytes) {
+        return bytes >= options.segmentBytes() / RECYCLED_PARTS;
+    }
+
+    private static void reserve(DiskFile writer, long bytes) throws IOException {
         try {
-            writer.fallocate(AllocateMode.EXTEND, 0, options.segmentBytes());
+            writer.fallocate(AllocateMode.EXTEND, 0, bytes);
         } catch (PosixException e) {
             if (e.errno() != Errno.EOPNOTSUPP) {
                 throw e;
             }
-            writer.ftruncate(options.segmentBytes());
+            writer.ftruncate(bytes);
         }
     }
 
@@ -316,11 +426,11 @@ final class SegmentAllocator implements AutoCloseable {
             yieldToCommits();
         }
         DiskFile writer = current.file.writer();
-        long rest = options.segmentBytes() - current.zeroedTo;
+        long rest = current.bytes - current.zeroedTo;
         long length = Math.min(DEVICE_PIECE_BYTES, rest);
         if (!zeroOnDevice(current, length)) {
             length = Math.min(pieceBytes, rest);
-            writer.pwrite(zeros.asSlice(0, length), current.zeroedTo);
+            writer.pwrite(ZEROS.asSlice(0, length), current.zeroedTo);
             if (!current.file.path().isDirect()) {
                 // Otherwise, the last sync would send the whole segment to the device at once.
                 writer.startWriteback(current.zeroedTo, length);
@@ -349,8 +459,9 @@ final class SegmentAllocator implements AutoCloseable {
      * so that the filler makes progress under load.
      */
     private void yieldToCommits() {
+        // A thread that is not our own has other logs to serve.
         for (long waited = 0;
-                waited < YIELD_NANOS_MAX && isCommitRunning.getAsBoolean();
+                driver == null && waited < YIELD_NANOS_MAX && isCommitRunning.getAsBoolean();
                 waited += YIELD_POLL_NANOS) {
             LockSupport.parkNanos(YIELD_POLL_NANOS);
         }
@@ -362,7 +473,7 @@ final class SegmentAllocator implements AutoCloseable {
      */
     private void reserveRest(Draft current) throws IOException {
         current.file.writer().ftruncate(current.zeroedTo);
-        reserve(current.file.writer());
+        reserve(current.file.writer(), current.bytes);
         if (options.zeroAhead()) {
             options.observer().fellBackToReservedSpace();
         }
@@ -393,11 +504,12 @@ final class SegmentAllocator implements AutoCloseable {
         LOG.log(
                 System.Logger.Level.WARNING,
                 "failed to preallocate space when creating a new WAL: size={0}, error={1}",
-                Long.toString(options.segmentBytes()),
+                Long.toString(abandoned == null ? sizes.current() : abandoned.bytes),
                 reason.getMessage());
         lock.lock();
         try {
             isOutOfSpace = true;
+            outOfSpaceNanos = clock.monotonicNanos();
             pace.end();
         } finally {
             lock.unlock();
@@ -405,7 +517,7 @@ final class SegmentAllocator implements AutoCloseable {
         options.observer().ranOutOfSpace(); // before the thread waiting for the segment fails
         lock.lock();
         try {
-            if (isAwaited || !options.backgroundFiller()) {
+            if (isAwaited) {
                 failure = reason;
             }
             changed.signalAll();
@@ -431,12 +543,69 @@ final class SegmentAllocator implements AutoCloseable {
         return take(false);
     }
 
-    private Prepared take(boolean hurry) throws IOException {
-        if (!options.backgroundFiller()) {
-            while (ready == null && failure == null) {
-                prepare(false, FillPace.LARGE_PIECE_BYTES);
+    /** Returns a segment of the size that the last review has found. Only for an elastic log. */
+    Prepared takeSmaller() throws IOException {
+        working.lock();
+        try {
+            nextBytesMax = sizes.reviewed();
+            if (preparedBytes() > nextBytesMax) {
+                Path unused = closeUnused().orElseThrow();
+                // Like a purged segment, it is freed in steps.
+                Path spare = SpareSegments.nameFor(directory.resolve("unused-" + published++));
+                disk.rename(unused, spare);
+                recycle(spare);
             }
+            return take(true);
+        } finally {
+            nextBytesMax = Long.MAX_VALUE;
+            working.unlock();
+            wakeDriver();
         }
+    }
+
+    private long preparedBytes() {
+        lock.lock();
+        try {
+            Draft unfinished = draft;
+            return ready != null ? ready.bytes() : unfinished == null ? 0 : unfinished.bytes;
+        } finally {
+            lock.unlock();
+        }
+    }
+
+    /** Measures the log's pace since the last call. */
+    void review() {
+        sizes.review(pace.position(), clock.monotonicNanos());
+    }
+
+    /** Whether the current or the next segment is much larger than the last review asks for. */
+    boolean isTooLarge() {
+        return Math.max(sizes.current(), preparedBytes()) > SLACK * sizes.reviewed();
+    }
+
+    private Prepared take(boolean hurry) throws IOException {
+        if (options.backgroundFiller()) {
+            return awaitReady(hurry);
+        }
+        working.lock();
+        try {
+            lock.lock();
+            try {
+                isAwaited = true;
+            } finally {
+                lock.unlock();
+            }
+            while (ready == null && failure == null) {
+                prepare(hurry && hasFiller(), FillPace.LARGE_PIECE_BYTES);
+            }
+            return awaitReady(hurry);
+        } finally {
+            working.unlock();
+            wakeDriver();
+        }
+    }
+
+    private Prepared awaitReady(boolean hurry) throws IOException {
         lock.lock();
         try {
             isHurried = hurry && ready == null;
@@ -455,6 +624,9 @@ final class SegmentAllocator implements AutoCloseable {
             isAwaited = false;
             Prepared taken = ready;
             ready = null;
+            sizes.begun(taken.bytes(), pace.position(), clock.monotonicNanos());
+            spares.setWanted(isWorthRecycling(taken.bytes()));
+            pace.resize(taken.bytes(), taken.bytes());
             pace.begin(0);
             changed.signalAll();
             return taken;
@@ -478,7 +650,7 @@ final class SegmentAllocator implements AutoCloseable {
 
     /** Leaves work to the filler thread, if there is one. */
     void add(Chore chore) throws IOException {
-        if (!options.backgroundFiller()) {
+        if (!hasFiller()) {
             chore.run();
             return;
         }
@@ -489,6 +661,7 @@ final class SegmentAllocator implements AutoCloseable {
         } finally {
             lock.unlock();
         }
+        wakeDriver();
     }
 
     /** Whether the next purged segment should go to {@link #recycle}. */
@@ -503,11 +676,14 @@ final class SegmentAllocator implements AutoCloseable {
     }
 
     private boolean hasSpaceForSpares() throws IOException {
+        return freeBytes() >= SpareSegments.FILES_MAX * options.segmentBytes();
+    }
+
+    private long freeBytes() throws IOException {
         try {
-            return disk.fileSystem(directory).availableBytes()
-                    >= SpareSegments.FILES_MAX * options.segmentBytes();
+            return disk.fileSystem(directory).availableBytes();
         } catch (PosixException _) {
-            return false; // The purge works without this figure.
+            return 0; // The log works without this figure.
         }
     }
 
@@ -520,7 +696,7 @@ final class SegmentAllocator implements AutoCloseable {
     }
 
     private void sparesChanged(boolean hasNewSpace) throws IOException {
-        while (!options.backgroundFiller() && spares.shrink()) {
+        while (!hasFiller() && spares.shrink()) {
             // Nobody else would do it.
         }
         lock.lock();
@@ -529,6 +705,9 @@ final class SegmentAllocator implements AutoCloseable {
             changed.signalAll();
         } finally {
             lock.unlock();
+        }
+        if (hasNewSpace || spares.hasSurplus()) {
+            wakeDriver();
         }
     }
 
@@ -552,22 +731,41 @@ final class SegmentAllocator implements AutoCloseable {
             lock.unlock();
         }
         joinThread();
+        working.lock();
+        try {
+            Optional<Path> unused = closeUnused();
+            if (unused.isPresent()) {
+                disk.unlink(unused.get());
+            }
+            spares.close();
+            for (Chore chore : chores) {
+                chore.run();
+            }
+        } finally {
+            working.unlock();
+        }
+    }
+
+    /** Gives up the next segment, finished or not. Returns its file, if there is one. */
+    private Optional<Path> closeUnused() throws IOException {
         Draft unfinished = draft;
-        Prepared unused = ready;
-        draft = null;
-        ready = null;
-        if (unfinished != null) {
-            unfinished.file.close();
-            disk.unlink(unfinished.path);
+        Prepared unused;
+        lock.lock();
+        try {
+            unused =
+                    unfinished == null
+                            ? ready
+                            : new Prepared(unfinished.path, unfinished.file, unfinished.bytes);
+            draft = null;
+            ready = null;
+        } finally {
+            lock.unlock();
         }
-        if (unused != null) {
-            unused.file.close();
-            disk.unlink(unused.path);
+        if (unused == null) {
+            return Optional.empty();
         }
-        spares.close();
-        for (Chore chore : chores) {
-            chore.run();
-        }
+        unused.file.close();
+        return Optional.of(unused.path);
     }
 
     private void joinThread() {

@@ -25,24 +25,42 @@ final class SegmentPurge {
         this.allocator = allocator;
     }
 
-    /** Deletes until {@code segmentsMax} are left; 0 keeps all. Returns the deleted files. */
-    List<Path> run(int segmentsMax) throws IOException {
+    /**
+     * Deletes until {@code segmentsMax} are left; 0 keeps all. Returns the deleted files.
+     *
+     * @param bytesMax further unlocked segments are deleted while all together are larger
+     */
+    List<Path> run(int segmentsMax, long bytesMax) throws IOException {
         List<Path> removed = new ArrayList<>();
         if (segmentsMax == 0 || !directory.hasLog()) { // A new log may not exist yet.
             return removed;
         }
         allocator.beginPurge();
         List<SegmentName> names = directory.segments(); // oldest first
-        for (int i = 0; i < names.size() - segmentsMax; i++) {
+        int excess = Math.max(names.size() - segmentsMax, excessOf(names, bytesMax));
+        for (int i = 0; i < excess; i++) {
             Path path = directory.resolve(names.get(i));
             if (!removeUnlessLocked(path)) {
-                LOG.log(System.Logger.Level.WARNING, "failed to lock file: path={0}", path);
+                if (i < names.size() - segmentsMax) {
+                    LOG.log(System.Logger.Level.WARNING, "failed to lock file: path={0}", path);
+                }
                 break;
             }
             LOG.log(System.Logger.Level.INFO, "purged: path={0}", path);
             removed.add(path);
         }
         return removed;
+    }
+
+    private int excessOf(List<SegmentName> names, long bytesMax) throws IOException {
+        long bytes = 0;
+        for (int i = names.size() - 1; i >= 0 && bytesMax < Long.MAX_VALUE; i--) {
+            bytes += disk.status(directory.resolve(names.get(i))).sizeBytes();
+            if (bytes > bytesMax) {
+                return Math.min(i + 1, names.size() - 1);
+            }
+        }
+        return 0;
     }
 
     private boolean removeUnlessLocked(Path path) throws IOException {

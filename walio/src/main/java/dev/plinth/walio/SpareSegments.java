@@ -36,6 +36,7 @@ final class SpareSegments {
     private int kept = 1;
     private int filesMax = FILES_MAX;
     private boolean isClosed;
+    private boolean isWanted = true;
 
     SpareSegments(Disk disk) {
         this.disk = disk;
@@ -57,6 +58,11 @@ final class SpareSegments {
             filesMax = isSpaceShort ? 1 : FILES_MAX;
         }
         deleteExcess();
+    }
+
+    /** Sets whether the log can use any file. Small segments are cheaper to make anew. */
+    synchronized void setWanted(boolean wanted) {
+        isWanted = wanted;
     }
 
     synchronized boolean hasRoom() {
@@ -96,7 +102,7 @@ final class SpareSegments {
     }
 
     synchronized boolean hasSurplus() {
-        return files.size() > kept;
+        return files.size() > (isWanted ? kept : 0);
     }
 
     /** Frees a piece of a file that is not needed. Returns false if there is none. */

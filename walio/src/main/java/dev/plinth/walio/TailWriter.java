@@ -32,16 +32,14 @@ final class TailWriter {
 
     private int recordsInBatch;
 
-    TailWriter(
-            Clock clock,
-            CommitTimer timer,
-            WalObserver observer,
-            int bufferBytes,
-            SegmentFile file) {
+    TailWriter(Clock clock, CommitTimer timer, WalOptions options, SegmentFile file) {
         this.clock = clock;
         this.timer = timer;
-        this.observer = observer;
-        this.buffer = new FrameBuffer(chain, bufferBytes);
+        this.observer = options.observer();
+        this.buffer =
+                options.isElastic()
+                        ? FrameBuffer.elastic(chain, options.bufferBytes())
+                        : new FrameBuffer(chain, options.bufferBytes());
         this.file = file;
     }
 
@@ -68,6 +66,15 @@ final class TailWriter {
         bufferPosition = 0;
         durableInBuffer = 0;
         buffer.clear();
+    }
+
+    /** Makes the buffer small. All records must be durable. */
+    void shrink() {
+        buffer.shrink();
+    }
+
+    void free() {
+        buffer.free();
     }
 
     void putCrcRecord() {

@@ -18,6 +18,9 @@ import java.util.Optional;
  *     Useless on copy-on-write file systems
  * @param sync false gives up durability (the flag {@code --unsafe-no-fsync})
  * @param observer receives events about commits, syncs and new segments
+ * @param quietSegmentBytes 0 if all segments have the same size. Otherwise the log is
+ *     <em>elastic</em>: segments and buffer follow its load, and this is the smallest segment. Such
+ *     a log has no filler thread, see {@link WriteAheadLog#filler}
  */
 public record WalOptions(
         long segmentBytes,
@@ -26,7 +29,8 @@ public record WalOptions(
         boolean backgroundFiller,
         boolean zeroAhead,
         boolean sync,
-        WalObserver observer) {
+        WalObserver observer,
+        long quietSegmentBytes) {
     /** etcd's segment size: 64 000 000 bytes, which is 15 625 blocks. */
     public static final long SEGMENT_BYTES = 64_000_000;
 
@@ -41,6 +45,27 @@ public record WalOptions(
         if (bufferBytes < 2 * FrameBuffer.BLOCK || bufferBytes % FrameBuffer.BLOCK != 0) {
             throw new IllegalArgumentException("buffer size " + bufferBytes);
         }
+        if (quietSegmentBytes != 0
+                && (quietSegmentBytes < 4 * FrameBuffer.BLOCK
+                        || quietSegmentBytes % FrameBuffer.BLOCK != 0
+                        || quietSegmentBytes > segmentBytes)) {
+            throw new IllegalArgumentException("smallest segment size " + quietSegmentBytes);
+        }
+        if (quietSegmentBytes != 0 && backgroundFiller) {
+            throw new IllegalArgumentException("an elastic log has no filler thread");
+        }
+    }
+
+    /** The options of a log whose segments all have the same size. */
+    public WalOptions(
+            long segmentBytes,
+            int bufferBytes,
+            Optional<WritePath> writePath,
+            boolean backgroundFiller,
+            boolean zeroAhead,
+            boolean sync,
+            WalObserver observer) {
+        this(segmentBytes, bufferBytes, writePath, backgroundFiller, zeroAhead, sync, observer, 0);
     }
 
     /** The server's options. */
@@ -52,13 +77,27 @@ public record WalOptions(
     /** Returns these options with another segment size. */
     public WalOptions withSegmentBytes(long bytes) {
         return new WalOptions(
-                bytes, bufferBytes, writePath, backgroundFiller, zeroAhead, sync, observer);
+                bytes,
+                bufferBytes,
+                writePath,
+                backgroundFiller,
+                zeroAhead,
+                sync,
+                observer,
+                quietSegmentBytes);
     }
 
     /** Returns these options with another buffer size. */
     public WalOptions withBufferBytes(int bytes) {
         return new WalOptions(
-                segmentBytes, bytes, writePath, backgroundFiller, zeroAhead, sync, observer);
+                segmentBytes,
+                bytes,
+                writePath,
+                backgroundFiller,
+                zeroAhead,
+                sync,
+                observer,
+                quietSegmentBytes);
     }
 
     /** Returns these options with a fixed write path. */
@@ -70,30 +109,76 @@ public record WalOptions(
                 backgroundFiller,
                 zeroAhead,
                 sync,
-                observer);
+                observer,
+                quietSegmentBytes);
     }
 
     /** Returns these options with or without a filler thread. */
     public WalOptions withBackgroundFiller(boolean background) {
         return new WalOptions(
-                segmentBytes, bufferBytes, writePath, background, zeroAhead, sync, observer);
+                segmentBytes,
+                bufferBytes,
+                writePath,
+                background,
+                zeroAhead,
+                sync,
+                observer,
+                quietSegmentBytes);
     }
 
     /** Returns these options with or without zero-filled segments. */
     public WalOptions withZeroAhead(boolean zero) {
         return new WalOptions(
-                segmentBytes, bufferBytes, writePath, backgroundFiller, zero, sync, observer);
+                segmentBytes,
+                bufferBytes,
+                writePath,
+                backgroundFiller,
+                zero,
+                sync,
+                observer,
+                quietSegmentBytes);
     }
 
     /** Returns these options with or without syncs. */
     public WalOptions withSync(boolean on) {
         return new WalOptions(
-                segmentBytes, bufferBytes, writePath, backgroundFiller, zeroAhead, on, observer);
+                segmentBytes,
+                bufferBytes,
+                writePath,
+                backgroundFiller,
+                zeroAhead,
+                on,
+                observer,
+                quietSegmentBytes);
     }
 
     /** Returns these options with another observer. */
     public WalOptions withObserver(WalObserver listener) {
         return new WalOptions(
-                segmentBytes, bufferBytes, writePath, backgroundFiller, zeroAhead, sync, listener);
+                segmentBytes,
+                bufferBytes,
+                writePath,
+                backgroundFiller,
+                zeroAhead,
+                sync,
+                listener,
+                quietSegmentBytes);
+    }
+
+    /**
+     * Returns these options for an elastic log with this smallest segment, and without a thread.
+     */
+    public WalOptions withQuietSegmentBytes(long bytes) {
+        return new WalOptions(
+                segmentBytes, bufferBytes, writePath, false, zeroAhead, sync, observer, bytes);
+    }
+
+    /** Whether the sizes follow the load. */
+    public boolean isElastic() {
+        return quietSegmentBytes != 0;
+    }
+
+    long smallestSegmentBytes() {
+        return isElastic() ? quietSegmentBytes : segmentBytes;
     }
 }

@@ -45,11 +45,20 @@ import org.jspecify.annotations.Nullable;
  * costs one system call. A new segment (every 64 MB) costs another write and a sync of the
  * directory.
  *
- * <p>Only one thread at a time may call {@code append…}, {@link #commit} and {@link #close}. The
- * other methods document their own rules.
+ * <p>An {@linkplain WalOptions#isElastic elastic} log grows with its load by itself. It becomes
+ * small again through {@link #review}, {@link #shrink} and {@link #purge}.
+ *
+ * <p>Only one thread at a time may call {@code append…}, {@link #commit}, {@link #shrink} and
+ * {@link #close}. The other methods document their own rules.
  */
 public final class WriteAheadLog implements AutoCloseable {
     private static final System.Logger LOG = System.getLogger("dev.plinth.walio");
+
+    /** An elastic log that needs more than this many segments of the right size is too large. */
+    private static final int NEEDED_SEGMENTS_MAX = 8;
+
+    /** Freeing more than this at once would delay the commits of all logs on the disk. */
+    private static final long TRIMMED_BYTES_MAX = 1 << 20;
 
     private final Disk disk;
     private final Clock clock;
@@ -71,7 +80,7 @@ public final class WriteAheadLog implements AutoCloseable {
     /** Index of the last entry or snapshot mark. The next segment's name contains it plus one. */
     private long lastSavedIndex;
 
-    private long newestMark;
+    private SnapshotMark newestMark = SnapshotMark.START;
 
     private byte[] lastState = new byte[64];
     private int lastStateLength;
@@ -97,9 +106,7 @@ public final class WriteAheadLog implements AutoCloseable {
         this.allocator = allocator;
         this.held = held;
         this.tailName = held.lastName();
-        this.tail =
-                new TailWriter(
-                        clock, timer, options.observer(), options.bufferBytes(), held.lastFile());
+        this.tail = new TailWriter(clock, timer, options, held.lastFile());
     }
 
     // ---- creating and opening ----
@@ -152,7 +159,7 @@ public final class WriteAheadLog implements AutoCloseable {
         SegmentAllocator allocator = allocator(disk, clock, directory, options, timer);
         WriteAheadLog log = null;
         try {
-            allocator.start(0);
+            allocator.start(0, 0);
             SegmentAllocator.Prepared first = allocator.takeComplete();
             HeldSegments held = new HeldSegments();
             held.add(new SegmentName(0, 0), first.file());
@@ -221,7 +228,7 @@ public final class WriteAheadLog implements AutoCloseable {
         WriteAheadLog log = null;
         try {
             SegmentAllocator.removeLeftovers(disk, directory); // first, in case the disk is full
-            recovery.clearTail(options.segmentBytes());
+            recovery.clearTail(options.smallestSegmentBytes());
             allocator = allocator(disk, clock, directory, options, timer);
             held.adopt(disk, recovery, allocator.writePath().path(), options.sync());
             log =
@@ -236,7 +243,7 @@ public final class WriteAheadLog implements AutoCloseable {
                             allocator,
                             held);
             log.goOn(recovery, recovery.replay());
-            allocator.start(log.position());
+            allocator.start(log.position(), recovery.last().size());
             return log;
         } catch (IOException | RuntimeException e) {
             if (log != null) {
@@ -269,7 +276,7 @@ public final class WriteAheadLog implements AutoCloseable {
     private void goOn(Recovery recovery, Replay found) throws IOException {
         tail.goOn(recovery.last(), recovery.end(), recovery.crc());
         lastSavedIndex = found.lastSavedIndex();
-        newestMark = found.snapshot().index();
+        newestMark = found.snapshot();
         found.state().ifPresent(state -> rememberState(state.bytes()));
         if (recovery.end() == 0) {
             // If syncs are off, a power loss can leave an empty segment. Without a head, no later
@@ -358,18 +365,18 @@ public final class WriteAheadLog implements AutoCloseable {
             throw new IllegalArgumentException(
                     "Saved (not-initial) snapshot is missing ConfState: index " + mark.index());
         }
-        if (Long.compareUnsigned(mark.index(), newestMark) < 0) {
+        if (Long.compareUnsigned(mark.index(), newestMark.index()) < 0) {
             throw new IllegalArgumentException(
                     String.format(
                             Locale.ROOT,
                             "snapshot mark at index %d is older than the newest one at index %d",
                             mark.index(),
-                            newestMark));
+                            newestMark.index()));
         }
         byte[] data = RecordCodec.encode(mark);
         makeRoom(data.length);
         tail.put(Frame.TYPE_SNAPSHOT, data, 0, data.length);
-        newestMark = mark.index();
+        newestMark = mark;
         if (Long.compareUnsigned(mark.index(), lastSavedIndex) > 0) {
             lastSavedIndex = mark.index();
         }
@@ -408,8 +415,8 @@ public final class WriteAheadLog implements AutoCloseable {
      */
     private void makeRoom(int dataBytes) throws IOException {
         requireUsable();
-        if (!hasUncommitted() && unnamed == null && position() >= options.segmentBytes()) {
-            cut();
+        if (!hasUncommitted() && unnamed == null && position() >= allocator.sizes().current()) {
+            cut(false, null);
         }
         if (!tail.hasRoomFor(dataBytes) && hasUncommitted()) {
             writeBuffer();
@@ -433,23 +440,37 @@ public final class WriteAheadLog implements AutoCloseable {
     /**
      * Starts a new segment. At this point the old one is fully durable. The new one gets its final
      * name only after its head is durable.
+     *
+     * @param isEarly whether the log leaves its segment for a smaller one
+     * @param mark no entry follows it. The head repeats it, and the name has its index, so that a
+     *     start from there needs no older segment
      */
-    private void cut() throws IOException {
+    private void cut(boolean isEarly, @Nullable SnapshotMark mark) throws IOException {
         Check.that(!hasUncommitted(), "a segment ends with records that are not written");
         try {
             long exactSize = position();
-            SegmentAllocator.Prepared next = allocator.take();
+            boolean isTrimmed = allocator.sizes().current() - exactSize <= TRIMMED_BYTES_MAX;
+            SegmentAllocator.Prepared next = isEarly ? allocator.takeSmaller() : allocator.take();
             SegmentFile old = tail.file();
-            SegmentName name = new SegmentName(tailName.sequence() + 1, lastSavedIndex + 1);
+            SegmentName name =
+                    new SegmentName(
+                            tailName.sequence() + 1,
+                            mark == null ? lastSavedIndex + 1 : mark.index());
             tail.goTo(next.file());
             tailName = name;
             putHead();
+            if (mark != null) {
+                byte[] data = RecordCodec.encode(mark);
+                tail.put(Frame.TYPE_SNAPSHOT, data, 0, data.length);
+            }
             writeBuffer();
             Path path = directory.resolve(name);
             disk.rename(next.path(), path);
             syncDirectory(directory.path());
             held.add(name, next.file());
-            allocator.trim(old, exactSize);
+            if (isTrimmed) {
+                allocator.trim(old, exactSize);
+            }
             options.observer().cut(path);
             allocator.add(() ->
                     LOG.log(System.Logger.Level.INFO, "created a new WAL segment: path={0}", path));
@@ -473,6 +494,81 @@ public final class WriteAheadLog implements AutoCloseable {
         long started = clock.monotonicNanos();
         disk.syncDirectory(path);
         options.observer().synced(clock.monotonicNanos() - started);
+    }
+
+    // ---- shrinking ----
+
+    /** What a {@link #review} has found. */
+    public enum Load {
+        /** The log is as large as its load needs, or that is not known yet. */
+        BUSY,
+        /** The log writes little, and its files are small. */
+        QUIET,
+        /** Its files are much larger than its load needs. */
+        OVERSIZED
+    }
+
+    /**
+     * Compares the log's size with what it has written since the last call. Call this about twice a
+     * minute. Any thread except the log writer, because it may wait for the disk.
+     */
+    public Load review() throws IOException {
+        if (!options.isElastic()) {
+            return Load.BUSY;
+        }
+        allocator.review();
+        long wanted = allocator.sizes().reviewed();
+        if (allocator.isTooLarge()
+                || (wanted < options.segmentBytes()
+                        && held.bytes() > NEEDED_SEGMENTS_MAX * wanted)) {
+            return Load.OVERSIZED;
+        }
+        return wanted == options.quietSegmentBytes() ? Load.QUIET : Load.BUSY;
+    }
+
+    /**
+     * Commits, and makes the buffer of an elastic log small. If its segment is too large, goes on
+     * in a smaller one. If it ends with a snapshot mark at the given index, it also releases all
+     * older segments, which {@link #releaseTo} can only do after further entries.
+     *
+     * @param durableIndex the caller needs no entry up to here any more, and the log's hard state
+     *     says that they are committed; 0 keeps all segments
+     */
+    public void shrink(long durableIndex) throws IOException {
+        commit();
+        if (!options.isElastic() || unnamed != null) {
+            return;
+        }
+        SnapshotMark mark = newestMark;
+        if (durableIndex != 0
+                && mark.index() == durableIndex
+                && lastSavedIndex == durableIndex
+                && mark.confState() != null) {
+            cut(true, mark);
+            for (SegmentFile file : held.releaseOlder()) {
+                allocator.release(file);
+            }
+        } else if (allocator.isTooLarge()) {
+            cut(true, null);
+        }
+        tail.shrink();
+    }
+
+    /**
+     * Leaves the preparation of segments to the caller. Without a filler, the log prepares each
+     * segment when it needs it. Any thread.
+     *
+     * @param wakeUp runs on any thread when the filler has work
+     * @throws IllegalStateException if the log has a filler thread
+     */
+    public SegmentFiller filler(Runnable wakeUp) {
+        allocator.driveWith(wakeUp);
+        return new SegmentFiller(allocator);
+    }
+
+    /** The size of the current segment. In an elastic log, it shows the load. Any thread. */
+    public long segmentBytes() {
+        return allocator.sizes().current();
     }
 
     // ---- failure ----
@@ -552,10 +648,16 @@ public final class WriteAheadLog implements AutoCloseable {
      * recycling until the next purge. Any thread except the log writer, because it may wait for the
      * disk.
      *
+     * <p>An elastic log also deletes what exceeds twice as many segments of the size that its last
+     * {@link #review} has found.
+     *
      * @return the deleted files
      */
     public List<Path> purge(int segmentsMax) throws IOException {
-        return new SegmentPurge(disk, directory, allocator).run(segmentsMax);
+        long wanted = allocator.sizes().reviewed();
+        long bytesMax =
+                wanted < options.segmentBytes() ? 2L * segmentsMax * wanted : Long.MAX_VALUE;
+        return new SegmentPurge(disk, directory, allocator).run(segmentsMax, bytesMax);
     }
 
     /**
@@ -577,6 +679,7 @@ public final class WriteAheadLog implements AutoCloseable {
             }
         } finally {
             isClosed = true;
+            tail.free();
             try {
                 allocator.close();
             } finally {

@@ -93,12 +93,20 @@ final class CrashRun {
     private int crashes;
     private int failedSyncs;
     private int cuts;
+    private int shrinks;
     private int unacknowledgedFound;
 
     CrashRun(long seed) {
+        this(seed, false);
+    }
+
+    /**
+     * @param isElastic whether the log also grows, shrinks, and gets turns of a filler
+     */
+    CrashRun(long seed, boolean isElastic) {
         random = new SplittableRandom(seed);
         WritePath[] paths = WritePath.values();
-        options =
+        WalOptions fixed =
                 WalOptions.defaults()
                         .withSegmentBytes(4096L * (4 + random.nextInt(12)))
                         .withBufferBytes(4096 * (2 + random.nextInt(6)))
@@ -112,6 +120,12 @@ final class CrashRun {
                                         cuts++;
                                     }
                                 });
+        options =
+                isElastic
+                        ? fixed.withSegmentBytes(64 * 4096)
+                                .withBufferBytes(16 * 4096)
+                                .withQuietSegmentBytes(4 * 4096)
+                        : fixed;
         disk.makeDurableDirectory(Path.of("/member"));
     }
 
@@ -121,6 +135,10 @@ final class CrashRun {
 
     int failedSyncs() {
         return failedSyncs;
+    }
+
+    int shrinks() {
+        return shrinks;
     }
 
     int cuts() {
@@ -285,7 +303,35 @@ final class CrashRun {
                 .toString();
     }
 
+    private void stepElastic(WriteAheadLog log) throws IOException {
+        SegmentFiller filler = log.filler(() -> {});
+        switch (random.nextInt(12)) {
+            case 0 -> {
+                clock.advance(SegmentSizes.REVIEW_NANOS_MIN << random.nextInt(8));
+                var _ = log.review();
+            }
+            case 1 -> {
+                if (random.nextBoolean()) {
+                    commit = lastIndex;
+                    byte[] state = TestRecords.state(term, 1, commit);
+                    pending.add(new Appended.State(state));
+                    log.appendState(state);
+                    appendMark(log);
+                }
+                commit(log);
+                int before = cuts;
+                log.shrink(acknowledged.mark.index());
+                shrinks += cuts - before;
+            }
+            case 2, 3, 4, 5 -> filler.doWork();
+            default -> {}
+        }
+    }
+
     private WriteAheadLog step(WriteAheadLog log) throws IOException {
+        if (options.isElastic()) {
+            stepElastic(log);
+        }
         switch (random.nextInt(20)) {
             case 0 -> {
                 log.close();

@@ -46,4 +46,22 @@ class CrashTest {
         assertThat(cuts).isGreaterThan(wanted / 10);
         assertThat(recovered).isGreaterThan(wanted / 10);
     }
+
+    @Test
+    void soDoThoseOfALogThatGrowsAndShrinks() {
+        int wanted = Integer.getInteger("plinth.crashes", CRASHES_DEFAULT) / 2;
+        int crashes = 0;
+        int shrinks = 0;
+        for (long seed = 0; crashes < wanted; seed++) {
+            CrashRun run = new CrashRun(seed, /* isElastic= */ true);
+            try {
+                run.run();
+            } catch (RuntimeException | AssertionError e) {
+                fail("elastic log, seed " + seed, e);
+            }
+            crashes += run.crashes();
+            shrinks += run.shrinks();
+        }
+        assertThat(shrinks).isGreaterThan(wanted / 10);
+    }
 }

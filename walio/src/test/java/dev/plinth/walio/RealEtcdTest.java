@@ -67,6 +67,50 @@ class RealEtcdTest {
         }
     }
 
+    /** The only segment that is left has a snapshot mark in its head, and no entry. */
+    @Test
+    void etcdStartsOnALogThatHasShrunk() throws Exception {
+        int port = freePort();
+        try (Etcd etcd = new Etcd(port, freePort(), "--snapshot-count=1")) {
+            etcd.awaitReady();
+            assertThat(etcd.put("before", "1")).contains("OK");
+        }
+        // A snapshot follows every second entry, so at most a few more runs end with one.
+        for (int run = 0; !shrinkIfAtMark(); run++) {
+            assertThat(run).isLessThan(6);
+            try (Etcd etcd = new Etcd(port, freePort(), "--snapshot-count=1")) {
+                etcd.awaitReady();
+                for (int i = 0; i < run; i++) {
+                    assertThat(etcd.put("more", "1")).contains("OK");
+                }
+            }
+        }
+        try (Etcd etcd = start(port)) {
+            etcd.awaitReady();
+            assertThat(etcd.get("--print-value-only", "before").strip()).isEqualTo("1");
+            assertThat(etcd.put("after", "2")).contains("OK");
+        }
+    }
+
+    private boolean shrinkIfAtMark() throws IOException {
+        Path wal = directory.resolve("data/member/wal");
+        SnapshotMark from = SnapshotMarks.valid(disk, wal).getLast();
+        WalOptions elastic = WalOptions.defaults().withQuietSegmentBytes(256 << 10);
+        try (WriteAheadLog log =
+                WriteAheadLog.open(disk, new SystemClock(), wal, from, 0, elastic)) {
+            if (!log.replay().entries().isEmpty()) {
+                return false;
+            }
+            log.shrink(from.index());
+            assertThat(log.purge(1)).isNotEmpty();
+            assertThat(log.segments())
+                    .singleElement()
+                    .asString()
+                    .endsWith("-%016x.wal".formatted(from.index()));
+            return true;
+        }
+    }
+
     /** Like a member would: entries of the last term, then the hard state that commits them. */
     private long appendPuts() throws IOException {
         try (WriteAheadLog log = open()) {
@@ -151,12 +195,17 @@ class RealEtcdTest {
         private final StringBuilder log = new StringBuilder();
 
         Etcd(int clientPort, int peerPort) throws IOException {
+            this(clientPort, peerPort, "--snapshot-count=100000");
+        }
+
+        Etcd(int clientPort, int peerPort, String flag) throws IOException {
             endpoint = "http://127.0.0.1:" + clientPort;
             String peer = "http://127.0.0.1:" + peerPort;
             process =
                     new ProcessBuilder(
                                     Peers.etcd().toString(),
                                     "--name=m",
+                                    flag,
                                     "--data-dir=" + directory.resolve("data"),
                                     "--listen-client-urls=" + endpoint,
                                     "--advertise-client-urls=" + endpoint,

@@ -24,6 +24,7 @@ import java.util.concurrent.locks.ReentrantLock;
 import java.util.function.BiConsumer;
 import java.util.function.Consumer;
 import java.util.function.LongConsumer;
+import java.util.function.LongSupplier;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -81,6 +82,7 @@ public final class Backend implements AutoCloseable {
     private long applyingTerm;
     private boolean indexMoved;
     private volatile @Nullable ChangeListener listener;
+    private volatile LongSupplier bufferBytesMax = this::usualBufferBytesMax;
 
     /** Number of operations since the last flush began. A hint for the committer. */
     private final AtomicInteger pendingOperations = new AtomicInteger();
@@ -194,7 +196,17 @@ public final class Backend implements AutoCloseable {
     }
 
     private boolean isBacklogFull() {
-        return revisions.bufferedBytes() > BACKLOG_LIMIT * options.flushBytes();
+        return revisions.bufferedBytes() > bufferBytesMax.getAsLong();
+    }
+
+    /** The size of the write buffer at which the apply thread flushes, unless it is limited. */
+    public long usualBufferBytesMax() {
+        return BACKLOG_LIMIT * options.flushBytes();
+    }
+
+    /** Sets another such size. It is asked before each entry. */
+    public void limitBuffer(LongSupplier bytes) {
+        bufferBytesMax = bytes;
     }
 
     /**
@@ -446,6 +458,20 @@ public final class Backend implements AutoCloseable {
     }
 
     // --- the committer's thread ---
+
+    /**
+     * Lets the committer sleep for minutes while nobody reads or writes. Its caller must use {@link
+     * Committer#onWork}.
+     */
+    public void restWhenIdle() {
+        database.onFirstCheck(committer::endRest);
+        committer.allowRest();
+    }
+
+    /** Frees the memory that large flushes have left for the next ones. Any thread. */
+    public void shrinkBuffers() {
+        database.shrinkBuffers();
+    }
 
     /** Does flushes and checkpoints. */
     public Committer committer() {

@@ -19,6 +19,9 @@ public final class Committer {
     /** How long a reader relies on an earlier check of a page, until it has copied from it. */
     private static final long RECHECK_NANOS = 1_000_000_000;
 
+    /** Everything wakes a committer that rests, so this is only a precaution. */
+    private static final long REST_NANOS = 300_000_000_000L;
+
     private final Backend backend;
     private final BackendOptions options;
     private long intervalStartNanos;
@@ -32,6 +35,8 @@ public final class Committer {
     private long lastCheckpointNanos;
     private boolean hasCheckpointTime;
     private volatile Runnable wakeUp = () -> {};
+    private volatile boolean mayRest;
+    private volatile boolean isResting;
 
     Committer(Backend backend, BackendOptions options) {
         this.backend = backend;
@@ -41,6 +46,33 @@ public final class Committer {
     /** Sets a callback that runs, on any thread, when {@link #idleNanosMax} has become shorter. */
     public void onWork(Runnable wakeUp) {
         this.wakeUp = wakeUp;
+    }
+
+    /** See {@link Backend#restWhenIdle}. */
+    void allowRest() {
+        mayRest = true;
+    }
+
+    /** Call this when there is something to do later. Any thread. */
+    void endRest() {
+        if (isResting) {
+            isResting = false;
+            wakeUp.run();
+        }
+    }
+
+    private boolean beginsRest() {
+        if (!mayRest || isFlushTimed) {
+            return false;
+        }
+        isResting = true; // before the look, so that nothing goes unnoticed
+        if (backend.flusher().isCheckpointWanted()
+                || backend.flusher().hasChecks()
+                || flushable() > 0) {
+            isResting = false;
+            return false;
+        }
+        return true;
     }
 
     /** Called for each operation, with the number of those that wait for a flush. */
@@ -60,6 +92,9 @@ public final class Committer {
      * the callback of {@link #onWork} wakes it.
      */
     public long idleNanosMax(long nowNanos) {
+        if (beginsRest()) {
+            return REST_NANOS;
+        }
         long idleNanos = PAUSE_NANOS_MAX;
         if (isFlushTimed) {
             idleNanos =

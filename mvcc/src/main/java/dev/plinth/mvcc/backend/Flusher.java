@@ -94,7 +94,7 @@ final class Flusher {
         unfinished = batch;
         batch.commit(database);
         flushedIndex = batch.index;
-        isCheckpointWanted = true;
+        wantCheckpoint();
         generations.publish(database);
         buckets.flushed();
         backend.revisions().drop(batch.segments.length);
@@ -117,7 +117,7 @@ final class Flusher {
                 change.accept(write);
                 write.commit();
             }
-            isCheckpointWanted = true;
+            wantCheckpoint();
             generations.publish(database);
         } finally {
             flushLock.unlock();
@@ -129,12 +129,22 @@ final class Flusher {
         flushLock.lock();
         try {
             T done = step.get();
-            isCheckpointWanted = true;
+            wantCheckpoint();
             generations.publish(database);
             return done;
         } finally {
             flushLock.unlock();
         }
+    }
+
+    private void wantCheckpoint() {
+        isCheckpointWanted = true;
+        backend.committer().endRest();
+    }
+
+    /** Whether {@link #expireChecks} has anything to do. Any thread. */
+    boolean hasChecks() {
+        return database.savesChecksums() && database.hasChecks();
     }
 
     /** See {@link Database#expireChecks}. Any thread. */

@@ -8,10 +8,10 @@ import java.util.Arrays;
 /**
  * Native memory blocks for the index, identified by 32-bit references.
  *
- * <p>A reference is (slab number &lt;&lt; 16 | offset / 16). Slabs have 1 MiB and blocks start at
- * multiples of 64 bytes, so references can address 64 GiB. 0 never refers to a block. Blocks have
- * at most {@value TreeNodes#NODE_MAX_BYTES} bytes, and there is a free list for each of their sizes
- * ({@link #unit}). The first four bytes of a block contain its size.
+ * <p>A reference is (slab number &lt;&lt; 16 | offset / 16). Slabs double up to 1 MiB and blocks
+ * start at multiples of 64 bytes, so references can address 64 GiB. 0 never refers to a block.
+ * Blocks have at most {@value TreeNodes#NODE_MAX_BYTES} bytes, and there is a free list for each of
+ * their sizes ({@link #unit}). The first four bytes of a block contain its size.
  *
  * <p>One writer thread at a time. Readers only follow references of a published state.
  */
@@ -23,6 +23,7 @@ final class IndexMemory implements AutoCloseable {
     static final ValueLayout.OfByte BYTE = ValueLayout.JAVA_BYTE;
 
     private static final int SLAB_BYTES = 1 << 20;
+    private static final int FIRST_SLAB_BYTES = 16 << 10;
     private static final int UNIT_SHIFT = 6;
     private static final int SMALL_MAX_BYTES = 512;
 
@@ -36,22 +37,29 @@ final class IndexMemory implements AutoCloseable {
     private final int[] freeCounts = new int[freeBlocks.length];
     private volatile MemorySegment[] slabs = new MemorySegment[16];
     private final int slabsMax;
+    private final int firstSlabBytes;
     private int slabCount;
 
     /** The slab that new blocks are cut from, and where the next one starts. */
     private int openSlab;
 
-    private int openOffset = SLAB_BYTES;
+    private int openOffset;
+    private int openBytes;
     private long reservedBytes;
     private long usedBytes;
     private long liveBytes;
 
     IndexMemory() {
-        this(SLABS_MAX);
+        this(SLABS_MAX, FIRST_SLAB_BYTES);
     }
 
     IndexMemory(int slabsMax) {
+        this(slabsMax, SLAB_BYTES);
+    }
+
+    private IndexMemory(int slabsMax, int firstSlabBytes) {
         this.slabsMax = slabsMax;
+        this.firstSlabBytes = firstSlabBytes;
     }
 
     MemorySegment slab(int ref) {
@@ -137,11 +145,13 @@ final class IndexMemory implements AutoCloseable {
     }
 
     private int carve(int size) {
-        if (openOffset + size > SLAB_BYTES) {
+        if (openOffset + size > openBytes) {
             keepRemainder();
             int slab = addSlab();
-            setSlab(slab, arena.allocate(SLAB_BYTES, 64));
-            reservedBytes += SLAB_BYTES;
+            int bytes = Math.clamp(reservedBytes, firstSlabBytes, SLAB_BYTES);
+            setSlab(slab, arena.allocate(bytes, 64));
+            reservedBytes += bytes;
+            openBytes = bytes;
             openSlab = slab;
             // Reference 0 means "none", so the start of the first slab stays unused.
             openOffset = slab == 0 ? 64 : 0;
@@ -153,8 +163,8 @@ final class IndexMemory implements AutoCloseable {
 
     /** Turns what is left of the open slab into free blocks, of sizes that are in demand. */
     private void keepRemainder() {
-        while (openOffset < SLAB_BYTES) {
-            int rest = SLAB_BYTES - openOffset;
+        while (openOffset < openBytes) {
+            int rest = openBytes - openOffset;
             int unit = unit(rest);
             int size = rest / unit * unit;
             int ref = openSlab << 16 | openOffset >>> 4;

@@ -643,6 +643,20 @@ public final class Lessor {
         }
     }
 
+    /**
+     * How long {@link #round} has nothing to do, unless an entry is applied; {@link Long#MAX_VALUE}
+     * if there is no end.
+     */
+    public long idleNanos(long nowNanos) {
+        lock.lock();
+        try {
+            long due = Math.min(expiries.earliestTime(), checkpoints.earliestTime());
+            return due == Long.MAX_VALUE ? due : Math.max(0, due - nowNanos);
+        } finally {
+            lock.unlock();
+        }
+    }
+
     private List<Long> dueForRevocation(long nowNanos) {
         List<Long> expired = new ArrayList<>();
         while (expiries.earliestTime() <= nowNanos && expired.size() < options.revokesPerRound()) {

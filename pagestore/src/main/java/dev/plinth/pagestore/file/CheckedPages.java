@@ -19,6 +19,18 @@ public final class CheckedPages {
     private static final VarHandle WORD = MethodHandles.arrayElementVarHandle(long[].class);
 
     private volatile long[] words = new long[16];
+    private volatile boolean isUsed;
+    private volatile Runnable onUse = () -> {};
+
+    /** Sets a callback that runs, on any thread, for the first page after a {@link #clear}. */
+    public void onUse(Runnable callback) {
+        onUse = callback;
+    }
+
+    /** Whether a page was added since the last {@link #clear}. */
+    public boolean isUsed() {
+        return isUsed;
+    }
 
     /**
      * Whether the page is already validated. Every page access asks this, so it uses the cheapest
@@ -39,6 +51,10 @@ public final class CheckedPages {
         if (page >>> 6 < current.length) {
             WORD.getAndBitwiseOr(current, (int) (page >>> 6), 1L << page);
         }
+        if (!isUsed) {
+            isUsed = true;
+            onUse.run();
+        }
     }
 
     /** Marks the page as not validated, because its content has changed. Writer-only. */
@@ -51,6 +67,7 @@ public final class CheckedPages {
 
     /** Makes every page need a new check. */
     public void clear() {
+        isUsed = false; // first, so that a page that is added meanwhile is cleared or reported
         long[] current = words;
         for (int i = 0; i < current.length; i++) {
             WORD.setOpaque(current, i, 0L);

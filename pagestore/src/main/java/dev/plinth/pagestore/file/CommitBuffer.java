@@ -277,6 +277,13 @@ public final class CommitBuffer {
         released.arena.close();
     }
 
+    /** Frees all but a small chunk. Only between transactions. */
+    public void shrink() {
+        while (allocated > RetainedBytes.QUIET_BYTES) {
+            release(chunks.removeLast());
+        }
+    }
+
     public void close() {
         while (!chunks.isEmpty()) {
             release(chunks.removeLast());

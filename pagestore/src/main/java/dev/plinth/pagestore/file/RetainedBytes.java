@@ -5,6 +5,9 @@ package dev.plinth.pagestore.file;
  * recent one, so a steady load allocates nothing, and the memory of a burst is soon returned.
  */
 public final class RetainedBytes {
+    /** What a writer keeps that has little to do. */
+    public static final long QUIET_BYTES = 64 << 10;
+
     static final long BYTES_MIN = 2L << 20;
     static final long BYTES_MAX = 64L << 20;
 

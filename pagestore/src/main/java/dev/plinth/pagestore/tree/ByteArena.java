@@ -89,6 +89,13 @@ public final class ByteArena {
         chunk.arena.close();
     }
 
+    /** Frees all but a small chunk. Only between transactions. */
+    public void shrink() {
+        while (total > RetainedBytes.QUIET_BYTES) {
+            release(chunks.removeLast());
+        }
+    }
+
     public void close() {
         while (!chunks.isEmpty()) {
             release(chunks.removeLast());

@@ -19,7 +19,8 @@ import org.jspecify.annotations.Nullable;
  * <p>A record's bytes are copied once, then read once for the crc while still in the CPU cache. For
  * one record in 16, the crc has a shorter encoding and the data moves by a byte. Nothing is
  * allocated, except when a record is larger than the buffer: the buffer then grows, and shrinks
- * again afterwards if it takes more than 16 MiB.
+ * again afterwards if it takes more than 16 MiB. An {@linkplain #elastic elastic} buffer also grows
+ * to its usual capacity only when batches need that.
  */
 public final class FrameBuffer {
     /** The unit of writes. If direct writes would need larger blocks, we do not use them. */
@@ -40,6 +41,9 @@ public final class FrameBuffer {
 
     private static final int CRC_VARINT_MAX = 5;
 
+    /** An elastic buffer begins with this size. */
+    private static final int SMALL_BYTES = 8 * BLOCK;
+
     /** Tags of walpb.Record: field number and wire type. */
     private static final byte TAG_TYPE = 0x08;
 
@@ -54,6 +58,10 @@ public final class FrameBuffer {
 
     private final Crc32cChain chain;
     private final int normalCapacity;
+
+    /** Owns the memory of an elastic buffer. The garbage collector frees that of others. */
+    private @Nullable Arena arena;
+
     private MemorySegment memory;
     private ByteBuffer view;
     private int tail;
@@ -70,12 +78,25 @@ public final class FrameBuffer {
      * @param capacity how many bytes it holds without growing; a multiple of {@link #BLOCK}
      */
     public FrameBuffer(Crc32cChain chain, int capacity) {
+        this(chain, capacity, null);
+    }
+
+    /** Creates a buffer that begins small, and must be {@linkplain #free freed}. */
+    public static FrameBuffer elastic(Crc32cChain chain, int capacity) {
+        return new FrameBuffer(chain, capacity, Arena.ofShared());
+    }
+
+    private FrameBuffer(Crc32cChain chain, int capacity, @Nullable Arena arena) {
         if (capacity < 2 * BLOCK || capacity % BLOCK != 0) {
             throw new IllegalArgumentException("capacity " + capacity);
         }
         this.chain = chain;
         this.normalCapacity = capacity;
-        this.memory = Arena.ofAuto().allocate(capacity, BLOCK);
+        this.arena = arena;
+        this.memory =
+                arena == null
+                        ? Arena.ofAuto().allocate(capacity, BLOCK)
+                        : arena.allocate(Math.min(capacity, SMALL_BYTES), BLOCK);
         this.view = memory.asByteBuffer();
     }
 
@@ -203,7 +224,9 @@ public final class FrameBuffer {
                 throw new IllegalArgumentException(
                         "record of " + dataBytes + " bytes is too large");
             }
-            replaceMemory((int) capacity, tail);
+            replaceMemory(
+                    (int) Math.max(capacity, Math.min(2 * memory.byteSize(), normalCapacity)),
+                    tail);
         }
     }
 
@@ -243,10 +266,32 @@ public final class FrameBuffer {
     }
 
     private void replaceMemory(int capacity, int kept) {
-        MemorySegment replacement = Arena.ofAuto().allocate(capacity, BLOCK);
+        Arena old = arena;
+        Arena owner = old == null ? Arena.ofAuto() : Arena.ofShared();
+        MemorySegment replacement = owner.allocate(capacity, BLOCK);
         MemorySegment.copy(memory, 0, replacement, 0, kept);
         memory = replacement;
         view = replacement.asByteBuffer();
         Arrays.fill(windows, null);
+        if (old != null) {
+            arena = owner;
+            old.close();
+        }
+    }
+
+    /** Gives back what an elastic buffer has grown by. Call this after {@link #keepTailBlock}. */
+    public void shrink() {
+        if (arena != null && memory.byteSize() > SMALL_BYTES) {
+            moveToStart();
+            replaceMemory(SMALL_BYTES, tail);
+        }
+    }
+
+    /** Frees the memory of an elastic buffer, which is unusable afterwards. */
+    public void free() {
+        if (arena != null) {
+            arena.close();
+            arena = null;
+        }
     }
 }

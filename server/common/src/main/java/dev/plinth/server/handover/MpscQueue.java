@@ -3,6 +3,8 @@ package dev.plinth.server.handover;
 import java.lang.invoke.MethodHandles;
 import java.lang.invoke.VarHandle;
 import java.util.concurrent.atomic.AtomicLong;
+import java.util.concurrent.atomic.AtomicReference;
+import java.util.concurrent.atomic.AtomicReferenceArray;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -17,23 +19,38 @@ import org.jspecify.annotations.Nullable;
  * <p>Publishing and taking elements uses volatile accesses. Producers add an element and then check
  * whether the consumer is parked or busy. With release semantics alone, that check could happen
  * before the element is visible, and a wake-up would be lost.
+ *
+ * <p>The slots are in chunks, which exist only while they have elements, so an empty queue is small
+ * whatever its capacity. A producer adds the chunk of its slot if that is missing. The consumer
+ * cannot pass the slot meanwhile. It removes each chunk that it has emptied, and leaves it for the
+ * next producer that needs one.
  */
 public final class MpscQueue<T> {
     private static final VarHandle SLOT = MethodHandles.arrayElementVarHandle(Object[].class);
 
-    private final @Nullable Object[] slots;
-    private final int mask;
+    private static final int CHUNK_SLOTS_MAX = 256;
+
+    /** Has room for twice the capacity, so that two laps never share a chunk. */
+    private final AtomicReferenceArray<@Nullable Object @Nullable []> chunks;
+
+    /** A chunk without elements. */
+    private final AtomicReference<@Nullable Object @Nullable []> spare = new AtomicReference<>();
+
+    private final int size;
+    private final int chunkShift;
+    private final int slotMask;
+    private final int chunkMask;
     private final AtomicLong tail = new AtomicLong();
     private final AtomicLong consumed = new AtomicLong();
 
-    /**
-     * Creates a queue for at least {@code capacity} elements. The number of slots is a power of
-     * two, so that {@code mask} turns a position into a slot.
-     */
+    /** Creates a queue for at least {@code capacity} elements, rounded up to a power of two. */
     public MpscQueue(int capacity) {
-        int size = Integer.highestOneBit(Math.max(2, capacity - 1)) << 1;
-        slots = new Object[size];
-        mask = size - 1;
+        size = Integer.highestOneBit(Math.max(2, capacity - 1)) << 1;
+        int chunkSlots = Math.min(size, CHUNK_SLOTS_MAX);
+        chunkShift = Integer.numberOfTrailingZeros(chunkSlots);
+        slotMask = chunkSlots - 1;
+        chunks = new AtomicReferenceArray<>(2 * (size / chunkSlots));
+        chunkMask = chunks.length() - 1;
     }
 
     /** Adds an element. Returns false if the queue is full. Any thread. */
@@ -41,24 +58,53 @@ public final class MpscQueue<T> {
         long claimed;
         do {
             claimed = tail.get();
-            if (claimed - consumed.get() > mask) {
+            if (claimed - consumed.get() >= size) {
                 return false;
             }
         } while (!tail.compareAndSet(claimed, claimed + 1));
-        SLOT.setVolatile(slots, (int) claimed & mask, element);
+        @Nullable Object[] chunk = chunks.get(placeOf(claimed));
+        SLOT.setVolatile(
+                chunk != null ? chunk : addChunk(placeOf(claimed)),
+                (int) claimed & slotMask,
+                element);
         return true;
+    }
+
+    private int placeOf(long position) {
+        return (int) (position >>> chunkShift) & chunkMask;
+    }
+
+    private @Nullable Object[] addChunk(int place) {
+        @Nullable Object[] chunk = spare.getAndSet(null);
+        if (chunk == null) {
+            chunk = new Object[slotMask + 1];
+        }
+        @Nullable Object[] other = chunks.compareAndExchange(place, null, chunk);
+        if (other == null) {
+            return chunk;
+        }
+        spare.set(chunk);
+        return other;
     }
 
     /** Takes the oldest element; null if there is none. Only for the consumer's thread. */
     @SuppressWarnings("unchecked")
     public @Nullable T poll() {
         long at = consumed.getPlain();
-        int slot = (int) at & mask;
-        Object element = SLOT.getVolatile(slots, slot);
+        @Nullable Object[] chunk = chunks.get(placeOf(at));
+        if (chunk == null) {
+            return null;
+        }
+        int slot = (int) at & slotMask;
+        Object element = SLOT.getVolatile(chunk, slot);
         if (element == null) {
             return null;
         }
-        SLOT.set(slots, slot, null);
+        SLOT.set(chunk, slot, null);
+        if (slot == slotMask) {
+            chunks.set(placeOf(at), null);
+            spare.set(chunk);
+        }
         consumed.setRelease(at + 1);
         return (T) element;
     }
@@ -69,7 +115,12 @@ public final class MpscQueue<T> {
      */
     @SuppressWarnings("unchecked")
     public @Nullable T peek() {
-        return (T) SLOT.getVolatile(slots, (int) consumed.getPlain() & mask);
+        return (T) elementAt(consumed.getPlain());
+    }
+
+    private @Nullable Object elementAt(long position) {
+        @Nullable Object[] chunk = chunks.get(placeOf(position));
+        return chunk == null ? null : (Object) SLOT.getVolatile(chunk, (int) position & slotMask);
     }
 
     /**
@@ -77,7 +128,7 @@ public final class MpscQueue<T> {
      * element, other threads may not see the next one, so the consumer must check again afterwards.
      */
     public boolean isEmpty() {
-        return SLOT.getVolatile(slots, (int) consumed.get() & mask) == null;
+        return elementAt(consumed.get()) == null;
     }
 
     /** Number of elements that were claimed and not yet taken, a moment ago. Any thread. */

@@ -35,7 +35,7 @@ public record Timeline(
     private static final int BATCH_BITS = 10;
     private static final int BACKGROUND_BITS = 8;
 
-    /** An empty one, of 200 KB. */
+    /** An empty one. It grows to 200 KB under load. */
     public Timeline() {
         this(
                 new Track(BATCH_BITS),

@@ -11,6 +11,8 @@ import java.util.List;
  * <p>One thread at a time writes, in the order of the spans' ends. That costs four stores and no
  * allocation. Any thread may read, and never delays the writer: it checks after each span that the
  * writer has not come round to it.
+ *
+ * <p>The ring begins small, and doubles while it would otherwise lose a span of the last minute.
  */
 public final class Track {
     /** The value of a span that has not ended. */
@@ -18,6 +20,8 @@ public final class Track {
 
     private static final long IDLE = Long.MIN_VALUE;
     private static final int WORDS = 3;
+    private static final int FIRST_CAPACITY = 16;
+    private static final long KEPT_NANOS = 60_000_000_000L;
 
     /**
      * A piece of work, or a moment if it has no length.
@@ -31,26 +35,64 @@ public final class Track {
         }
     }
 
-    private final int capacity;
-    private final long[] words;
+    /** The memory for the spans from number {@code first} on. */
+    private static final class Ring {
+        final int capacity;
+        final long first;
+        final long[] words;
+
+        Ring(int capacity, long first) {
+            this.capacity = capacity;
+            this.first = first;
+            this.words = new long[WORDS * capacity];
+        }
+
+        int place(long number) {
+            return WORDS * (int) (number & (capacity - 1));
+        }
+    }
+
+    private final int capacityMax;
+
+    /** Readers load it after the count, so it has all spans that they have counted. */
+    private volatile Ring ring;
+
     private volatile long count;
     private volatile long runningSinceNanos = IDLE;
 
     /**
-     * @param capacityBits it keeps 2 to the power of this many spans, less one
+     * @param capacityBits it keeps up to 2 to the power of this many spans, less one
      */
     public Track(int capacityBits) {
-        capacity = 1 << capacityBits;
-        words = new long[WORDS * capacity];
+        capacityMax = 1 << capacityBits;
+        ring = new Ring(Math.min(FIRST_CAPACITY, capacityMax), 0);
     }
 
     public void add(long value, long beginNanos, long endNanos) {
         long number = count;
-        int at = place(number);
+        Ring target = ringFor(number, endNanos);
+        long[] words = target.words;
+        int at = target.place(number);
         words[at] = value;
         words[at + 1] = beginNanos;
         words[at + 2] = endNanos;
         count = number + 1;
+    }
+
+    private Ring ringFor(long number, long nowNanos) {
+        Ring old = ring;
+        long lost = number + 1 - old.capacity;
+        if (old.capacity == capacityMax
+                || lost < old.first
+                || nowNanos - old.words[old.place(lost) + 2] > KEPT_NANOS) {
+            return old;
+        }
+        Ring larger = new Ring(2 * old.capacity, lost);
+        for (long each = lost; each < number; each++) {
+            System.arraycopy(old.words, old.place(each), larger.words, larger.place(each), WORDS);
+        }
+        ring = larger;
+        return larger;
     }
 
     /** Adds a moment. */
@@ -90,12 +132,15 @@ public final class Track {
     public List<Span> between(long fromNanos, long toNanos) {
         long since = runningSinceNanos;
         List<Span> found = new ArrayList<>();
-        for (long number = count - 1; number >= 0; number--) {
-            int at = place(number);
+        long newest = count - 1;
+        Ring seen = ring;
+        long[] words = seen.words;
+        for (long number = newest; number >= seen.first; number--) {
+            int at = seen.place(number);
             long value = words[at];
             long begin = words[at + 1];
             long end = words[at + 2];
-            if (isOverwritten(number) || end < fromNanos) {
+            if (isOverwritten(seen, number) || end < fromNanos) {
                 break;
             }
             if (begin <= toNanos) {
@@ -115,11 +160,14 @@ public final class Track {
     public long nanosWithin(long fromNanos, long toNanos) {
         long since = runningSinceNanos;
         long nanos = 0;
-        for (long number = count - 1; number >= 0; number--) {
-            int at = place(number);
+        long newest = count - 1;
+        Ring seen = ring;
+        long[] words = seen.words;
+        for (long number = newest; number >= seen.first; number--) {
+            int at = seen.place(number);
             long begin = words[at + 1];
             long end = words[at + 2];
-            if (isOverwritten(number) || end < fromNanos) {
+            if (isOverwritten(seen, number) || end < fromNanos) {
                 break;
             }
             if (begin == since && end > begin) {
@@ -136,16 +184,14 @@ public final class Track {
 
     /** Whether the ring still has all spans since a time. */
     public boolean reaches(long nanos) {
-        long oldest = count - capacity + 1;
-        return oldest <= 0 || words[place(oldest) + 2] < nanos;
+        long counted = count;
+        Ring seen = ring;
+        long oldest = Math.max(seen.first, counted - seen.capacity + 1);
+        return oldest <= 0 || seen.words[seen.place(oldest) + 2] < nanos;
     }
 
-    private boolean isOverwritten(long number) {
+    private boolean isOverwritten(Ring seen, long number) {
         VarHandle.acquireFence();
-        return count - number >= capacity;
-    }
-
-    private int place(long number) {
-        return WORDS * (int) (number & (capacity - 1));
+        return count - number >= seen.capacity;
     }
 }

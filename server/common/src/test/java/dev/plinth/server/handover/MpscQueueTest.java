@@ -24,6 +24,23 @@ class MpscQueueTest {
         assertThat(queue.isEmpty()).isTrue();
     }
 
+    @Test
+    void fillsAndEmptiesItsChunksAtAnyOffset() {
+        MpscQueue<Integer> queue = new MpscQueue<>(1024);
+        int offered = 0;
+        int taken = 0;
+        for (int round = 1; round < 40; round++) {
+            while (queue.offer(offered)) {
+                offered++;
+            }
+            assertThat(queue.size()).isEqualTo(1024);
+            for (int left = round * 131 % 1025; left > 0; left--) {
+                assertThat(queue.peek()).isEqualTo(taken);
+                assertThat(queue.poll()).isEqualTo(taken++);
+            }
+        }
+    }
+
     /** Three producers and one consumer share a small queue. */
     @Test
     void keepsAllElementsAndEachProducersOrder() throws InterruptedException {

@@ -51,6 +51,25 @@ class TrackTest {
     }
 
     @Test
+    void ringGrowsOnlyToKeepRecentSpans() {
+        long hour = 3_600_000_000_000L;
+        Track growing = new Track(10);
+        for (int i = 0; i < 100; i++) {
+            growing.mark(i, i * hour);
+        }
+        assertThat(growing.between(0, Long.MAX_VALUE)).hasSize(15);
+        for (int i = 0; i < 1000; i++) {
+            growing.mark(i, 100 * hour + i);
+        }
+        assertThat(growing.between(100 * hour, Long.MAX_VALUE))
+                .hasSize(1000)
+                .extracting(Span::value)
+                .isSorted();
+        assertThat(growing.reaches(50 * hour)).isFalse();
+        assertThat(growing.reaches(100 * hour + 1)).isTrue();
+    }
+
+    @Test
     void readerNeverSeesAMixOfTwoSpans() {
         CompletableFuture<Void> writer =
                 CompletableFuture.runAsync(() -> {

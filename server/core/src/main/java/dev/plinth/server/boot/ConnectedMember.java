@@ -126,7 +126,7 @@ public final class ConnectedMember {
         services = core.services(around, engine, cluster, threads, wired.passwords, wired.random);
 
         periodic = new PeriodicTasks(around, engine, core.received(), services, remote);
-        timers = periodic.timers(core.auth(), corruption);
+        timers = periodic.timers(consensus, core.auth(), corruption);
         damageWatch.accept(timers);
         SlowReadLog slowReads =
                 new SlowReadLog(

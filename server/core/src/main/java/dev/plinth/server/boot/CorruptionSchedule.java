@@ -18,6 +18,7 @@ import dev.plinth.server.state.cluster.MemberIds;
 import java.util.List;
 import java.util.concurrent.Executor;
 import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.concurrent.atomic.AtomicLong;
 
 /** Decides when to compare the members' keys, based on flags and feature gates. */
 final class CorruptionSchedule {
@@ -133,14 +134,23 @@ final class CorruptionSchedule {
         }
     }
 
-    /** A check never runs twice at the same time, but it does not wait for the other one. */
+    /**
+     * A check never runs twice at the same time, but it does not wait for the other one. A store
+     * that may rest checks each state once, because a check would wake all its members.
+     */
     private void schedule(Timers timers, long intervalNanos, Check check, Executor background) {
         AtomicBoolean isRunning = new AtomicBoolean();
+        AtomicLong checkedIndex = new AtomicLong(-1);
         timers.every(
                 intervalNanos,
                 () -> {
                     boolean isLeader = member.leaderId() == member.memberId();
-                    if (isLeader && isRunning.compareAndSet(false, true)) {
+                    boolean isChecked =
+                            timers.mayRest() && checkedIndex.get() == member.appliedIndex();
+                    if (isLeader && !isChecked && isRunning.compareAndSet(false, true)) {
+                        if (timers.mayRest()) {
+                            checkedIndex.set(member.appliedIndex());
+                        }
                         background.execute(() -> run(check, isRunning));
                     }
                 });

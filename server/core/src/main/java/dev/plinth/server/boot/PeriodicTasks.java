@@ -5,9 +5,11 @@ import dev.plinth.server.boot.engine.Engine;
 import dev.plinth.server.boot.engine.Surroundings;
 import dev.plinth.server.boot.process.OldGenerationWatch;
 import dev.plinth.server.clients.context.ServiceContext;
+import dev.plinth.server.replication.consensus.Consensus;
 import dev.plinth.server.replication.maintenance.Announcer;
 import dev.plinth.server.replication.maintenance.AutoCompaction;
 import dev.plinth.server.replication.maintenance.LeaseReaper;
+import dev.plinth.server.replication.maintenance.Shrinker;
 import dev.plinth.server.replication.member.LocalMember;
 import dev.plinth.server.replication.peer.endpoints.RemoteCluster;
 import dev.plinth.server.replication.versions.DowngradeWatch;
@@ -120,7 +122,7 @@ final class PeriodicTasks {
      *
      * @param auth the member's users, roles and tokens
      */
-    Timers timers(AuthStore auth, CorruptionSchedule corruption) {
+    Timers timers(Consensus consensus, AuthStore auth, CorruptionSchedule corruption) {
         LocalMember local = services.state().member();
         LeaseReaper leases =
                 new LeaseReaper(
@@ -139,7 +141,10 @@ final class PeriodicTasks {
                 "The current revision of auth store.",
                 auth::revision);
         Timers timers = new Timers(clock);
+        consensus.onActivity(timers::noteActivity);
         timers.every(500 * MILLI, leases::turn);
+        timers.restAtMost(() -> engine.lessor().idleNanos(clock.monotonicNanos()));
+        timers.every(500 * MILLI, services.memory().share()::refresh);
         timers.every(SECOND, auth.tokens()::sweep);
         AutoCompaction compaction = autoCompaction(local);
         if (compaction != null) {
@@ -149,7 +154,11 @@ final class PeriodicTasks {
         FilePurge snapshots = new FilePurge(disk, dir.snap(), "snap", snapshotsMax, log);
         FilePurge databases = new FilePurge(disk, dir.snap(), "snap.db", snapshotsMax, log);
         corruption.addTo(timers, services.threads().computations());
-        timers.every(30 * SECOND, () -> purge(snapshots, databases));
+        Shrinker shrinker =
+                engine.found().log() instanceof WalEntryLog files
+                        ? new Shrinker(files.wal(), consensus, engine.backend())
+                        : null;
+        timers.every(30 * SECOND, () -> purge(snapshots, databases, shrinker));
         return timers;
     }
 
@@ -175,8 +184,11 @@ final class PeriodicTasks {
         };
     }
 
-    private void purge(FilePurge snapshots, FilePurge databases) {
+    private void purge(FilePurge snapshots, FilePurge databases, @Nullable Shrinker shrinker) {
         try {
+            if (shrinker != null) {
+                shrinker.turn();
+            }
             snapshots.run();
             databases.run();
             received.removeBelow(engine.backend().get().consistentIndex());

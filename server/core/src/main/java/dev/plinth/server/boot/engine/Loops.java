@@ -69,7 +69,7 @@ public final class Loops {
                             "watch-syncer",
                             hub::doWork,
                             clock,
-                            () -> (hub.slowWatcherCount() > 0 ? 100 : 5_000) * MILLI));
+                            () -> (hub.slowWatcherCount() > 0 ? 100 : 300_000) * MILLI));
         }
     }
 

@@ -21,7 +21,9 @@ import dev.plinth.server.replication.consensus.TieredStorage;
 import dev.plinth.server.shared.config.CompatVersion;
 import dev.plinth.server.shared.config.ServerConfig;
 import dev.plinth.server.shared.lifecycle.StartException;
+import dev.plinth.server.shared.memory.Allowance;
 import dev.plinth.server.shared.memory.MemoryPlan;
+import dev.plinth.server.shared.memory.MemoryShare;
 import dev.plinth.server.shared.observe.Gauge;
 import dev.plinth.server.shared.observe.Log;
 import dev.plinth.server.shared.observe.Metrics;
@@ -45,13 +47,14 @@ import dev.plinth.server.state.storage.FoundLog;
 import dev.plinth.server.state.storage.SnapFiles;
 import dev.plinth.server.state.storage.StateReplacement;
 import dev.plinth.server.state.storage.StorageVersionKeeper;
+import dev.plinth.server.state.storage.WalEntryLog;
 import dev.plinth.server.state.storage.WalFiles;
 import dev.plinth.walio.LogCursor;
 import dev.plinth.walio.io.Clock;
 import java.lang.management.ManagementFactory;
 import java.util.concurrent.Executor;
-import java.util.concurrent.TimeUnit;
 import java.util.function.BooleanSupplier;
+import java.util.function.LongSupplier;
 import java.util.random.RandomGenerator;
 
 /**
@@ -187,20 +190,20 @@ public record MemberCore(
         ServerConfig.Requests requests = config.requests();
         Clock clock = around.clock();
         MemoryPlan plan = MemoryPlan.ofProcess();
+        MemoryShare share = engine.opener().share();
         MemoryBudget memory =
                 new MemoryBudget(
                         requests.memoryBytesMax().orElse(plan.budgetBytes()),
                         plan,
-                        engine.lessor()::heapBytes);
+                        engine.lessor()::heapBytes,
+                        share);
         StoreMemory stored =
                 memory.isBounded()
-                        ? StoreMemory.of(engine.store(), plan, MemberCore::memoryBytes)
-                        : StoreMemory.unbounded(engine.store());
+                        ? StoreMemory.of(engine.store(), plan, MemberCore::memoryBytes, share)
+                        : StoreMemory.unbounded(engine.store(), share);
         new MemoryMetrics(around.metrics())
                 .register(memory, stored, consensus::droppedForwardedWrites);
-        var _ =
-                threads.timer()
-                        .scheduleWithFixedDelay(memory::secondPassed, 1, 1, TimeUnit.SECONDS);
+        memory.countSecondsOn(threads.timer());
         return new ServiceContext(
                 new MemberState(
                         consensus.member(),
@@ -289,6 +292,8 @@ public record MemberCore(
         ServerConfig config = around.config();
         ServerConfig.Raft raft = config.raft();
         FoundLog found = engine.found();
+        MemoryShare share = engine.opener().share();
+        Allowance logBytes = share.of(MemoryShare.Kind.LOG).outOf(plan::logBytes);
         // While the member is alone, its raft loop does the work of the other two. That would
         // block a thread that the raft loops of all keyspaces share.
         boolean drivesWorkers = !config.identity().isKeyspace();
@@ -303,16 +308,14 @@ public record MemberCore(
                             raft.requestTimeoutNanos(),
                             engine.version(),
                             drivesWorkers,
-                            /* waitingBytesMax= */ plan.proposalBytes(),
-                            /* backlogBytesMax= */ plan.logBytes(),
+                            share.of(MemoryShare.Kind.FORWARDED).outOf(plan::proposalBytes),
+                            logBytes,
                             new SnapshotKeeper.Settings(
                                     engine.membership().localId(),
                                     raft.snapshotCount(),
                                     raft.catchUpEntries(),
-                                    raft.catchUpBytes() > 0 ? raft.catchUpBytes() : plan.logBytes(),
-                                    raft.catchUpBytes() > 0
-                                            ? raft.catchUpBytes()
-                                            : Math.min(plan.logBytes(), SnapshotKeeper.SPARE_BYTES),
+                                    catchUpBytes(raft, logBytes),
+                                    spareBytes(raft, logBytes, engine),
                                     raft.snapshotCount()
                                             <= engine.opener().options().exactSnapshotCountMax())),
                     new Consensus.Recovered(
@@ -327,5 +330,25 @@ public record MemberCore(
         } catch (RaftException e) {
             throw new StartException("raft: " + e.getMessage(), e);
         }
+    }
+
+    private static LongSupplier catchUpBytes(ServerConfig.Raft raft, Allowance log) {
+        long fixed = raft.catchUpBytes();
+        if (fixed <= 0) {
+            return log::limitBytes;
+        }
+        return () -> log.isDivided() ? Math.min(fixed, log.limitBytes()) : fixed;
+    }
+
+    private static LongSupplier spareBytes(ServerConfig.Raft raft, Allowance log, Engine engine) {
+        LongSupplier most = catchUpBytes(raft, log);
+        if (engine.opener().options().wal().isElastic()
+                && engine.found().log() instanceof WalEntryLog files) {
+            // This follows the load, and brings a snapshot for each segment, which releases it.
+            return () -> Math.min(most.getAsLong(), files.wal().segmentBytes() / 2);
+        }
+        return raft.catchUpBytes() > 0
+                ? most
+                : () -> Math.min(most.getAsLong(), SnapshotKeeper.SPARE_BYTES);
     }
 }

@@ -105,6 +105,7 @@ public final class ArrivingRequest extends Reservation {
         if (connectionBytes != null) {
             progress = connectionBytes;
             memory.arriving().add(this);
+            memory.planSecond();
             if (unreserved == ENDED) {
                 unwatch();
             }

@@ -1,8 +1,11 @@
 package dev.plinth.server.clients.budget;
 
 import dev.plinth.server.error.EtcdError;
+import dev.plinth.server.shared.memory.Allowance;
 import dev.plinth.server.shared.memory.MemoryPlan;
 import dev.plinth.server.shared.memory.MemoryPool;
+import dev.plinth.server.shared.memory.MemoryShare;
+import dev.plinth.server.shared.memory.MemoryShare.Kind;
 import dev.plinth.server.state.result.RefusedException;
 import java.util.EnumMap;
 import java.util.List;
@@ -10,8 +13,13 @@ import java.util.Map;
 import java.util.Objects;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.RejectedExecutionException;
+import java.util.concurrent.ScheduledExecutorService;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.LongSupplier;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Limits the memory that all requests use together. A call gets its memory before it allocates it,
@@ -19,7 +27,8 @@ import java.util.function.LongSupplier;
  *
  * <p>Incoming requests and responses have a pool each. A call that holds memory for its request may
  * wait for that of its response, but never the other way round, so calls cannot block each other
- * for ever. Watchers and leases make both pools smaller, as the {@link MemoryPlan} says.
+ * for ever. Watchers and leases make both pools smaller, as the {@link MemoryPlan} says. So do
+ * other stores in the process, through the {@link MemoryShare}.
  *
  * <p>Charges are estimates of heap and network buffer memory. Any thread. A charge costs two atomic
  * additions, or nothing if there is no budget.
@@ -59,7 +68,10 @@ public final class MemoryBudget {
     private static final long AMPLE_BYTES = 512L << 20;
 
     private final long limitBytes;
-    private final long sharedBytes;
+    private final MemoryShare share;
+    private final Allowance forRequests;
+    private final Allowance forUnreserved;
+    private final Allowance shared;
     private final long incomingBytesMax;
     private final LongSupplier leaseBytes;
     private final MemoryPool incoming = new MemoryPool(this::incomingBytes, this::largestBytes);
@@ -69,6 +81,8 @@ public final class MemoryBudget {
     private final AtomicLong watchers = new AtomicLong();
     private final AtomicLong unreserved = new AtomicLong();
     private final Map<Use, Counts> counts = new EnumMap<>(Use.class);
+    private final AtomicBoolean isSecondPlanned = new AtomicBoolean();
+    private volatile @Nullable ScheduledExecutorService timer;
 
     /**
      * Creates a budget that only watchers make smaller.
@@ -76,7 +90,7 @@ public final class MemoryBudget {
      * @param limitBytes 0 for no limit
      */
     public MemoryBudget(long limitBytes) {
-        this(limitBytes, limitBytes, limitBytes, () -> 0);
+        this(limitBytes, limitBytes, limitBytes, () -> 0, new MemoryShare());
     }
 
     /**
@@ -85,27 +99,62 @@ public final class MemoryBudget {
      * @param limitBytes 0 for no limit
      * @param leaseBytes how much of the heap the leases take now
      */
-    public MemoryBudget(long limitBytes, MemoryPlan plan, LongSupplier leaseBytes) {
+    public MemoryBudget(
+            long limitBytes, MemoryPlan plan, LongSupplier leaseBytes, MemoryShare share) {
         // More writes than the queue of proposals takes would be refused there.
         this(
                 limitBytes,
                 Math.max(limitBytes, plan.sharedBytes()),
                 plan.proposalBytes(),
-                leaseBytes);
+                leaseBytes,
+                share);
     }
 
     private MemoryBudget(
-            long limitBytes, long sharedBytes, long incomingBytesMax, LongSupplier leaseBytes) {
+            long limitBytes,
+            long sharedBytes,
+            long incomingBytesMax,
+            LongSupplier leaseBytes,
+            MemoryShare share) {
         if (limitBytes < 0) {
             throw new IllegalArgumentException("budget of " + limitBytes + " bytes");
         }
         this.limitBytes = limitBytes;
-        this.sharedBytes = sharedBytes;
+        this.share = share;
         this.incomingBytesMax = incomingBytesMax;
         this.leaseBytes = leaseBytes;
         for (Use use : Use.values()) {
             counts.put(use, new Counts(new AtomicLong(), new AtomicLong()));
         }
+        forRequests = share.of(Kind.REQUESTS).outOf(() -> limitBytes).watch(this::heldBytes);
+        forUnreserved =
+                share.of(Kind.UNRESERVED)
+                        .outOf(() -> limitBytes - limitBytes / INCOMING_PARTS)
+                        .watch(unreserved::get);
+        shared =
+                share.of(Kind.SHARED)
+                        .outOf(() -> sharedBytes)
+                        .watch(() -> heldBytes() + lastingBytes());
+    }
+
+    private long heldBytes() {
+        return incoming.takenBytes()
+                + outgoing.takenBytes()
+                + Math.min(backlog.get(), limitBytes / BACKLOG_PARTS);
+    }
+
+    private long lastingBytes() {
+        return leaseBytes.getAsLong() + watchers.get();
+    }
+
+    private void refresh() {
+        forRequests.refresh();
+        shared.refresh();
+    }
+
+    /** The allowances of this budget's store. */
+    public MemoryShare share() {
+        return share;
     }
 
     private Counts of(Use use) {
@@ -146,15 +195,20 @@ public final class MemoryBudget {
 
     /** The most that one call can get now: what leases and watchers leave of the budget. */
     public long largestBytes() {
-        return Math.clamp(unsharedBytes(), leastBytes(), limitBytes);
+        return roomOf(shared.limitBytes(), forRequests.limitBytes());
     }
 
-    private long unsharedBytes() {
-        return sharedBytes - leaseBytes.getAsLong() - watchers.get();
+    /** The same once other stores have given back what they hold. A call may wait for that. */
+    long attainableBytes() {
+        return roomOf(shared.mostBytes(), forRequests.mostBytes());
     }
 
-    private long leastBytes() {
-        return Math.min(MemoryPlan.REQUEST_BYTES_MIN, limitBytes / 2);
+    private long roomOf(long sharedBytes, long requestBytes) {
+        return Math.min(Math.max(sharedBytes - lastingBytes(), leastOf(sharedBytes)), requestBytes);
+    }
+
+    private long leastOf(long sharedBytes) {
+        return Math.min(MemoryPlan.REQUEST_BYTES_MIN, Math.min(limitBytes, sharedBytes) / 2);
     }
 
     private long incomingBytes() {
@@ -173,6 +227,7 @@ public final class MemoryBudget {
     /** Records a change of what a use holds. */
     void count(Use use, long bytes) {
         of(use).chargedBytes().addAndGet(bytes);
+        refresh();
     }
 
     /** Counts a refusal, and returns its error. */
@@ -186,6 +241,36 @@ public final class MemoryBudget {
     /** The requests that have their memory, and whose clients have not sent all of them yet. */
     Set<ArrivingRequest> arriving() {
         return arriving;
+    }
+
+    /** Has a timer call {@link #secondPassed}, only while a request arrives or waits. */
+    public void countSecondsOn(ScheduledExecutorService newTimer) {
+        timer = newTimer;
+    }
+
+    /** Call this after a request has begun to arrive or to wait. */
+    void planSecond() {
+        ScheduledExecutorService present = timer;
+        if (present != null
+                && !isSecondPlanned.get()
+                && isSecondPlanned.compareAndSet(false, true)) {
+            try {
+                var _ = present.schedule(this::plannedSecondPassed, 1, TimeUnit.SECONDS);
+            } catch (RejectedExecutionException _) {
+                // The member is stopping.
+            }
+        }
+    }
+
+    private void plannedSecondPassed() {
+        try {
+            secondPassed();
+        } finally {
+            isSecondPlanned.set(false);
+            if (!arriving.isEmpty() || waitingCalls() > 0) {
+                planSecond();
+            }
+        }
     }
 
     /** Call this once a second, so that no call waits for ever. One thread at a time. */
@@ -208,8 +293,10 @@ public final class MemoryBudget {
             return;
         }
         long others = chargedBytes(Use.WRITES);
-        if (bytes > limitBytes - others) {
-            throw refusal(Use.WRITES, bytes, others + " of " + limitBytes + " in use");
+        // One write at a time is possible, whatever other stores hold.
+        long bytesMax = others == 0 ? limitBytes : forRequests.limitBytes();
+        if (bytes > bytesMax - others) {
+            throw refusal(Use.WRITES, bytes, others + " of " + bytesMax + " in use");
         }
         incoming.take(bytes);
         count(Use.WRITES, bytes);
@@ -217,8 +304,8 @@ public final class MemoryBudget {
 
     public void releaseWrite(long bytes) {
         if (isBounded()) {
-            count(Use.WRITES, -bytes);
             incoming.give(bytes);
+            count(Use.WRITES, -bytes);
         }
     }
 
@@ -231,8 +318,9 @@ public final class MemoryBudget {
         if (!isBounded()) {
             return;
         }
-        if (bytes > unsharedBytes() - leastBytes()) {
-            long used = sharedBytes - unsharedBytes();
+        long sharedBytes = shared.limitBytes();
+        long used = lastingBytes();
+        if (bytes > sharedBytes - used - leastOf(sharedBytes)) {
             throw refusal(Use.WATCHES, bytes, "but watchers and leases take " + used + " already");
         }
         watchers.addAndGet(bytes);
@@ -255,12 +343,13 @@ public final class MemoryBudget {
     boolean chargeUnreserved(long bytes) {
         count(Use.REQUESTS, bytes);
         unreserved.addAndGet(bytes);
+        forUnreserved.refresh();
         return fitsUnreserved(0);
     }
 
     /** Whether so many more such bytes would stay within their limit. */
     boolean fitsUnreserved(long bytes) {
-        return unreserved.get() + bytes <= limitBytes - limitBytes / INCOMING_PARTS;
+        return unreserved.get() + bytes <= forUnreserved.limitBytes();
     }
 
     /**
@@ -286,7 +375,7 @@ public final class MemoryBudget {
     public void chargeBacklog(Use use, long bytes) {
         if (isBounded()) {
             backlog.addAndGet(bytes);
-            of(use).chargedBytes().addAndGet(bytes);
+            count(use, bytes);
         }
     }
 

@@ -46,7 +46,7 @@ public sealed class Reservation implements AutoCloseable permits ArrivingRequest
      * within this call, unless this is closed first. They must not take long.
      */
     public void await(long bytes, Runnable granted, Consumer<RefusedException> refused) {
-        long largest = memory.largestBytes();
+        long largest = memory.attainableBytes();
         if (bytes > largest) {
             String why = "but a call gets at most " + largest + "; ask for less at a time";
             refused.accept(memory.refusal(use, bytes, why));
@@ -55,6 +55,7 @@ public sealed class Reservation implements AutoCloseable permits ArrivingRequest
         Wait wait = new Wait(bytes, granted, refused);
         latestWait = wait;
         memory.poolOf(use).await(wait);
+        memory.planSecond();
         if (held == CLOSED) {
             memory.poolOf(use).cancel(wait);
         }
@@ -100,8 +101,8 @@ public sealed class Reservation implements AutoCloseable permits ArrivingRequest
 
     private void give(long bytes) {
         if (bytes > 0) {
-            memory.count(use, -bytes);
             memory.poolOf(use).give(bytes);
+            memory.count(use, -bytes);
         }
     }
 

@@ -5,7 +5,10 @@ import dev.plinth.api.etcdserverpb.RequestOp;
 import dev.plinth.api.etcdserverpb.TxnRequest;
 import dev.plinth.mvcc.KeyValueStore;
 import dev.plinth.server.error.EtcdError;
+import dev.plinth.server.shared.memory.Allowance;
 import dev.plinth.server.shared.memory.MemoryPlan;
+import dev.plinth.server.shared.memory.MemoryShare;
+import dev.plinth.server.shared.memory.MemoryShare.Kind;
 import dev.plinth.server.state.result.RefusedException;
 import java.util.List;
 import java.util.Locale;
@@ -17,7 +20,8 @@ import java.util.function.Predicate;
  * Limits what a member keeps in memory for its data: the key index, and the leases with their keys.
  * Both can outgrow a small member long before the database reaches its quota. The member would be
  * killed, and killed again at each start. So it refuses the writes of its own clients that would
- * add to a part that is full. Entries of the log are always applied.
+ * add to a part that is full. Entries of the log are always applied. The same goes for a disk whose
+ * rest other stores need.
  *
  * <p>Any thread. While there is room, a check reads two counters.
  */
@@ -29,20 +33,23 @@ public final class StoreMemory {
         private final LongSupplier usedBytes;
         private final long limitBytesMin;
         private final LongSupplier findLimit;
+        private final Allowance allowance;
         private final AtomicLong refusals = new AtomicLong();
-        private volatile long limitBytes = -1;
+        private volatile long totalBytes = -1;
 
         private Part(
                 String label,
                 String complaint,
                 LongSupplier usedBytes,
                 long limitBytesMin,
-                LongSupplier findLimit) {
+                LongSupplier findLimit,
+                Allowance allowance) {
             this.label = label;
             this.complaint = complaint;
             this.usedBytes = usedBytes;
             this.limitBytesMin = limitBytesMin;
             this.findLimit = findLimit;
+            this.allowance = allowance.outOf(this::totalBytes);
         }
 
         public String label() {
@@ -55,10 +62,14 @@ public final class StoreMemory {
 
         /** The limit; 0 if there is none. */
         public long limitBytes() {
-            if (limitBytes < 0) {
-                limitBytes = findLimit.getAsLong();
+            return allowance.limitBytes();
+        }
+
+        private long totalBytes() {
+            if (totalBytes < 0) {
+                totalBytes = findLimit.getAsLong();
             }
-            return limitBytes;
+            return totalBytes;
         }
 
         /** How many writes were refused because this part was full. */
@@ -68,7 +79,12 @@ public final class StoreMemory {
 
         private boolean isFull() {
             long used = usedBytes();
-            return used >= limitBytesMin && limitBytes() > 0 && used >= limitBytes();
+            if (used < limitBytesMin && !allowance.isDivided()) {
+                return false;
+            }
+            allowance.refresh();
+            long limit = limitBytes();
+            return limit > 0 && used >= limit;
         }
 
         private RefusedException refusal() {
@@ -80,12 +96,18 @@ public final class StoreMemory {
     }
 
     private final KeyValueStore store;
+    private final MemoryShare share;
     private final Part index;
     private final Part leases;
 
     private StoreMemory(
-            KeyValueStore store, long indexBytesMin, LongSupplier indexBytes, long leaseBytes) {
+            KeyValueStore store,
+            long indexBytesMin,
+            LongSupplier indexBytes,
+            long leaseBytes,
+            MemoryShare share) {
         this.store = store;
+        this.share = share;
         index =
                 new Part(
                         "index",
@@ -93,7 +115,14 @@ public final class StoreMemory {
                                 + " history, or give the member more memory",
                         store::indexUsedBytes,
                         indexBytesMin,
-                        indexBytes);
+                        indexBytes,
+                        // The plan leaves as much again for free blocks, which only this store can
+                        // reuse.
+                        share.of(Kind.INDEX)
+                                .watch(() ->
+                                        Math.max(
+                                                store.indexUsedBytes(),
+                                                store.indexMemoryBytes() / 2)));
         leases =
                 new Part(
                         "leases",
@@ -101,7 +130,8 @@ public final class StoreMemory {
                                 + " leases, or give the member a larger heap",
                         store.lessor()::heapBytes,
                         0,
-                        () -> leaseBytes);
+                        () -> leaseBytes,
+                        share.of(Kind.LEASES).watch(store.lessor()::heapBytes));
     }
 
     /**
@@ -109,16 +139,23 @@ public final class StoreMemory {
      *
      * @param memoryBytes returns the memory of the machine or container; may be slow
      */
-    public static StoreMemory of(KeyValueStore store, MemoryPlan plan, LongSupplier memoryBytes) {
+    public static StoreMemory of(
+            KeyValueStore store, MemoryPlan plan, LongSupplier memoryBytes, MemoryShare share) {
         return new StoreMemory(
                 store,
                 MemoryPlan.INDEX_BYTES_MIN,
                 () -> plan.indexBytes(memoryBytes.getAsLong()),
-                plan.leaseBytes());
+                plan.leaseBytes(),
+                share);
     }
 
     public static StoreMemory unbounded(KeyValueStore store) {
-        return new StoreMemory(store, 0, () -> 0, 0);
+        return unbounded(store, new MemoryShare());
+    }
+
+    /** Limits only the use of the disk. */
+    public static StoreMemory unbounded(KeyValueStore store, MemoryShare share) {
+        return new StoreMemory(store, 0, () -> 0, 0, share);
     }
 
     public List<Part> parts() {
@@ -132,6 +169,9 @@ public final class StoreMemory {
 
     /** The same for a put that is not decoded. */
     public void checkPut(boolean hasLease) throws RefusedException {
+        if (!share.mayGrowOnDisk()) {
+            throw RefusedException.of(EtcdError.NO_SPACE);
+        }
         if (mustCompact()) {
             throw index.refusal();
         }
@@ -142,6 +182,9 @@ public final class StoreMemory {
 
     /** Refuses a transaction if one of its puts would be refused, in whichever branch. */
     public void check(TxnRequest txn) throws RefusedException {
+        if (!share.mayGrowOnDisk() && hasPut(txn, _ -> true)) {
+            throw RefusedException.of(EtcdError.NO_SPACE);
+        }
         if (mustCompact() && hasPut(txn, _ -> true)) {
             throw index.refusal();
         }

@@ -21,6 +21,7 @@ import java.util.List;
 import java.util.Locale;
 import java.util.OptionalLong;
 import java.util.concurrent.ConcurrentSkipListMap;
+import java.util.concurrent.atomic.AtomicReference;
 import java.util.function.BooleanSupplier;
 import java.util.function.IntSupplier;
 import java.util.function.LongConsumer;
@@ -96,6 +97,7 @@ public final class ApplyLoop implements Agent {
     private final MpscQueue<List<Entry>> queue = new MpscQueue<>(QUEUE_MAX);
 
     private volatile @Nullable Install install;
+    private final AtomicReference<@Nullable Runnable> chore = new AtomicReference<>();
     private final MemberChanges changes;
 
     /**
@@ -187,6 +189,12 @@ public final class ApplyLoop implements Agent {
         waker.run();
     }
 
+    /** Runs a task between two entries, in place of one that still waits. Any thread. */
+    void runBetweenEntries(Runnable task) {
+        chore.set(task);
+        waker.run();
+    }
+
     void wake() {
         waker.run();
     }
@@ -264,7 +272,7 @@ public final class ApplyLoop implements Agent {
     }
 
     private boolean hasQueued() {
-        return !queue.isEmpty();
+        return !queue.isEmpty() || chore.get() != null;
     }
 
     @Override
@@ -321,7 +329,19 @@ public final class ApplyLoop implements Agent {
                 stall(e);
             }
         }
-        return done;
+        return chore.get() == null ? done : done + runChore();
+    }
+
+    private int runChore() {
+        Runnable task = chore.getAndSet(null);
+        if (task != null && !isStalled && damage() == null) {
+            try {
+                task.run();
+            } catch (DatabaseException.Corrupted e) {
+                stall(e);
+            }
+        }
+        return 1;
     }
 
     private int applyAll(List<Entry> entries, boolean isGuest) {

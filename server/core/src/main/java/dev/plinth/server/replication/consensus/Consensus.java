@@ -27,6 +27,7 @@ import dev.plinth.server.replication.proposals.ProposalQueue;
 import dev.plinth.server.replication.proposals.WaitRegistry;
 import dev.plinth.server.replication.reads.ReadIndexer;
 import dev.plinth.server.shared.agent.RaftWaker;
+import dev.plinth.server.shared.memory.Allowance;
 import dev.plinth.server.shared.observe.Log;
 import dev.plinth.server.shared.observe.RaftLoggerAdapter;
 import dev.plinth.server.state.apply.Waiters;
@@ -56,9 +57,9 @@ public final class Consensus implements AutoCloseable {
      * @param requestTimeoutNanos after how long a request fails with a timeout
      * @param drivesWorkers whether the raft loop runs the workers itself when this member is the
      *     only voter
-     * @param waitingBytesMax limit for the proposals that wait to enter the log; forwarded ones
-     *     have as much again
-     * @param backlogBytesMax limit for the entries in the log that are not applied yet
+     * @param waiting limit for the proposals that wait to enter the log; forwarded ones have as
+     *     much again
+     * @param backlog limit for the entries in the log that are not applied yet
      */
     public record Settings(
             long tickNanos,
@@ -69,8 +70,8 @@ public final class Consensus implements AutoCloseable {
             long requestTimeoutNanos,
             MemberVersion version,
             boolean drivesWorkers,
-            long waitingBytesMax,
-            long backlogBytesMax,
+            Allowance waiting,
+            Allowance backlog,
             SnapshotKeeper.Settings snapshots) {}
 
     /**
@@ -165,6 +166,7 @@ public final class Consensus implements AutoCloseable {
     private final Departure departure;
     private final boolean isSoleVoter;
     private PeerTransport transport = PeerTransport.NONE;
+    private volatile Runnable onActivity = () -> {};
 
     /**
      * Creates the loops. Call {@link #applyWith} and {@link #connect} before they run.
@@ -247,13 +249,15 @@ public final class Consensus implements AutoCloseable {
                         index -> timeline.applying().mark(index, clock.monotonicNanos()),
                         log);
         departure = new Departure(inbox, hooks::removedFromCluster);
-        Backlog backlog = new Backlog(node, recovered.entries(), settings.backlogBytesMax());
+        Backlog backlog = new Backlog(node, recovered.entries(), settings.backlog());
+        // The two overlap: entries are stored before they are applied.
+        settings.backlog().watch(() -> Math.max(backlog.sharedBytes(), storage.bytes()));
         forwarded =
                 new ForwardedProposals(
                         node,
                         proposal -> !wal.isBehind() && backlog.admitsProposal(proposal),
                         inbox::step,
-                        settings.waitingBytesMax(),
+                        settings.waiting(),
                         MessageReceiver.PROPOSAL_WAIT_NANOS_MAX,
                         log);
         peers =
@@ -266,9 +270,7 @@ public final class Consensus implements AutoCloseable {
                         new EndedLeader(settings.isPreVote(), settings.electionTicks()),
                         departure,
                         clock);
-        proposals =
-                new ProposalQueue(
-                        waiters, membership::isRemoved, clock, settings.waitingBytesMax());
+        proposals = new ProposalQueue(waiters, membership::isRemoved, clock, settings.waiting());
         LateHeartbeats heartbeats =
                 new LateHeartbeats(settings.tickNanos(), hooks::heartbeatLate, log);
         raft =
@@ -326,6 +328,24 @@ public final class Consensus implements AutoCloseable {
         tiers.use(files);
     }
 
+    /** Sets a quick callback for applied entries and for changes of the leader. Any thread. */
+    public void onActivity(Runnable callback) {
+        onActivity = callback;
+    }
+
+    /**
+     * Gives back the memory that an earlier load has needed, soon. Any thread.
+     *
+     * @param freesFiles whether the log's files must shrink too, which costs a snapshot
+     */
+    public void shrink(boolean freesFiles) {
+        waiters.shrink();
+        apply.runBetweenEntries(() -> {
+            snapshots.shrink(applied.get(), raft.confirmedIndex(), freesFiles);
+            settings.backlog().refresh();
+        });
+    }
+
     /** Number of this member's proposals that wait for a result. Any thread. */
     public int waitingProposals() {
         return waiters.size();
@@ -371,6 +391,7 @@ public final class Consensus implements AutoCloseable {
     private void listen(Hooks hooks) {
         parts.backend().onCheckpoint(snapshots::checkpointed);
         raft.onStatus(new LeadershipListener(hooks)::changed);
+        raft.onStatus(_ -> onActivity.run());
         apply.onEvents(
                 new ApplyLoop.Events() {
                     @Override
@@ -420,6 +441,8 @@ public final class Consensus implements AutoCloseable {
                     @Override
                     public void guestApplied(long appliedIndex) {
                         snapshots.trim(appliedIndex, raft.confirmedIndex());
+                        settings.backlog().refresh();
+                        onActivity.run();
                     }
 
                     @Override

@@ -35,6 +35,14 @@ public interface EntryLog extends AutoCloseable {
      */
     void releaseTo(long index) throws IOException;
 
+    /**
+     * Gives back the files and the memory that an earlier load has needed, if the log can.
+     *
+     * @param durableIndex the database durably contains the entries up to here, and the hard state
+     *     says that they are committed; 0 keeps all files
+     */
+    default void shrink(long durableIndex) throws IOException {}
+
     @Override
     void close() throws IOException;
 }

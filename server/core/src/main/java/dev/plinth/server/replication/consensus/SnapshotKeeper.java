@@ -15,6 +15,7 @@ import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.util.OptionalLong;
 import java.util.SortedMap;
+import java.util.function.LongSupplier;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
@@ -38,6 +39,9 @@ import org.jspecify.annotations.Nullable;
 public final class SnapshotKeeper {
     /** The usual {@link Settings#spareBytes}: room for 5,000 entries with Kubernetes' objects. */
     public static final long SPARE_BYTES = 32 << 20;
+
+    /** What the log of a quiet store keeps in memory. */
+    private static final long QUIET_BYTES = 128 << 10;
 
     /** How many entries to apply between two trims of the log in memory. */
     private static final long TRIM_STEP = 1000;
@@ -82,8 +86,8 @@ public final class SnapshotKeeper {
             long localId,
             long snapshotCount,
             long catchUpEntries,
-            long catchUpBytes,
-            long spareBytes,
+            LongSupplier catchUpBytes,
+            LongSupplier spareBytes,
             boolean isExact) {}
 
     private final Settings settings;
@@ -206,6 +210,25 @@ public final class SnapshotKeeper {
         }
     }
 
+    /**
+     * Makes the log small after a load. A follower that is far behind may then need a snapshot.
+     *
+     * @param freesFiles whether to take a snapshot, so that the older files can be deleted
+     */
+    void shrink(long appliedIndex, long confirmedIndex, boolean freesFiles) {
+        if (appliedIndex != restoredAt) {
+            long unneeded = Math.min(confirmedIndex, storage.excessUpTo(QUIET_BYTES));
+            compact(holds.floor(progress.get(), unneeded), appliedIndex);
+            keptBytes = storage.bytes();
+            tailCutBytes = keptBytes;
+        }
+        if (freesFiles && appliedIndex > 0) {
+            leastIndex = appliedIndex;
+            apply.checkpoint();
+        }
+        wal.shrink(freesFiles ? appliedIndex : 0);
+    }
+
     /** Call this when a leader's snapshot has replaced the state. */
     void restored(long index) {
         restoredAt = index;
@@ -226,7 +249,7 @@ public final class SnapshotKeeper {
             return;
         }
         dropUnneeded(appliedIndex, confirmedIndex);
-        long tailBytes = Math.min(TAIL_BYTES, settings.spareBytes() / SLACK_SHARE);
+        long tailBytes = Math.min(TAIL_BYTES, settings.spareBytes().getAsLong() / SLACK_SHARE);
         long now = tiers.nowNanos();
         boolean isMarkOld = now - markNanos >= TAIL_NANOS;
         if (confirmedIndex - packedAt < PACK_STEP
@@ -272,7 +295,7 @@ public final class SnapshotKeeper {
         droppedBytes += storage.bytesUpTo(index);
         droppedEntries += Math.max(0, index + 1 - storage.firstIndex());
         compact(index, appliedIndex);
-        if (droppedBytes > settings.spareBytes()) {
+        if (droppedBytes > settings.spareBytes().getAsLong()) {
             if (droppedEntries <= settings.catchUpEntries()) {
                 // The entries are large, and a restart needs memory for all since the last
                 // snapshot.
@@ -284,8 +307,8 @@ public final class SnapshotKeeper {
     }
 
     private void dropUnneeded(long appliedIndex, long confirmedIndex) {
-        long bytesMax = settings.catchUpBytes();
-        long spareBytes = settings.spareBytes();
+        long bytesMax = settings.catchUpBytes().getAsLong();
+        long spareBytes = settings.spareBytes().getAsLong();
         long bytes = storage.bytes();
         boolean isTooLarge = bytes > bytesMax + bytesMax / SLACK_SHARE;
         boolean hasGrown = bytes > Math.max(spareBytes, keptBytes) + spareBytes / SLACK_SHARE;

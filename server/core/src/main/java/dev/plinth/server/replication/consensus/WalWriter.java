@@ -62,6 +62,8 @@ public final class WalWriter implements Agent {
 
     private record Sync(Runnable done) {}
 
+    private record Shrink(long durableIndex) {}
+
     private final EntryLog log;
     private final MemoryStorage storage;
     private final Clock clock;
@@ -180,6 +182,12 @@ public final class WalWriter implements Agent {
      */
     void sync(Runnable done) {
         enqueue(new Sync(done));
+        waker.run();
+    }
+
+    /** Calls {@link EntryLog#shrink} after everything that is already queued. */
+    void shrink(long durableIndex) {
+        enqueue(new Shrink(durableIndex));
         waker.run();
     }
 
@@ -408,6 +416,9 @@ public final class WalWriter implements Agent {
             done.run();
         } else if (work instanceof Sync(Runnable done)) {
             done.run();
+        } else if (work instanceof Shrink(long durableIndex)) {
+            deliver();
+            log.shrink(durableIndex <= written.commit() ? durableIndex : 0);
         }
     }
 

@@ -3,6 +3,7 @@ package dev.plinth.server.replication.proposals;
 import dev.plinth.raft.Entry;
 import dev.plinth.raft.Message;
 import dev.plinth.raft.RawNode;
+import dev.plinth.server.shared.memory.Allowance;
 import java.util.ArrayDeque;
 import java.util.Deque;
 import java.util.List;
@@ -26,11 +27,12 @@ public final class Backlog {
     }
 
     private final RawNode node;
-    private final long bytesMax;
+    private final Allowance allowance;
     private final Deque<Batch> batches = new ArrayDeque<>();
     private final Deque<Batch> unused = new ArrayDeque<>();
     private long bytes;
     private long ownBytes;
+    private volatile long publishedBytes;
 
     /** Size of the entries from peers that raft has got and not passed on yet. */
     private long arrivingBytes;
@@ -38,9 +40,9 @@ public final class Backlog {
     /**
      * @param found the entries in the log at the start
      */
-    public Backlog(RawNode node, List<Entry> found, long bytesMax) {
+    public Backlog(RawNode node, List<Entry> found, Allowance allowance) {
         this.node = node;
-        this.bytesMax = bytesMax;
+        this.allowance = allowance;
         List<Entry> unapplied =
                 found.stream().filter(entry -> entry.index() > node.appliedIndex()).toList();
         if (!unapplied.isEmpty()) {
@@ -51,13 +53,14 @@ public final class Backlog {
     /** How many bytes this member may propose now; not positive if its proposals must wait. */
     public long room() {
         forgetApplied();
+        long bytesMax = allowance.limitBytes();
         return Math.min(bytesMax / 2 - ownBytes, bytesMax - bytes - arrivingBytes);
     }
 
     /** Whether there is room for a forwarded proposal. If so, it counts from now on. */
     public boolean admitsProposal(Message proposal) {
         forgetApplied();
-        if (bytes - ownBytes + arrivingBytes >= bytesMax / 2) {
+        if (bytes - ownBytes + arrivingBytes >= allowance.limitBytes() / 2) {
             return false;
         }
         arrivingBytes += bytesOf(proposal.entries());
@@ -67,7 +70,9 @@ public final class Backlog {
     /** Whether there is room for a leader's append. If so, it counts from now on. */
     public boolean admitsAppend(Message append) {
         forgetApplied();
-        if (bytes + arrivingBytes >= bytesMax && !append.entries().isEmpty() && canApply()) {
+        if (bytes + arrivingBytes >= allowance.limitBytes()
+                && !append.entries().isEmpty()
+                && canApply()) {
             return false;
         }
         arrivingBytes += bytesOf(append.entries());
@@ -97,6 +102,15 @@ public final class Backlog {
     public void turnEnded() {
         arrivingBytes = 0;
         forgetApplied();
+        if (allowance.isDivided() && publishedBytes != bytes) {
+            publishedBytes = bytes;
+            allowance.refresh();
+        }
+    }
+
+    /** Its size after the last turn, if other stores share the memory. Any thread. */
+    public long sharedBytes() {
+        return publishedBytes;
     }
 
     private void add(long lastIndex, long batchBytes, long ownBatchBytes) {

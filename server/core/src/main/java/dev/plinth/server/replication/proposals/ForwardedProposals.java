@@ -4,6 +4,7 @@ import dev.plinth.raft.Entry;
 import dev.plinth.raft.Message;
 import dev.plinth.raft.MessageType;
 import dev.plinth.raft.RawNode;
+import dev.plinth.server.shared.memory.Allowance;
 import dev.plinth.server.shared.observe.Log;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
@@ -41,12 +42,13 @@ public final class ForwardedProposals {
     private final Predicate<Message> fitsIntoLog;
     private final long waitNanosMax;
     private final Consumer<Message> raft;
-    private final long bytesMax;
+    private final Allowance allowance;
     private final Log log;
     private final Deque<Forwarded> queue = new ArrayDeque<>();
     private final AtomicLong dropped = new AtomicLong();
     private int entries;
     private long bytes;
+    private volatile long publishedBytes;
 
     // The drops since the last warning.
     private long unreported;
@@ -59,20 +61,20 @@ public final class ForwardedProposals {
      *
      * @param fitsIntoLog whether the log has room for a proposal; if so, it is passed on next
      * @param raft passes a message to the node
-     * @param bytesMax further proposals are dropped while the waiting ones take this much
+     * @param allowance further proposals are dropped while the waiting ones take this much
      */
     public ForwardedProposals(
             RawNode node,
             Predicate<Message> fitsIntoLog,
             Consumer<Message> raft,
-            long bytesMax,
+            Allowance allowance,
             long waitNanosMax,
             Log log) {
         this.node = node;
         this.fitsIntoLog = fitsIntoLog;
         this.waitNanosMax = waitNanosMax;
         this.raft = raft;
-        this.bytesMax = bytesMax;
+        this.allowance = allowance.watch(() -> publishedBytes);
         this.log = log;
     }
 
@@ -84,10 +86,16 @@ public final class ForwardedProposals {
         queue.add(new Forwarded(proposal, dataBytes, receivedNanos));
         entries += proposal.entries().size();
         bytes += dataBytes;
+        publish();
+    }
+
+    private void publish() {
+        publishedBytes = bytes;
+        allowance.refresh();
     }
 
     private boolean isFull() {
-        return bytes >= bytesMax;
+        return bytes >= allowance.limitBytes();
     }
 
     public int entries() {
@@ -119,6 +127,7 @@ public final class ForwardedProposals {
                 raft.accept(take());
             }
         }
+        publish();
         return before - queue.size();
     }
 

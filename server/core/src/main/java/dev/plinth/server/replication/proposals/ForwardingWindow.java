@@ -4,6 +4,7 @@ import dev.plinth.raft.RawNode;
 import java.util.ArrayDeque;
 import java.util.Deque;
 import java.util.function.LongPredicate;
+import java.util.function.LongSupplier;
 
 /**
  * Limits how much a follower has forwarded to its leader without a result. So a burst waits on the
@@ -18,7 +19,7 @@ public final class ForwardingWindow {
     private record Batch(long lastRequestId, long bytes, long sentNanos) {}
 
     private final LongPredicate isWaiting;
-    private final long bytesMax;
+    private final LongSupplier bytesMax;
     private final Deque<Batch> batches = new ArrayDeque<>();
     private long bytes;
     private long term;
@@ -29,7 +30,7 @@ public final class ForwardingWindow {
      *
      * @param isWaiting whether the request with this id has no result yet
      */
-    public ForwardingWindow(LongPredicate isWaiting, long bytesMax) {
+    public ForwardingWindow(LongPredicate isWaiting, LongSupplier bytesMax) {
         this.isWaiting = isWaiting;
         this.bytesMax = bytesMax;
     }
@@ -43,7 +44,7 @@ public final class ForwardingWindow {
         while (!batches.isEmpty() && (isNewTerm || isOver(batches.element(), nowNanos))) {
             bytes -= batches.remove().bytes();
         }
-        return isFollower ? bytesMax - bytes : Long.MAX_VALUE;
+        return isFollower ? bytesMax.getAsLong() - bytes : Long.MAX_VALUE;
     }
 
     private boolean isOver(Batch batch, long nowNanos) {

@@ -6,6 +6,7 @@ import dev.plinth.raft.RawNode;
 import dev.plinth.server.error.EtcdError;
 import dev.plinth.server.handover.MpscQueue;
 import dev.plinth.server.replication.member.Proposal;
+import dev.plinth.server.shared.memory.Allowance;
 import dev.plinth.server.state.result.RefusedException;
 import dev.plinth.walio.io.Clock;
 import java.util.ArrayList;
@@ -30,8 +31,8 @@ public final class ProposalQueue {
     private static final long APPEND_BYTES_MAX = 4L << 20;
 
     /**
-     * A follower forwards this part of {@code waitingBytesMax} at a time. The leader keeps all of
-     * that for forwarded proposals, which is enough for four followers and their last entries.
+     * A follower forwards this part of its allowance at a time. The leader keeps all of that for
+     * forwarded proposals, which is enough for four followers and their last entries.
      */
     private static final int WINDOW_PARTS = 8;
 
@@ -52,16 +53,19 @@ public final class ProposalQueue {
      * Creates an empty queue.
      *
      * @param isRemoved whether this member was removed from the cluster
-     * @param waitingBytesMax new proposals are refused while the waiting ones take this much. If
-     *     the disk of a sole member hangs, they stay here after their callers have timed out
+     * @param allowance new proposals are refused while the waiting ones take its total. If the disk
+     *     of a sole member hangs, they stay here after their callers have timed out
      */
     public ProposalQueue(
-            WaitRegistry waiters, BooleanSupplier isRemoved, Clock clock, long waitingBytesMax) {
+            WaitRegistry waiters, BooleanSupplier isRemoved, Clock clock, Allowance allowance) {
         this.waiters = waiters;
-        this.window = new ForwardingWindow(waiters::isWaiting, waitingBytesMax / WINDOW_PARTS);
+        this.window =
+                new ForwardingWindow(
+                        waiters::isWaiting, () -> allowance.limitBytes() / WINDOW_PARTS);
         this.isRemoved = isRemoved;
         this.clock = clock;
-        this.waitingBytesMax = waitingBytesMax;
+        // The budget for requests has charged them, and is divided between stores already.
+        this.waitingBytesMax = allowance.totalBytes();
     }
 
     /**

@@ -18,6 +18,7 @@ import org.jspecify.annotations.Nullable;
  */
 public final class WaitRegistry implements Waiters {
     private static final int STRIPES = 16;
+    private static final int SLOTS_MIN = 8;
 
     private final Stripe[] stripes = new Stripe[STRIPES];
 
@@ -105,6 +106,17 @@ public final class WaitRegistry implements Waiters {
         return size;
     }
 
+    /** Gives back the room that a load has needed. */
+    public void shrink() {
+        for (Stripe stripe : stripes) {
+            synchronized (stripe) {
+                if (stripe.count == 0 && stripe.table.length > SLOTS_MIN) {
+                    stripe.resize(SLOTS_MIN);
+                }
+            }
+        }
+    }
+
     private @Nullable Proposal take(long requestId) {
         Stripe stripe = stripe(requestId);
         synchronized (stripe) {
@@ -120,7 +132,7 @@ public final class WaitRegistry implements Waiters {
 
     /** A hash table with linear probing and backward-shift deletion, at most half full. */
     private static final class Stripe {
-        private @Nullable Proposal[] table = new Proposal[64];
+        private @Nullable Proposal[] table = new Proposal[SLOTS_MIN];
         private long[] starts = new long[table.length];
         private long[] deadlines = new long[table.length];
         private int count;
@@ -141,7 +153,7 @@ public final class WaitRegistry implements Waiters {
 
         void add(Proposal proposal, long startNanos, long deadlineNanos) {
             if (2 * (count + 1) > table.length) {
-                grow();
+                resize(2 * table.length);
             }
             int at = home(proposal.requestId());
             while (table[at] != null) {
@@ -203,11 +215,11 @@ public final class WaitRegistry implements Waiters {
             count = 0;
         }
 
-        private void grow() {
+        private void resize(int slots) {
             @Nullable Proposal[] old = table;
             long[] oldStarts = starts;
             long[] oldDeadlines = deadlines;
-            table = new Proposal[old.length * 2];
+            table = new Proposal[slots];
             starts = new long[table.length];
             deadlines = new long[table.length];
             count = 0;

@@ -6,6 +6,8 @@ import dev.plinth.pagestore.Database;
 import dev.plinth.pagestore.options.LockWait;
 import dev.plinth.server.shared.config.GoDuration;
 import dev.plinth.server.shared.config.ServerConfig;
+import dev.plinth.server.shared.memory.Allowance;
+import dev.plinth.server.shared.memory.MemoryShare;
 import dev.plinth.server.shared.observe.Log;
 import dev.plinth.walio.io.Clock;
 import dev.plinth.walio.io.Disk;
@@ -22,6 +24,7 @@ public final class BackendOpener {
     private final Clock clock;
     private final PageDamage damage;
     private final Log log;
+    private final MemoryShare share = new MemoryShare();
 
     public BackendOpener(
             ServerConfig config,
@@ -36,6 +39,22 @@ public final class BackendOpener {
         this.disk = disk;
         this.clock = clock;
         this.log = log;
+    }
+
+    /** The memory of the store whose files this opens. */
+    public MemoryShare share() {
+        return share;
+    }
+
+    private void limitBuffer(Backend backend) {
+        Allowance buffer =
+                share.of(MemoryShare.Kind.WRITE_BUFFER)
+                        .outOf(backend::usualBufferBytesMax)
+                        .watch(backend::bufferedBytes);
+        backend.limitBuffer(() -> {
+            buffer.refresh();
+            return buffer.limitBytes();
+        });
     }
 
     public EngineOptions options() {
@@ -75,6 +94,10 @@ public final class BackendOpener {
                 e.addSuppressed(second);
             }
             throw e;
+        }
+        limitBuffer(backend);
+        if (options.wal().isElastic()) {
+            backend.restWhenIdle();
         }
         log.info(
                 "opened backend db",

@@ -61,6 +61,7 @@ public final class CommitTurn implements Agent {
     /** Sets the callback that wakes the thread. Call it before the thread starts. */
     public void onWork(Runnable wakeUp) {
         this.wakeUp = wakeUp;
+        slot.onSwitch(wakeUp);
     }
 
     @Override

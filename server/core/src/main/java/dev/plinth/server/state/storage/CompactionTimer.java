@@ -21,7 +21,7 @@ public final class CompactionTimer implements Agent {
     private static final long SLEEP_NANOS_MAX = 10_000_000;
 
     /** A new compaction wakes the thread, so it only has to look for overdue responses. */
-    private static final long IDLE_SLEEP_NANOS = 5_000_000_000L;
+    private static final long IDLE_SLEEP_NANOS = 30_000_000_000L;
 
     private final KeyValueStore store;
     private final Clock clock;

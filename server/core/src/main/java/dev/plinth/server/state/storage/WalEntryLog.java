@@ -79,6 +79,11 @@ public final class WalEntryLog implements EntryLog {
     }
 
     @Override
+    public void shrink(long durableIndex) throws IOException {
+        wal.shrink(durableIndex);
+    }
+
+    @Override
     public void close() throws IOException {
         wal.close();
     }

@@ -13,6 +13,7 @@ import dev.plinth.mvcc.lease.Lessor;
 import dev.plinth.server.clients.budget.MemoryBudget;
 import dev.plinth.server.clients.budget.StoreMemory;
 import dev.plinth.server.shared.memory.MemoryPlan;
+import dev.plinth.server.shared.memory.MemoryShare;
 import dev.plinth.server.state.result.RefusedException;
 import java.nio.file.Path;
 import java.util.Arrays;
@@ -48,7 +49,8 @@ final class StoreMemoryTest {
 
     @Test
     void fullIndexRefusesPutsButNotDeletes() throws RefusedException {
-        StoreMemory memory = StoreMemory.of(around.store, PLAN, () -> 128 * MEBIBYTE);
+        StoreMemory memory =
+                StoreMemory.of(around.store, PLAN, () -> 128 * MEBIBYTE, new MemoryShare());
         for (int i = 0; i < 7; i++) {
             put(i, (int) MEBIBYTE, 0);
         }
@@ -73,7 +75,8 @@ final class StoreMemoryTest {
 
     @Test
     void nodesThatOnlyWaitForAReaderDoNotFillTheIndex() throws RefusedException {
-        StoreMemory memory = StoreMemory.of(around.store, PLAN, () -> 128 * MEBIBYTE);
+        StoreMemory memory =
+                StoreMemory.of(around.store, PLAN, () -> 128 * MEBIBYTE, new MemoryShare());
         try (ReadView _ = around.store.read()) {
             for (int i = 0; around.store.indexMemoryBytes() < 10 * MEBIBYTE; i++) {
                 put(i, 100, 0);
@@ -86,7 +89,11 @@ final class StoreMemoryTest {
     @Test
     void fullLeasesRefuseOnlyWhatAddsToThemUntilOneEnds() throws RefusedException {
         StoreMemory memory =
-                StoreMemory.of(around.store, new MemoryPlan(30_000), () -> 128 * MEBIBYTE);
+                StoreMemory.of(
+                        around.store,
+                        new MemoryPlan(30_000),
+                        () -> 128 * MEBIBYTE,
+                        new MemoryShare());
         Lessor lessor = around.store.lessor();
         lessor.grant(LEASE, 100, 0);
         for (int again = 0; again < 3; again++) {

@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import dev.plinth.server.clients.budget.MemoryBudget.Use;
 import dev.plinth.server.shared.memory.MemoryPlan;
+import dev.plinth.server.shared.memory.MemoryShare;
 import dev.plinth.server.state.result.RefusedException;
 import java.util.ArrayList;
 import java.util.List;
@@ -16,7 +17,7 @@ class MemoryBudgetTest {
     private final MemoryPlan plan = new MemoryPlan(88 * MIB);
     private long leaseBytes;
     private final MemoryBudget memory =
-            new MemoryBudget(plan.budgetBytes(), plan, () -> leaseBytes);
+            new MemoryBudget(plan.budgetBytes(), plan, () -> leaseBytes, new MemoryShare());
     private final List<String> told = new ArrayList<>();
 
     private Reservation read(long bytes) {

@@ -13,6 +13,7 @@ import dev.plinth.raft.WireForm;
 import dev.plinth.server.error.EtcdError;
 import dev.plinth.server.replication.member.EntryProposal;
 import dev.plinth.server.shared.config.CompatVersion;
+import dev.plinth.server.shared.memory.Allowance;
 import dev.plinth.server.shared.observe.Log;
 import dev.plinth.server.state.cluster.ClusterMember;
 import dev.plinth.server.state.cluster.MemberIds;
@@ -184,14 +185,14 @@ public final class OneMember implements AutoCloseable {
                                     TIMEOUT_NANOS,
                                     MemberVersion.fixed(CompatVersion.V3_7),
                                     drivesWorkers,
-                                    WAITING_BYTES,
-                                    BACKLOG_BYTES,
+                                    Allowance.of(WAITING_BYTES),
+                                    Allowance.of(BACKLOG_BYTES),
                                     new SnapshotKeeper.Settings(
                                             localId,
                                             10,
                                             5,
-                                            CATCH_UP_BYTES,
-                                            SPARE_BYTES,
+                                            () -> CATCH_UP_BYTES,
+                                            () -> SPARE_BYTES,
                                             /* isExact= */ false)),
                             new Consensus.Recovered(
                                     0, 0, log.durableState(), log.durableEntries(), peers),

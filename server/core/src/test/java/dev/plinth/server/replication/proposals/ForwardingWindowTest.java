@@ -13,7 +13,7 @@ import org.junit.jupiter.api.Test;
 
 final class ForwardingWindowTest {
     private final Set<Long> waiting = new HashSet<>(Set.of(1L, 2L));
-    private final ForwardingWindow window = new ForwardingWindow(waiting::contains, 100);
+    private final ForwardingWindow window = new ForwardingWindow(waiting::contains, () -> 100);
     private final RawNode follower;
 
     ForwardingWindowTest() throws RaftException {

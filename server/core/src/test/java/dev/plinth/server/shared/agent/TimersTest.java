@@ -3,6 +3,7 @@ package dev.plinth.server.shared.agent;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.plinth.server.testing.TestClock;
+import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.atomic.AtomicLong;
 import org.junit.jupiter.api.Test;
 
@@ -18,5 +19,46 @@ class TimersTest {
         now.set(10);
         assertThat(timers.doWork()).isEqualTo(1);
         assertThat(timers.idleNanosMax()).isEqualTo(90);
+    }
+
+    @Test
+    void restEndsWithActivityOrAtItsLimit() {
+        AtomicLong now = new AtomicLong();
+        AtomicLong limit = new AtomicLong(Long.MAX_VALUE);
+        AtomicInteger wakes = new AtomicInteger();
+        Timers timers = new Timers(TestClock.ofNanos(now::get));
+        timers.every(Timers.STEP_NANOS / 3, () -> {});
+        timers.restAtMost(limit::get);
+        timers.restWhenIdle(wakes::incrementAndGet);
+        timers.doWork();
+        assertThat(timers.idleNanosMax()).isEqualTo(Timers.STEP_NANOS);
+
+        now.set(Timers.AWAKE_NANOS);
+        timers.doWork();
+        assertThat(timers.idleNanosMax()).isEqualTo(Timers.REST_NANOS);
+        limit.set(3 * Timers.STEP_NANOS);
+        assertThat(timers.idleNanosMax()).isEqualTo(3 * Timers.STEP_NANOS);
+        limit.set(0);
+        assertThat(timers.idleNanosMax()).isEqualTo(Timers.STEP_NANOS);
+
+        limit.set(Long.MAX_VALUE);
+        timers.noteActivity();
+        timers.noteActivity();
+        assertThat(wakes).hasValue(1);
+        timers.doWork();
+        assertThat(timers.idleNanosMax()).isEqualTo(Timers.STEP_NANOS);
+    }
+
+    @Test
+    void activityRunsAnAwaitedTaskAtOnce() {
+        AtomicInteger turns = new AtomicInteger();
+        Timers timers = new Timers(TestClock.STOPPED);
+        timers.until(10, () -> turns.incrementAndGet() == 2);
+        timers.restWhenIdle(() -> {});
+        timers.doWork();
+        timers.noteActivity();
+        assertThat(timers.idleNanosMax()).isZero();
+        timers.doWork();
+        assertThat(turns).hasValue(2);
     }
 }

@@ -1,0 +1,55 @@
+package dev.plinth.server.shared.memory;
+
+import java.util.EnumMap;
+import java.util.Map;
+import java.util.Objects;
+import java.util.function.BooleanSupplier;
+
+/** One store's allowances for the parts of the {@link MemoryPlan}. Any thread. */
+public final class MemoryShare {
+    /** The kinds of memory that are limited separately. */
+    public enum Kind {
+        /** Entries that are not applied yet, or that slow followers need. */
+        LOG,
+        /** Proposals of other members that wait for the log. */
+        FORWARDED,
+        /** Changes that are not in the database file yet. */
+        WRITE_BUFFER,
+        /** Requests and responses. */
+        REQUESTS,
+        /** Received bytes of requests that have no memory yet. */
+        UNRESERVED,
+        /** Requests, watchers and leases together. */
+        SHARED,
+        LEASES,
+        INDEX
+    }
+
+    private final Map<Kind, Allowance> allowances = new EnumMap<>(Kind.class);
+    private volatile BooleanSupplier mayGrow = () -> true;
+
+    public MemoryShare() {
+        for (Kind kind : Kind.values()) {
+            allowances.put(kind, new Allowance());
+        }
+    }
+
+    public Allowance of(Kind kind) {
+        return Objects.requireNonNull(allowances.get(kind));
+    }
+
+    /** Notes what the store has given back without saying so. Call this regularly. */
+    public void refresh() {
+        allowances.values().forEach(Allowance::refresh);
+    }
+
+    /** Sets what decides {@link #mayGrowOnDisk}. It is asked for each put. */
+    public void limitDisk(BooleanSupplier hasRoom) {
+        mayGrow = hasRoom;
+    }
+
+    /** False if other stores need the rest of the disk. */
+    public boolean mayGrowOnDisk() {
+        return mayGrow.getAsBoolean();
+    }
+}

@@ -1,0 +1,41 @@
+package dev.plinth.server.state.storage;
+
+import dev.plinth.server.shared.agent.Agent;
+import dev.plinth.walio.SegmentFiller;
+import dev.plinth.walio.WriteAheadLog;
+import java.io.IOException;
+import java.io.UncheckedIOException;
+
+/** Prepares and frees the segments of a log that has no filler thread. It waits for the disk. */
+public final class FillerAgent implements Agent {
+    private final SegmentFiller filler;
+    private volatile Runnable wakeUp = () -> {};
+
+    public FillerAgent(WriteAheadLog wal) {
+        this.filler = wal.filler(() -> wakeUp.run());
+    }
+
+    /** Sets the callback that wakes this agent. Call it before the first turn. */
+    public void onWork(Runnable newWakeUp) {
+        wakeUp = newWakeUp;
+    }
+
+    @Override
+    public String name() {
+        return "wal-filler";
+    }
+
+    @Override
+    public int doWork() {
+        try {
+            return filler.doWork() ? 1 : 0;
+        } catch (IOException e) {
+            throw new UncheckedIOException("write-ahead log: " + e.getMessage(), e);
+        }
+    }
+
+    @Override
+    public long idleNanosMax() {
+        return filler.idleNanosMax();
+    }
+}

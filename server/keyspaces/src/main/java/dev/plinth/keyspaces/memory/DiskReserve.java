@@ -1,0 +1,104 @@
+package dev.plinth.keyspaces.memory;
+
+import dev.plinth.server.shared.observe.ByteSizes;
+import dev.plinth.server.shared.observe.Log;
+import dev.plinth.walio.io.Clock;
+import dev.plinth.walio.io.Disk;
+import dev.plinth.walio.io.FileSystemStatus;
+import java.io.IOException;
+import java.nio.file.Path;
+import java.util.Set;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.locks.ReentrantLock;
+import java.util.function.LongSupplier;
+
+/**
+ * Keeps the end of the disk from the keyspaces, whose quotas may add up to more than it has. A full
+ * disk would stop every store, also the main one.
+ *
+ * <p>The reserve is a tenth of the disk, and at most 2 GiB. Once it is touched, the keyspaces whose
+ * databases have at least the mean size may not grow. Once half of it is gone, none may. Deletes,
+ * compactions and defragmentations go on, and the refusals end when there is room again.
+ *
+ * <p>Any thread. It looks at the disk only while somebody writes.
+ */
+final class DiskReserve {
+    static final long LOOK_NANOS = 100_000_000;
+
+    private static final int RESERVE_PARTS = 10;
+    private static final long RESERVE_BYTES_MAX = 2L << 30;
+    private static final long ANY_SIZE = Long.MAX_VALUE;
+
+    private final Disk disk;
+    private final Path directory;
+    private final Clock clock;
+    private final Log log;
+    private final Set<LongSupplier> sizes = ConcurrentHashMap.newKeySet();
+    private final ReentrantLock looking = new ReentrantLock();
+    private volatile long dueNanos;
+
+    /** Only smaller databases may grow. */
+    private volatile long sizeLimit = ANY_SIZE;
+
+    DiskReserve(Disk disk, Path directory, Clock clock, Log log) {
+        this.disk = disk;
+        this.directory = directory;
+        this.clock = clock;
+        this.log = log;
+        this.dueNanos = clock.monotonicNanos();
+    }
+
+    /** Adds a keyspace, by the size of its database. */
+    void add(LongSupplier sizeBytes) {
+        sizes.add(sizeBytes);
+    }
+
+    void remove(LongSupplier sizeBytes) {
+        sizes.remove(sizeBytes);
+    }
+
+    boolean mayGrow(LongSupplier sizeBytes) {
+        long now = clock.monotonicNanos();
+        if (now - dueNanos >= 0 && looking.tryLock()) {
+            try {
+                dueNanos = now + LOOK_NANOS;
+                look();
+            } finally {
+                looking.unlock();
+            }
+        }
+        long limit = sizeLimit;
+        return limit == ANY_SIZE || sizeBytes.getAsLong() < limit;
+    }
+
+    private void look() {
+        FileSystemStatus status;
+        try {
+            status = disk.fileSystem(directory);
+        } catch (IOException _) {
+            return; // The writes report a disk that has failed.
+        }
+        long reserve = Math.min(status.totalBytes() / RESERVE_PARTS, RESERVE_BYTES_MAX);
+        long free = status.availableBytes();
+        long before = sizeLimit;
+        sizeLimit = free >= reserve ? ANY_SIZE : free >= reserve / 2 ? meanBytes() : 0;
+        if (before == ANY_SIZE && sizeLimit != ANY_SIZE) {
+            log.warn(
+                    "the disk is nearly full; refusing the puts of large keyspaces, and soon of all",
+                    "path",
+                    directory.toString(),
+                    "free",
+                    ByteSizes.text(free),
+                    "reserve",
+                    ByteSizes.text(reserve),
+                    "remedy",
+                    "compact and defragment them, or enlarge the disk");
+        } else if (before != ANY_SIZE && sizeLimit == ANY_SIZE) {
+            log.info("the disk has room for the keyspaces again", "free", ByteSizes.text(free));
+        }
+    }
+
+    private long meanBytes() {
+        return (long) sizes.stream().mapToLong(LongSupplier::getAsLong).average().orElse(0);
+    }
+}

@@ -1,0 +1,140 @@
+package dev.plinth.keyspaces.memory;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
+import dev.plinth.server.clients.budget.MemoryBudget;
+import dev.plinth.server.clients.budget.MemoryBudget.Use;
+import dev.plinth.server.clients.budget.Reservation;
+import dev.plinth.server.shared.memory.Allowance;
+import dev.plinth.server.shared.memory.MemoryPlan;
+import dev.plinth.server.shared.memory.MemoryShare;
+import dev.plinth.server.shared.memory.MemoryShare.Kind;
+import dev.plinth.server.state.result.RefusedException;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.SplittableRandom;
+import java.util.stream.Stream;
+import org.junit.jupiter.api.Test;
+
+class MemoryDivisionTest {
+    private static final long MIB = 1 << 20;
+    private static final long TOTAL = 1024 * MIB;
+
+    private static final class Store {
+        long used;
+        final Allowance allowance = Allowance.of(TOTAL).watch(() -> used);
+
+        void use(long bytes) {
+            used = bytes;
+            allowance.refresh();
+        }
+
+        void flood() {
+            use(allowance.limitBytes());
+        }
+    }
+
+    private final Store main = new Store();
+    private final MemoryDivision division = new MemoryDivision(main.allowance);
+
+    private List<Store> keyspaces(int count) {
+        List<Store> stores = Stream.generate(Store::new).limit(count).toList();
+        stores.forEach(store -> division.add(store.allowance));
+        return stores;
+    }
+
+    @Test
+    void busyKeyspaceGetsMostAndLeavesMuchForTheNext() {
+        List<Store> stores = keyspaces(1000);
+        stores.getFirst().flood();
+        assertThat(stores.getFirst().used).isGreaterThan(TOTAL * 7 / 10);
+        assertThat(stores.getLast().allowance.limitBytes()).isGreaterThan(TOTAL / 12);
+        assertThat(main.allowance.limitBytes()).isGreaterThan(TOTAL / 7);
+    }
+
+    @Test
+    void sumStaysWithinTheTotalAndEveryoneKeepsAPart() {
+        List<Store> stores = new ArrayList<>(keyspaces(200));
+        stores.add(main);
+        SplittableRandom random = new SplittableRandom(1);
+        for (int i = 0; i < 3000; i++) {
+            Store store = stores.get(random.nextInt(stores.size()));
+            store.use(random.nextInt(4) == 0 ? 0 : store.allowance.limitBytes());
+            assertThat(stores.stream().mapToLong(each -> each.used).sum())
+                    .isLessThanOrEqualTo(TOTAL);
+            assertThat(store.allowance.limitBytes()).isGreaterThanOrEqualTo(TOTAL / 8 / 256);
+            assertThat(main.allowance.limitBytes()).isGreaterThanOrEqualTo(TOTAL / 16);
+        }
+    }
+
+    @Test
+    void twoThatFloodGetEqualParts() {
+        List<Store> stores = keyspaces(2);
+        for (int i = 0; i < 30; i++) {
+            stores.forEach(Store::flood);
+        }
+        assertThat(stores.getFirst().used - stores.getLast().used).isBetween(-MIB, MIB);
+    }
+
+    @Test
+    void closedKeyspacesGiveEverythingBack() {
+        List<Store> stores = keyspaces(2);
+        stores.getFirst().flood();
+        division.remove(stores.getFirst().allowance);
+        stores.getFirst().flood();
+        assertThat(main.allowance.limitBytes()).isEqualTo(main.allowance.mostBytes());
+        division.remove(stores.getLast().allowance);
+        assertThat(main.allowance.limitBytes()).isEqualTo(TOTAL);
+    }
+
+    private static List<MemoryBudget> budgets() {
+        MemoryPlan plan = new MemoryPlan(TOTAL);
+        List<MemoryBudget> all =
+                Stream.generate(() ->
+                                new MemoryBudget(
+                                        plan.budgetBytes(), plan, () -> 0, new MemoryShare()))
+                        .limit(3)
+                        .toList();
+        for (Kind kind : Kind.values()) {
+            MemoryDivision shared = new MemoryDivision(all.getFirst().share().of(kind));
+            all.stream().skip(1).forEach(budget -> shared.add(budget.share().of(kind)));
+        }
+        return all;
+    }
+
+    @Test
+    void floodOfWatchersIsRefusedOnlyForItsTenant() throws RefusedException {
+        List<MemoryBudget> all = budgets();
+        MemoryBudget hog = all.getLast();
+        assertThatThrownBy(
+                        () -> {
+                            for (long bytes = 0; bytes < TOTAL; bytes += MIB) {
+                                hog.chargeWatcher(MIB);
+                            }
+                        })
+                .hasMessageContaining("watchers and leases take");
+        for (MemoryBudget other : all.subList(0, 2)) {
+            other.chargeWatcher(MIB);
+            other.chargeWrite(MIB);
+            assertThat(new Reservation(other, Use.READS).tryHold(8 * MIB)).isTrue();
+        }
+        assertThatThrownBy(() -> hog.chargeWatcher(MIB)).isInstanceOf(RefusedException.class);
+    }
+
+    @Test
+    void largeResponseWaitsForTheMemoryOfAnotherTenant() {
+        List<MemoryBudget> all = budgets();
+        Reservation unread = new Reservation(all.getLast(), Use.READS);
+        assertThat(unread.tryHold(300 * MIB)).isTrue();
+        MemoryBudget other = all.get(1);
+        Reservation large = new Reservation(other, Use.READS);
+        assertThat(large.tryHold(300 * MIB)).isFalse();
+        List<String> told = new ArrayList<>();
+        large.await(300 * MIB, () -> told.add("granted"), _ -> told.add("refused"));
+        assertThat(told).isEmpty();
+        unread.close();
+        other.secondPassed();
+        assertThat(told).containsExactly("granted");
+    }
+}

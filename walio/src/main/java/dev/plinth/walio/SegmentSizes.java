@@ -1,0 +1,107 @@
+package dev.plinth.walio;
+
+import dev.plinth.walio.frame.FrameBuffer;
+import java.util.concurrent.TimeUnit;
+
+/**
+ * Chooses the sizes of an elastic log's segments, so that each lasts for about half a minute. For
+ * another log, all results are its one size. Any thread.
+ */
+final class SegmentSizes {
+    private static final long SEGMENT_NANOS = TimeUnit.SECONDS.toNanos(30);
+
+    /** A shorter time says too little about the load. */
+    static final long REVIEW_NANOS_MIN = TimeUnit.SECONDS.toNanos(10);
+
+    /** A few large writes must not cost a large segment. */
+    private static final int GROWTH_MAX = 8;
+
+    /** A segment takes at most this part of the disk's free space, which other logs need too. */
+    private static final int FREE_PARTS = 16;
+
+    private final long smallest;
+    private final long largest;
+
+    private volatile long current;
+    private long begunPosition;
+    private long begunNanos;
+
+    // The segment before the current one.
+    private long previousBytes;
+    private long previousBegunNanos;
+
+    /** What the log has written since the last review, before {@link #countedPosition}. */
+    private long unreviewedBytes;
+
+    private long countedPosition;
+    private long reviewedNanos;
+    private volatile long reviewed;
+
+    SegmentSizes(WalOptions options, long nowNanos) {
+        smallest = options.smallestSegmentBytes();
+        largest = options.segmentBytes();
+        current = smallest;
+        reviewed = largest;
+        previousBegunNanos = nowNanos;
+        begunNanos = nowNanos;
+        reviewedNanos = nowNanos;
+    }
+
+    /** The log goes on in a file that it has found. */
+    synchronized void found(long fileBytes, long position) {
+        current = Math.clamp(fileBytes - fileBytes % FrameBuffer.BLOCK, smallest, largest);
+        begunPosition = position;
+        countedPosition = position;
+    }
+
+    /** The log has left its segment at an offset, for a new one of this size. */
+    synchronized void begun(long bytes, long leftPosition, long nowNanos) {
+        unreviewedBytes += leftPosition - countedPosition;
+        countedPosition = 0;
+        previousBytes = leftPosition - begunPosition;
+        previousBegunNanos = begunNanos;
+        begunPosition = 0;
+        begunNanos = nowNanos;
+        current = bytes;
+    }
+
+    /** The size of the segment that the log writes to. */
+    long current() {
+        return current;
+    }
+
+    /**
+     * The size for the next segment, by the pace in the last two. The current one alone may have
+     * just begun with one large write.
+     */
+    synchronized long next(long position, long freeBytes, long nowNanos) {
+        long bytesMax = Math.min(GROWTH_MAX * current, freeBytes / FREE_PARTS);
+        return forPace(
+                previousBytes + position - begunPosition, nowNanos - previousBegunNanos, bytesMax);
+    }
+
+    /** Measures the pace since the last review. */
+    synchronized void review(long position, long nowNanos) {
+        long nanos = nowNanos - reviewedNanos;
+        if (nanos >= REVIEW_NANOS_MIN) {
+            reviewed = forPace(unreviewedBytes + position - countedPosition, nanos, largest);
+            unreviewedBytes = 0;
+            countedPosition = position;
+            reviewedNanos = nowNanos;
+        }
+    }
+
+    /** The size that suits the pace of the last review; the largest one before the first. */
+    long reviewed() {
+        return reviewed;
+    }
+
+    private long forPace(long bytes, long nanos, long bytesMax) {
+        double wanted = (double) bytes * SEGMENT_NANOS / Math.max(1, nanos);
+        long size = smallest;
+        while (size < wanted && size < largest && Math.min(2 * size, largest) <= bytesMax) {
+            size = Math.min(2 * size, largest);
+        }
+        return size;
+    }
+}
