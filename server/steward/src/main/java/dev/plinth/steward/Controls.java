@@ -1,5 +1,6 @@
 package dev.plinth.steward;
 
+import dev.plinth.server.replication.member.Dependents;
 import dev.plinth.steward.rules.Step;
 import dev.plinth.steward.survey.Situation;
 import java.util.concurrent.CompletionStage;
@@ -11,6 +12,9 @@ public interface Controls {
 
     /** Completes with whether a linearizable read has passed. */
     CompletionStage<Boolean> confirmQuorum();
+
+    /** The other groups on the members, such as keyspaces. */
+    Dependents dependents();
 
     /** Completes with the result, for the log. */
     CompletionStage<String> take(Step step);

@@ -9,6 +9,7 @@ import dev.plinth.server.replication.consensus.ConsensusMember;
 import dev.plinth.server.replication.maintenance.OwnProposals;
 import dev.plinth.server.replication.member.Barrier;
 import dev.plinth.server.replication.member.ClusterCalls;
+import dev.plinth.server.replication.member.Dependents;
 import dev.plinth.server.shared.config.ServerConfig;
 import dev.plinth.server.shared.observe.Histogram;
 import dev.plinth.server.shared.observe.LogMetrics;
@@ -134,6 +135,11 @@ final class MemberControls implements Controls {
                     }
                 });
         return hasQuorum;
+    }
+
+    @Override
+    public Dependents dependents() {
+        return host.cluster().dependents();
     }
 
     @Override

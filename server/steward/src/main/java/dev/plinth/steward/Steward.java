@@ -1,5 +1,6 @@
 package dev.plinth.steward;
 
+import dev.plinth.server.replication.member.Dependents;
 import dev.plinth.server.shared.agent.Agent;
 import dev.plinth.server.state.cluster.ClusterMember;
 import dev.plinth.server.state.result.RefusedException;
@@ -14,12 +15,15 @@ import dev.plinth.steward.survey.Survey;
 import dev.plinth.walio.io.Clock;
 import java.util.ArrayList;
 import java.util.EnumSet;
+import java.util.HashSet;
 import java.util.List;
+import java.util.Optional;
 import java.util.Queue;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.ConcurrentLinkedQueue;
+import java.util.concurrent.Future;
 import java.util.concurrent.TimeoutException;
 import java.util.function.Consumer;
 import java.util.stream.Collectors;
@@ -36,6 +40,8 @@ import org.jspecify.annotations.Nullable;
  * stewards that do this together, the one that became busy later sees the other in its second
  * survey, so they never both act. That needs no clocks and no leader. If both see each other, they
  * wait for different times.
+ *
+ * <p>In both surveys, the {@link Dependents} must agree as well.
  *
  * <p>There is one exception. A {@link Step.Change} only waits for other changes, and not for a
  * chore that has begun. A defragmentation may take longer than a deleted pod lives, and its member
@@ -226,8 +232,54 @@ public final class Steward implements Agent {
             }
             claim = null;
             duty.waits(obstacle, now());
-        } else if (claim == null
+            return;
+        }
+        CompletableFuture<Void> consent = askDependents(step, survey).toCompletableFuture();
+        if (consent.state() == Future.State.SUCCESS) {
+            proceed(duty, step, survey, askedAt);
+            return;
+        }
+        isSurveying = true;
+        then(
+                consent.handle((_, failure) -> Optional.ofNullable(failure)),
+                failure -> {
+                    isSurveying = false;
+                    if (failure.isEmpty()) {
+                        proceed(duty, step, survey, askedAt);
+                    } else {
+                        claim = null;
+                        duty.refused(
+                                String.valueOf(RefusedException.of(failure.get()).getMessage()),
+                                now());
+                    }
+                });
+    }
+
+    private CompletionStage<Void> askDependents(Step step, Survey survey) {
+        Dependents dependents = controls.dependents();
+        long self = survey.here().selfId();
+        Set<Long> absent =
+                survey.others()
+                        .filter(other -> other.is(Report.Flag.STOPPING))
+                        .map(Report.Running::memberId)
+                        .collect(Collectors.toCollection(HashSet::new));
+        if (step instanceof Step.Stop || step instanceof Step.Restart) {
+            absent.add(self);
+        }
+        return switch (step) {
+            case Step.Stop() -> dependents.checkAbsence(absent);
+            // The repair that follows removes this member, and gives up all its files.
+            case Step.Restart() -> dependents.checkRemoval(self, absent);
+            case Step.Remove(ClusterMember gone, _) -> dependents.checkRemoval(gone.id(), absent);
+            case Step.Promote(ClusterMember learner) -> dependents.checkPromotion(learner.id());
+            default -> CompletableFuture.completedStage(null);
+        };
+    }
+
+    private void proceed(Duty duty, Step step, Survey survey, long askedAt) {
+        if (claim == null
                 || claim.getClass() != step.getClass()
+                || isStopping
                 || isOutdated(survey, askedAt)) {
             claim = step;
             survey(duty);

@@ -185,6 +185,7 @@ public final class Stewardship {
                         ? new Repairs(
                                 config,
                                 controls::look,
+                                id -> controls.dependents().isLeaving(id),
                                 damage,
                                 mark,
                                 MarkFile.ofOwedRepairs(around.disk(), around.dir()),

@@ -29,6 +29,7 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.ConcurrentSkipListMap;
 import java.util.concurrent.TimeUnit;
+import java.util.function.LongPredicate;
 import java.util.function.Supplier;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
@@ -46,6 +47,7 @@ public final class Repairs implements Duty {
     private static final int DOUBLINGS_MAX = 8;
 
     private final Supplier<Situation> situation;
+    private final LongPredicate isLeaving;
     private final FoundDamage damage;
     private final RejoinMark mark;
     private final OwedRepairs owed;
@@ -70,12 +72,14 @@ public final class Repairs implements Duty {
     private long surveyAt;
 
     /**
+     * @param isLeaving whether a member's removal is under way
      * @param mark is set if this member has started from a repair
      * @param refusals how often the others have refused to repair the present files
      */
     public Repairs(
             ServerConfig config,
             Supplier<Situation> situation,
+            LongPredicate isLeaving,
             FoundDamage damage,
             RejoinMark mark,
             MarkFile owed,
@@ -83,6 +87,7 @@ public final class Repairs implements Duty {
             Log log)
             throws IOException {
         this.situation = situation;
+        this.isLeaving = isLeaving;
         this.damage = damage;
         this.mark = mark;
         this.owed = new OwedRepairs(owed);
@@ -181,7 +186,12 @@ public final class Repairs implements Duty {
     }
 
     private Stream<List<String>> listedDebts(Situation here) {
-        return owed.all().stream().filter(urls -> RepairRules.find(here.members(), urls) != null);
+        return owed.all().stream()
+                .filter(urls -> {
+                    ClusterMember listed = RepairRules.find(here.members(), urls);
+                    // A leaving one will need its repair when its removal is complete.
+                    return listed != null && !isLeaving.test(listed.id());
+                });
     }
 
     /** A member that is listed and no longer asks was added again, or has never been removed. */
@@ -295,6 +305,16 @@ public final class Repairs implements Duty {
     @Override
     public void waits(String reason, long now) {
         surveyAt = now + PAUSE_NANOS;
+    }
+
+    @Override
+    public void refused(String reason, long now) {
+        waits(reason, now);
+        if (served != null) {
+            respond(served, 503, reason);
+        } else if (damage.text() != null) {
+            postponed.because(reason);
+        }
     }
 
     @Override

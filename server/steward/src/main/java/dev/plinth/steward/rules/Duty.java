@@ -38,6 +38,11 @@ public interface Duty {
     /** The step must wait, because it is not safe or another member has its turn. */
     void waits(String reason, long now);
 
+    /** The step must wait, because another group on these members objects. */
+    default void refused(String reason, long now) {
+        waits(reason, now);
+    }
+
     /** The steward takes the step. */
     default void began(Situation here) {}
 

@@ -1,6 +1,7 @@
 package dev.plinth.steward.autopilot;
 
 import dev.plinth.api.etcdserverpb.AlarmType;
+import dev.plinth.server.replication.member.Dependents;
 import dev.plinth.server.replication.peer.endpoints.PeerRoute;
 import dev.plinth.server.shared.observe.Log;
 import dev.plinth.server.shared.observe.LogLevel;
@@ -50,6 +51,7 @@ final class FakeMember implements Controls, Peers {
     boolean isLearner;
     boolean hasPinnedPages;
     long upSince;
+    Dependents dependents = Dependents.NONE;
 
     private final FakeCluster cluster;
     final Steward steward;
@@ -149,6 +151,11 @@ final class FakeMember implements Controls, Peers {
     @Override
     public CompletionStage<Boolean> confirmQuorum() {
         return CompletableFuture.completedStage(true);
+    }
+
+    @Override
+    public Dependents dependents() {
+        return dependents;
     }
 
     /** Each member is asked at a random time, and its response takes a random time. */

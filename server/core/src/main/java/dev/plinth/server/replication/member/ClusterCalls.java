@@ -51,4 +51,11 @@ public interface ClusterCalls {
      * timeout. A caller that stops waiting should complete the stage, so that it is forgotten.
      */
     CompletionStage<Void> transferLeadership(long target);
+
+    /** Gives other groups a say in all later changes. Calls that change nothing ignore them. */
+    default void guardWith(Dependents dependents) {}
+
+    default Dependents dependents() {
+        return Dependents.NONE;
+    }
 }

@@ -10,6 +10,7 @@ import dev.plinth.server.replication.consensus.ConsensusMember;
 import dev.plinth.server.replication.consensus.MemberChanges;
 import dev.plinth.server.replication.consensus.PeerTransport;
 import dev.plinth.server.replication.member.ClusterCalls;
+import dev.plinth.server.replication.member.Dependents;
 import dev.plinth.server.state.cluster.ClusterMember;
 import dev.plinth.server.state.cluster.ClusterView;
 import dev.plinth.server.state.cluster.MemberIds;
@@ -59,6 +60,7 @@ public final class ClusterOperations implements ClusterCalls {
     private final LeaderPromotions leader;
     private final PromotionListener promotions;
     private final Settings settings;
+    private volatile Dependents dependents = Dependents.NONE;
 
     /**
      * @param member sends changes through the log
@@ -82,6 +84,16 @@ public final class ClusterOperations implements ClusterCalls {
     }
 
     @Override
+    public void guardWith(Dependents newDependents) {
+        dependents = newDependents;
+    }
+
+    @Override
+    public Dependents dependents() {
+        return dependents;
+    }
+
+    @Override
     public CompletionStage<Added> add(List<String> peerUrls, boolean isLearner) {
         List<String> urls = peerUrls.stream().sorted().toList();
         long id = MemberIds.ofAddedMember(urls, settings.clock().wallMillis() / 1000);
@@ -97,12 +109,19 @@ public final class ClusterOperations implements ClusterCalls {
         ClusterMember added = new ClusterMember(id, "", urls, List.of(), isLearner);
         ConfChangeType type = isLearner ? ConfChangeType.ADD_LEARNER_NODE : ConfChangeType.ADD_NODE;
         return checked(checks -> checks.checkAdd(isLearner))
+                .thenCompose(_ -> isLearner ? passed() : dependents.checkNewVoter())
                 .thenCompose(_ -> change(type, id, MemberJson.write(added)))
                 .thenApply(members -> new Added(added, members));
     }
 
     @Override
     public CompletionStage<List<ClusterMember>> remove(long id) {
+        // The dependents may take long, so the checks run before them and after them.
+        return checked(checks -> checks.checkRemove(id))
+                .thenCompose(_ -> dependents.remove(id, () -> removeNow(id)));
+    }
+
+    private CompletionStage<List<ClusterMember>> removeNow(long id) {
         return checked(checks -> checks.checkRemove(id))
                 .thenCompose(_ -> change(ConfChangeType.REMOVE_NODE, id, null));
     }
@@ -118,8 +137,9 @@ public final class ClusterOperations implements ClusterCalls {
         return promoteAsLeader(id)
                 .exceptionallyCompose(failure -> {
                     RefusedException reason = RefusedException.of(failure);
+                    // The leader asks its dependents too, but its response cannot name them.
                     return reason.error() == EtcdError.NOT_LEADER
-                            ? leader.promote(id, token)
+                            ? askDependents(id).thenCompose(_ -> leader.promote(id, token))
                             : CompletableFuture.failedStage(reason);
                 });
     }
@@ -140,8 +160,19 @@ public final class ClusterOperations implements ClusterCalls {
 
     private CompletionStage<List<ClusterMember>> makeVoter(long id) {
         return checked(ReconfigurationChecks::checkPromote)
+                .thenCompose(_ -> askDependents(id))
                 .thenCompose(
                         _ -> change(ConfChangeType.ADD_NODE, id, MemberJson.writePromotion(id)));
+    }
+
+    /** Other ids get the usual errors from the log. */
+    private CompletionStage<Void> askDependents(long learnerId) {
+        ClusterMember known = cluster.get().members().get(learnerId);
+        return known != null && known.isLearner() ? dependents.checkPromotion(learnerId) : passed();
+    }
+
+    private static CompletionStage<Void> passed() {
+        return CompletableFuture.completedStage(null);
     }
 
     private void report(@Nullable Throwable failure) {
@@ -190,7 +221,7 @@ public final class ClusterOperations implements ClusterCalls {
 
     private CompletionStage<Void> checked(Check check) {
         if (!settings.isStrict()) {
-            return CompletableFuture.completedStage(null);
+            return passed();
         }
         ReconfigurationChecks checks =
                 new ReconfigurationChecks(
@@ -204,7 +235,7 @@ public final class ClusterOperations implements ClusterCalls {
     private static CompletionStage<Void> settle(Refusable work) {
         try {
             work.run();
-            return CompletableFuture.completedStage(null);
+            return passed();
         } catch (RefusedException reason) {
             return CompletableFuture.failedStage(reason);
         }
