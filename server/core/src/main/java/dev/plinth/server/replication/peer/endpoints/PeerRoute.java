@@ -39,6 +39,8 @@ public enum PeerRoute {
 
     /** Whether this member can have keyspaces, and how its replica of one is. */
     CATALOG(Route.to(Access.ANYBODY, "/plinth/catalog")),
+    /** Which replicas of keyspaces run here, lead, and have caught up. */
+    REPLICAS(Route.to(Access.ANYBODY, "/plinth/replicas")),
     /** Whether this member wants to be repaired. */
     REPAIR(Route.with("auto-repair", Access.ANYBODY, "/plinth/members/repair")),
     /** Lets a damaged member rejoin with a new id. */

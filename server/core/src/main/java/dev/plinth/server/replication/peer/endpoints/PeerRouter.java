@@ -81,7 +81,7 @@ public final class PeerRouter implements PeerRequests {
             case LEASES, LEASES_INTERNAL -> begin(leases, exchange);
             case PROMOTE -> begin(promotions, exchange);
             case HASH -> begin(hashes, exchange);
-            case STATE, CATALOG, REPAIR, REJOIN, VOTE, AUTOPILOT, POD ->
+            case STATE, CATALOG, REPLICAS, REPAIR, REJOIN, VOTE, AUTOPILOT, POD ->
                     begin(added.get(route), exchange);
             case null -> begin(null, exchange);
         };

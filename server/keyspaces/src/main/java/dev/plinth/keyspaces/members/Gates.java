@@ -1,0 +1,79 @@
+package dev.plinth.keyspaces.members;
+
+import dev.plinth.server.error.EtcdError;
+import dev.plinth.server.replication.member.Dependents;
+import dev.plinth.server.state.cluster.ClusterMember;
+import dev.plinth.server.state.result.RefusedException;
+import java.util.List;
+import java.util.Set;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionStage;
+import java.util.function.Function;
+import java.util.function.Supplier;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * The keyspaces' say in changes of the cluster. The checks need neither a quorum of the main store
+ * nor a turn of the agent, since a member that stops or is damaged may have neither.
+ */
+record Gates(Site site, Surveyor surveyor, Removals removals) implements Dependents {
+    /**
+     * Nobody knows what will start under a new ID. An etcd that votes could lead, and would then
+     * replace the catalog with its outdated copy. It would also remove members without asking.
+     */
+    @Override
+    public CompletionStage<Void> checkNewVoter() {
+        return hasKeyspaces()
+                ? CompletableFuture.failedStage(
+                        RefusedException.unmapped(
+                                "a cluster with keyspaces takes new members only as learners; add"
+                                        + " it with --learner, start it, and then promote it"))
+                : CompletableFuture.completedStage(null);
+    }
+
+    @Override
+    public CompletionStage<Void> checkPromotion(long id) {
+        return check(
+                EtcdError.LEARNER_NOT_READY.text() + ": ", rules -> rules.againstPromotion(id));
+    }
+
+    @Override
+    public CompletionStage<Void> checkAbsence(Set<Long> ids) {
+        return check("", rules -> rules.againstAbsence(ids));
+    }
+
+    @Override
+    public CompletionStage<Void> checkRemoval(long id, Set<Long> absent) {
+        return check("", rules -> rules.againstRemoval(id, absent));
+    }
+
+    @Override
+    public CompletionStage<List<ClusterMember>> remove(
+            long id, Supplier<CompletionStage<List<ClusterMember>>> fromCluster) {
+        return hasKeyspaces() ? removals.ask(id, fromCluster) : fromCluster.get();
+    }
+
+    @Override
+    public boolean isLeaving(long id) {
+        return site.catalog().leaving().contains(id);
+    }
+
+    private boolean hasKeyspaces() {
+        return !site.catalog().keyspaces().isEmpty();
+    }
+
+    private CompletionStage<Void> check(String prefix, Function<GateRules, @Nullable String> rule) {
+        if (!hasKeyspaces()) {
+            return CompletableFuture.completedStage(null);
+        }
+        return surveyor.survey(Surveyor.TIMEOUT_NANOS)
+                .thenCompose(survey -> {
+                    String objection =
+                            rule.apply(new GateRules(site.catalog(), site.members(), survey));
+                    return objection == null
+                            ? CompletableFuture.completedStage(null)
+                            : CompletableFuture.failedStage(
+                                    RefusedException.unmapped(prefix + objection));
+                });
+    }
+}

@@ -1,0 +1,142 @@
+package dev.plinth.keyspaces.members;
+
+import dev.plinth.keyspaces.catalog.ReplicaIds;
+import dev.plinth.server.state.cluster.ClusterMember;
+import dev.plinth.server.state.cluster.ClusterView;
+import java.util.ArrayList;
+import java.util.Collections;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import java.util.function.LongPredicate;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Decides on a leader's next change of its group. The seats, the marks and the cluster may be
+ * behind the group, so a replica that they do not know stays as it is.
+ *
+ * @param seats the current replica of each member
+ * @param leaving the members that are marked for removal
+ * @param leaderId the replica that decides
+ */
+record GroupRules(
+        Map<Long, Long> seats,
+        Set<Long> leaving,
+        ClusterView cluster,
+        ClusterView group,
+        long leaderId) {
+
+    /** Whether no change is wanted, be it safe or not. */
+    boolean isSettled() {
+        return wanted().isEmpty() && !mustGo(leaderId);
+    }
+
+    /**
+     * The first change that is wanted and safe; null if there is none.
+     *
+     * @param works whether a replica runs and has caught up
+     * @param choice varies the successor
+     */
+    @Nullable Change next(LongPredicate works, long choice) {
+        LongPredicate counts = id -> id == leaderId || (works.test(id) && !isReplaced(id));
+        for (Change change : wanted()) {
+            if (isSafe(change, counts)) {
+                return change;
+            }
+        }
+        List<Long> successors =
+                voters().stream().filter(id -> counts.test(id) && !mustGo(id)).toList();
+        return mustGo(leaderId) && !successors.isEmpty()
+                ? new Change.HandOver(successors.get(Math.floorMod(choice, successors.size())))
+                : null;
+    }
+
+    /** The group grows before it shrinks. */
+    private List<Change> wanted() {
+        List<Change> wanted = new ArrayList<>();
+        for (ClusterMember member : cluster.members().values()) {
+            Long seat = seats.get(member.id());
+            if (seat != null && !leaving.contains(member.id()) && isNew(seat, member)) {
+                wanted.add(new Change.Add(seat, member.peerUrls()));
+            }
+        }
+        for (ClusterMember replica : group.members().values()) {
+            ClusterMember member = memberOf(replica.id());
+            if (member == null || mustGo(replica.id())) {
+                continue;
+            }
+            if (replica.isLearner() && !member.isLearner()) {
+                wanted.add(new Change.Promote(replica.id()));
+            }
+            if (!replica.peerUrls().equals(member.peerUrls())
+                    && hasFreeUrls(member, replica.id())) {
+                wanted.add(new Change.Update(replica.id(), member.peerUrls()));
+            }
+        }
+        for (long id : group.members().keySet()) {
+            if (id != leaderId && mustGo(id)) {
+                wanted.add(new Change.Remove(id));
+            }
+        }
+        return wanted;
+    }
+
+    private boolean isNew(long seat, ClusterMember member) {
+        return !group.removed().contains(seat)
+                && group.members().keySet().stream()
+                        .noneMatch(id -> ReplicaIds.isOn(id, member.id()))
+                && hasFreeUrls(member, seat);
+    }
+
+    /** The log refuses URLs that another replica has. That one is about to go, or to move. */
+    private boolean hasFreeUrls(ClusterMember member, long replicaId) {
+        return group.members().values().stream()
+                .filter(other -> other.id() != replicaId)
+                .allMatch(other -> Collections.disjoint(other.peerUrls(), member.peerUrls()));
+    }
+
+    private boolean isSafe(Change change, LongPredicate counts) {
+        List<Long> after = new ArrayList<>(voters());
+        if (!isMajority(after, counts)) {
+            return false;
+        }
+        if (change instanceof Change.Promote(long id)) {
+            return counts.test(id);
+        }
+        if (change instanceof Change.Remove(long id)) {
+            after.remove(Long.valueOf(id));
+        }
+        return isMajority(after, counts);
+    }
+
+    static boolean isMajority(List<Long> voters, LongPredicate counts) {
+        return voters.stream().filter(counts::test).count() > voters.size() / 2;
+    }
+
+    private boolean mustGo(long replicaId) {
+        ClusterMember member = memberOf(replicaId);
+        return member == null
+                ? cluster.removed().stream().anyMatch(id -> ReplicaIds.isOn(replicaId, id))
+                : leaving.contains(member.id()) || isReplaced(replicaId);
+    }
+
+    private boolean isReplaced(long replicaId) {
+        ClusterMember member = memberOf(replicaId);
+        return member != null
+                && ReplicaIds.generation(seats.getOrDefault(member.id(), replicaId), member.id())
+                        > ReplicaIds.generation(replicaId, member.id());
+    }
+
+    private @Nullable ClusterMember memberOf(long replicaId) {
+        for (ClusterMember member : cluster.members().values()) {
+            if (ReplicaIds.isOn(replicaId, member.id())) {
+                return member;
+            }
+        }
+        return null;
+    }
+
+    private List<Long> voters() {
+        return group.confState().voters();
+    }
+}

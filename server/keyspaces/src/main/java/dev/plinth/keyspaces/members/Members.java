@@ -1,0 +1,173 @@
+package dev.plinth.keyspaces.members;
+
+import dev.plinth.keyspaces.catalog.Catalog;
+import dev.plinth.keyspaces.catalog.Keyspace;
+import dev.plinth.keyspaces.local.LocalKeyspaces;
+import dev.plinth.server.boot.extension.OpenedMember;
+import dev.plinth.server.replication.member.ClusterCalls;
+import dev.plinth.server.replication.member.Dependents;
+import dev.plinth.server.shared.agent.Agent;
+import dev.plinth.server.shared.observe.Log;
+import dev.plinth.server.state.cluster.ClusterMember;
+import dev.plinth.server.state.cluster.ClusterView;
+import dev.plinth.walio.io.Clock;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionStage;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.TimeUnit;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * One member's part in keeping all keyspaces on the cluster's members. It has neither sockets nor
+ * threads, and never blocks.
+ *
+ * <p>No member commands another. The catalog and the main store's members say what should be, and
+ * each group's leader moves toward that ({@link Following}). Changes of the cluster wait for the
+ * groups ({@link Gates}), which they learn about from the members' reports. {@link Spreading} evens
+ * out the leaders.
+ */
+public final class Members implements Agent {
+    private static final long IDLE_NANOS_MAX = TimeUnit.HOURS.toNanos(1);
+
+    /** The other members. Any thread; nothing blocks. */
+    public interface Peers {
+        boolean isConnected(long memberId);
+
+        /** Completes with the member's {@link Members#report}. Fails if there is none in time. */
+        CompletionStage<String> ask(ClusterMember member, long timeoutNanos);
+    }
+
+    private final Site site;
+    private final Mailbox mailbox;
+    private final Following following;
+    private final Surveyor surveyor;
+    private final Removals removals;
+    private final Spreading spreading;
+    private final Set<Long> changedReplicas = ConcurrentHashMap.newKeySet();
+
+    // What the last turn has seen.
+    private Catalog catalog = Catalog.EMPTY;
+    private @Nullable ClusterView cluster;
+    private Map<Long, Keyspace> keyspaces = Map.of();
+
+    Members(Site site, Clock clock, Log log) {
+        this.site = site;
+        this.mailbox = new Mailbox(clock);
+        this.following = new Following(site, this::keyspace, mailbox, log);
+        this.surveyor = new Surveyor(site, mailbox, following::isChanging);
+        this.removals = new Removals(site, surveyor, mailbox, log);
+        this.spreading = new Spreading(site, surveyor, mailbox, log);
+    }
+
+    /**
+     * Creates the agent, which listens to the keyspaces and guards the cluster's changes from now
+     * on.
+     *
+     * @param cluster changes the members of the main store
+     */
+    public static Members attach(
+            LocalKeyspaces keyspaces, OpenedMember main, ClusterCalls cluster, Peers peers) {
+        Members members =
+                new Members(
+                        new LocalSite(keyspaces, main.consensus().member(), cluster, peers),
+                        main.around().clock(),
+                        main.around().log());
+        keyspaces.onChange(members.mailbox::wake);
+        keyspaces.onReplicaChange(members::replicaChanged);
+        cluster.guardWith(members.gates());
+        return members;
+    }
+
+    /** Sets what asks for the next turn. */
+    public void wakeWith(Runnable waker) {
+        mailbox.wakeWith(waker);
+        waker.run();
+    }
+
+    /** What this member tells the others, as JSON. Any thread. */
+    public String report() {
+        return surveyor.json();
+    }
+
+    /**
+     * Gives up all leaderships, and takes no more. Call this when the member stops, while its
+     * replicas still run. Any thread.
+     *
+     * @return may never complete, if a successor fails
+     */
+    public CompletableFuture<?> handOverAll() {
+        return new StopHandover(site, surveyor).run();
+    }
+
+    Dependents gates() {
+        return new Gates(site, surveyor, removals);
+    }
+
+    void replicaChanged(long clusterId) {
+        changedReplicas.add(clusterId);
+        mailbox.wake();
+    }
+
+    @Override
+    public String name() {
+        return "keyspace-members";
+    }
+
+    @Override
+    public long idleNanosMax() {
+        long due = Math.min(following.dueAt(), Math.min(removals.dueAt(), spreading.dueAt()));
+        return Math.clamp(due - mailbox.now(), 0, IDLE_NANOS_MAX);
+    }
+
+    @Override
+    public int doWork() {
+        noticeMainStore();
+        int done = 0;
+        for (long clusterId : List.copyOf(changedReplicas)) {
+            changedReplicas.remove(clusterId);
+            consider(clusterId);
+            done++;
+        }
+        done += mailbox.runAll() + following.turn();
+        removals.turn();
+        spreading.turn();
+        return done;
+    }
+
+    /** Only a change of the members concerns all groups. */
+    private void noticeMainStore() {
+        Catalog newCatalog = site.catalog();
+        ClusterView newCluster = site.members();
+        boolean concernsAll =
+                !newCluster.equals(cluster) || !newCatalog.leaving().equals(catalog.leaving());
+        boolean isSame = !concernsAll && newCatalog.equals(catalog);
+        catalog = newCatalog;
+        cluster = newCluster;
+        if (isSame) {
+            return;
+        }
+        Map<Long, Keyspace> before = keyspaces;
+        keyspaces = new LinkedHashMap<>();
+        for (Keyspace keyspace : catalog.keyspaces()) {
+            if (keyspace.state() != Keyspace.State.DELETED) {
+                keyspaces.put(keyspace.clusterId(), keyspace);
+                if (concernsAll || !keyspace.equals(before.get(keyspace.clusterId()))) {
+                    consider(keyspace.clusterId());
+                }
+            }
+        }
+    }
+
+    private void consider(long clusterId) {
+        following.consider(clusterId);
+        spreading.consider(clusterId);
+    }
+
+    private @Nullable Keyspace keyspace(long clusterId) {
+        return keyspaces.get(clusterId);
+    }
+}
