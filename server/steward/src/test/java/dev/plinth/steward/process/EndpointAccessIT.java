@@ -428,7 +428,7 @@ class EndpointAccessIT {
                         case CONFIRMED -> "403 the member at ";
                         default ->
                                 switch (route) {
-                                    case POD, REPLICAS -> "404 404 page not found";
+                                    case POD, REPLICAS, KEYSPACES -> "404 404 page not found";
                                     case REPAIR -> "404 this member needs no repair";
                                     case LEASES, LEASES_INTERNAL -> "404 lease not found";
                                     default -> "200 ";

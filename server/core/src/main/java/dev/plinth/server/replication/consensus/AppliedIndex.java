@@ -74,6 +74,10 @@ final class AppliedIndex {
         }
     }
 
+    boolean hasWaiters() {
+        return waitingCount > 0;
+    }
+
     /** Fails the waiters whose deadline has passed. */
     void expire(long nowNanos) {
         if (waitingCount == 0) {

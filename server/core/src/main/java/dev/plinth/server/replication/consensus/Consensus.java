@@ -157,6 +157,7 @@ public final class Consensus implements AutoCloseable {
     private final ProposalQueue proposals;
     private final ForwardedProposals forwarded;
     private final RaftInbox inbox;
+    private final Rest rest;
     private final PeerInput peers;
     private final RaftLoop raft;
     private final SnapshotKeeper snapshots;
@@ -260,6 +261,7 @@ public final class Consensus implements AutoCloseable {
                         settings.waiting(),
                         MessageReceiver.PROPOSAL_WAIT_NANOS_MAX,
                         log);
+        rest = new Rest(node, publisher, settings.electionTicks(), this::needsTicks);
         peers =
                 new PeerInput(
                         inbox,
@@ -269,6 +271,7 @@ public final class Consensus implements AutoCloseable {
                         forwarded,
                         new EndedLeader(settings.isPreVote(), settings.electionTicks()),
                         departure,
+                        rest,
                         clock);
         proposals = new ProposalQueue(waiters, membership::isRemoved, clock, settings.waiting());
         LateHeartbeats heartbeats =
@@ -279,7 +282,7 @@ public final class Consensus implements AutoCloseable {
                         storage.hardState().commit(),
                         new RaftLoop.Timing(
                                 clock, settings.tickNanos(), settings.electionTicks(), timeline),
-                        new RaftLoop.Input(inbox, peers, proposals, backlog, changes, reads),
+                        new RaftLoop.Input(inbox, peers, proposals, backlog, changes, reads, rest),
                         new RaftOutput(
                                 node.output(),
                                 inbox,
@@ -288,6 +291,7 @@ public final class Consensus implements AutoCloseable {
                                 apply,
                                 publisher,
                                 heartbeats,
+                                rest,
                                 timeline.stored(),
                                 clock),
                         publisher,
@@ -321,6 +325,27 @@ public final class Consensus implements AutoCloseable {
     /** Adds a listener for changes of the leader, term or role. Only before the loops start. */
     public void onStatus(Runnable listener) {
         raft.onStatus(_ -> listener.run());
+    }
+
+    /**
+     * Makes this one of many groups on the same members: it stops ticking while it is idle. All its
+     * members must do so, and their transport must call {@link MessageReceiver#contactChanged}.
+     * Only before the start.
+     */
+    public void letRest() {
+        rest.allow();
+        peers.amongMany(parts.membership().clusterId());
+    }
+
+    /** Whether something waits here that only ticks repeat, time out or end. */
+    private boolean needsTicks() {
+        return proposals.size() > 0
+                || forwarded.entries() > 0
+                || reads.hasCallers()
+                || applied.hasWaiters()
+                || changes.hasWaiters()
+                || departure.isUnderWay()
+                || waiters.size() > 0;
     }
 
     /** Lets slow followers catch up from the log's files. */

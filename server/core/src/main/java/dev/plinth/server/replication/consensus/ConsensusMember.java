@@ -350,6 +350,9 @@ public final class ConsensusMember implements LocalMember {
                 timeouts.clock().monotonicNanos() + timeoutNanos,
                 EtcdError.TIMEOUT_WAITING_APPLIED,
                 barrier);
+        if (applied.hasWaiters()) {
+            raft.waiterAdded();
+        }
         if (isStopped) {
             // After stop(), no one looks at the deadline any more.
             applied.failAll(RefusedException.of(EtcdError.STOPPED));

@@ -53,9 +53,14 @@ final class Departure {
         return isRemoved;
     }
 
+    /** Whether ticks count towards the end of this member. */
+    boolean isUnderWay() {
+        return isRemoved || isTold;
+    }
+
     /** Stops the member if it is time. */
     void tick(long nowNanos) {
-        if (isGone || !(isRemoved || isTold)) {
+        if (isGone || !isUnderWay()) {
             return;
         }
         if (!isCounting) {

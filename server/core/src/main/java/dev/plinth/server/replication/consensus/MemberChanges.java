@@ -128,6 +128,11 @@ public final class MemberChanges {
         inbox.add(_ -> publisher.membersChanged(members));
     }
 
+    /** Any thread. */
+    boolean hasWaiters() {
+        return !waiting.isEmpty();
+    }
+
     /** Fails all waiters. Any thread. */
     void failAll(RefusedException reason) {
         waiting.keySet().forEach(id -> fail(id, reason));

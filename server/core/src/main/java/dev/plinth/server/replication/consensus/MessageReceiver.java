@@ -35,6 +35,13 @@ public interface MessageReceiver {
      */
     default void ended(long memberId) {}
 
+    /**
+     * Reports that {@link PeerTransport#connectedSinceNanos} has changed for some member. A
+     * transport for groups that rest must do so after each change, in order with the messages that
+     * it passes on, and must count lost data as an interruption.
+     */
+    default void contactChanged() {}
+
     /** Reports that a peer says this member was removed. */
     default void removed(long peerId) {}
 

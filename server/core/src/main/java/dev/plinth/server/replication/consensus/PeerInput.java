@@ -24,6 +24,7 @@ final class PeerInput implements MessageReceiver {
     private final Backlog backlog;
     private final EndedLeader endedLeader;
     private final Departure departure;
+    private final Rest rest;
     private final Clock clock;
     private final SnapshotDeliveries deliveries = new SnapshotDeliveries();
     private final ForwardedProposals forwarded;
@@ -37,6 +38,7 @@ final class PeerInput implements MessageReceiver {
             ForwardedProposals forwarded,
             EndedLeader endedLeader,
             Departure departure,
+            Rest rest,
             Clock clock) {
         this.inbox = inbox;
         this.publisher = publisher;
@@ -45,6 +47,7 @@ final class PeerInput implements MessageReceiver {
         this.forwarded = forwarded;
         this.endedLeader = endedLeader;
         this.departure = departure;
+        this.rest = rest;
         this.clock = clock;
     }
 
@@ -54,6 +57,7 @@ final class PeerInput implements MessageReceiver {
         Arrival arrival = unused == null ? new Arrival() : unused;
         arrival.messages = messages;
         arrival.taken = taken;
+        arrival.contactEpoch = rest.contactEpoch();
         arrival.receivedNanos = clock.monotonicNanos();
         return inbox.offerFromPeer(arrival);
     }
@@ -63,6 +67,7 @@ final class PeerInput implements MessageReceiver {
         List<Message> messages = List.of();
         Runnable taken = () -> {};
         long receivedNanos;
+        long contactEpoch;
 
         @Override
         public void run(RawNode node) {
@@ -71,9 +76,10 @@ final class PeerInput implements MessageReceiver {
                 endedLeader.heard(message);
                 if (message.type() == MessageType.PROP) {
                     forwarded.add(message, Backlog.bytesOf(message.entries()), receivedNanos);
-                } else if (isAccepted(message)) {
+                } else if (isAccepted(node, message)) {
                     inbox.step(message);
                 }
+                rest.received(message, contactEpoch);
             }
             taken.run();
             messages = List.of();
@@ -94,11 +100,13 @@ final class PeerInput implements MessageReceiver {
     }
 
     /** A message that is not accepted is lost, as on a broken connection. */
-    private boolean isAccepted(Message message) {
+    private boolean isAccepted(RawNode node, Message message) {
         return switch (message.type()) {
             // Even an empty append needs a response from the log writer. raft repeats appends.
             case APP -> !wal.isBehind() && backlog.admitsAppend(message);
-            case PRE_VOTE, VOTE -> endedLeader.mayConsider(message);
+            case PRE_VOTE, VOTE ->
+                    endedLeader.mayConsider(message) && endedLeader.givesWay(node, message);
+            case HEARTBEAT_RESP -> !rest.isCall(message);
             default -> true;
         };
     }
@@ -124,6 +132,12 @@ final class PeerInput implements MessageReceiver {
     }
 
     @Override
+    public void contactChanged() {
+        rest.contactChanged();
+        inbox.wake();
+    }
+
+    @Override
     public void snapshotSent(long memberId, boolean isDelivered) {
         inbox.add(node -> {
             if (isDelivered) {
@@ -132,6 +146,11 @@ final class PeerInput implements MessageReceiver {
                 deliveries.failed(node, memberId);
             }
         });
+    }
+
+    /** See {@link EndedLeader#amongMany}. */
+    void amongMany(long groupId) {
+        endedLeader.amongMany(groupId);
     }
 
     /** Whether the leader was given up before the election timeout. Only for the raft loop. */

@@ -58,7 +58,11 @@ public final class RaftLoop implements Agent {
             ProposalQueue proposals,
             Backlog backlog,
             MemberChanges changes,
-            ReadIndexer reads) {}
+            ReadIndexer reads,
+            Rest rest) {}
+
+    /** Stands for "never", without a risk of overflow. */
+    private static final long REST_NANOS = 3_600_000_000_000L;
 
     private final RawNode node;
     private final Clock clock;
@@ -71,6 +75,7 @@ public final class RaftLoop implements Agent {
     private final Backlog backlog;
     private final MemberChanges changes;
     private final ReadIndexer reads;
+    private final Rest rest;
     private final RaftOutput output;
     private final StatusPublisher publisher;
     private final WalWriter wal;
@@ -87,6 +92,7 @@ public final class RaftLoop implements Agent {
     /** When the next turn is due even if nothing arrives. */
     private volatile long nextTurnNanos;
 
+    private volatile boolean isResting;
     private volatile long committedIndex;
     private volatile long visibleIndex;
     private volatile long confirmedIndex;
@@ -120,6 +126,7 @@ public final class RaftLoop implements Agent {
         this.backlog = input.backlog();
         this.changes = input.changes();
         this.reads = input.reads();
+        this.rest = input.rest();
         this.output = output;
         this.publisher = publisher;
         this.wal = wal;
@@ -173,6 +180,11 @@ public final class RaftLoop implements Agent {
         return revocations.indexOf(lease);
     }
 
+    /** Whether the loop has stopped ticking, because its group is idle. Any thread. */
+    public boolean isResting() {
+        return isResting;
+    }
+
     /** Whether raft took its shortcuts at the last tick, or why not. Any thread. */
     public ShortcutStatus shortcuts() {
         return shortcuts;
@@ -194,6 +206,13 @@ public final class RaftLoop implements Agent {
         }
         inbox.requestArrived();
         return true;
+    }
+
+    /** Call this after adding a waiter that only a tick would time out. */
+    void waiterAdded() {
+        if (rest.isAllowed()) {
+            inbox.wake();
+        }
     }
 
     /** Queues a read for the next read index round. */
@@ -297,7 +316,9 @@ public final class RaftLoop implements Agent {
     private int turn(boolean isGuest) {
         int done = runInbox() + campaignIfWanted();
         long now = clock.monotonicNanos();
-        if (now - nextTickNanos >= 0) {
+        if (isResting) {
+            nextTickNanos = now + tickNanos;
+        } else if (now - nextTickNanos >= 0) {
             tick(now);
             done++;
         }
@@ -316,7 +337,24 @@ public final class RaftLoop implements Agent {
         if (commitTimes.endsAt(committedIndex)) {
             commitTimes.committed(clock.monotonicNanos());
         }
+        if (rest.isAllowed()) {
+            planRest(now);
+        }
         return done;
+    }
+
+    /** Stops the ticks, or lets them go on. Either way, the next turn decides again. */
+    private void planRest(long now) {
+        boolean mayRest = rest.holds();
+        if (mayRest) {
+            // No tick will do these.
+            output.tick();
+            publisher.publishProgress();
+            shortcuts = node.shortcutStatus();
+            output.forgetHeartbeats();
+            nextTurnNanos = now + REST_NANOS;
+        }
+        isResting = mayRest;
     }
 
     private int runInbox() {
@@ -340,6 +378,7 @@ public final class RaftLoop implements Agent {
         proposals.forgetLate();
         revocations.forgetUpTo(applied.get());
         shortcuts = node.shortcutStatus();
+        rest.tick();
         // After a stall, skip the missed ticks. Running them all at once would start an election.
         nextTickNanos = Math.max(nextTickNanos + tickNanos, now);
     }
@@ -456,7 +495,10 @@ public final class RaftLoop implements Agent {
     }
 
     private void leaderMayHaveChanged(SoftState soft) {
-        output.roleOrLeaderChanged();
+        output.forgetHeartbeats();
+        if (status().isLeader() && soft.role() != Role.LEADER) {
+            rest.leadershipLost();
+        }
         commitTimes.leaderChanged();
         revocations.forgetUpTo(Long.MAX_VALUE);
         pacer = new ProposalPacer();

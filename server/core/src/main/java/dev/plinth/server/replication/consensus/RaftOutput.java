@@ -29,6 +29,7 @@ final class RaftOutput {
     private final ApplyLoop apply;
     private final StatusPublisher publisher;
     private final LateHeartbeats heartbeats;
+    private final Rest rest;
     private final Track stored;
     private final Clock clock;
     private final AppendUrgency urgency = new AppendUrgency();
@@ -52,6 +53,7 @@ final class RaftOutput {
             ApplyLoop apply,
             StatusPublisher publisher,
             LateHeartbeats heartbeats,
+            Rest rest,
             Track stored,
             Clock clock) {
         this.node = node;
@@ -61,12 +63,14 @@ final class RaftOutput {
         this.apply = apply;
         this.publisher = publisher;
         this.heartbeats = heartbeats;
+        this.rest = rest;
         this.stored = stored;
         this.clock = clock;
     }
 
     void connect(PeerTransport peers) {
         transport = peers;
+        rest.connect(peers);
     }
 
     /** Passes on the append that was just taken from raft, and everything that follows it. */
@@ -117,6 +121,7 @@ final class RaftOutput {
             }
         }
         if (!outgoing.isEmpty()) {
+            rest.sending(outgoing);
             transport.send(outgoing);
             outgoing.clear();
         }
@@ -148,7 +153,8 @@ final class RaftOutput {
         }
     }
 
-    void roleOrLeaderChanged() {
+    /** Call this when the gap before the next heartbeat says nothing about this machine. */
+    void forgetHeartbeats() {
         heartbeats.reset();
     }
 }

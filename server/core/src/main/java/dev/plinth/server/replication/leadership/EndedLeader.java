@@ -1,8 +1,11 @@
 package dev.plinth.server.replication.leadership;
 
+import dev.plinth.raft.BasicStatus;
 import dev.plinth.raft.Bytes;
 import dev.plinth.raft.ConfState;
 import dev.plinth.raft.Message;
+import dev.plinth.raft.MessageType;
+import dev.plinth.raft.RaftException;
 import dev.plinth.raft.RawNode;
 import dev.plinth.raft.Role;
 import dev.plinth.raft.SoftState;
@@ -28,12 +31,16 @@ import dev.plinth.raft.SoftState;
  */
 public final class EndedLeader {
     private static final int TICKS_APART = 2;
+    private static final long GOLDEN_RATIO = 0x9E3779B97F4A7C15L;
 
     /** In a request for votes. etcd ignores every context there but that of a transfer. */
     private static final Bytes OUTLASTS_OLD_LEADER = Bytes.utf8("OutlastsOldLeader");
 
     private final boolean isPreVote;
     private final int electionTicks;
+
+    /** Decides the order of the campaigns; 0 for the order of the IDs. */
+    private long groupId;
 
     /** For how many more ticks this member would follow the leader, but for the report. */
     private int earlyTicks;
@@ -54,6 +61,61 @@ public final class EndedLeader {
         this.isPreVote = isPreVote;
     }
 
+    /**
+     * Call this if hundreds of groups lose their leaders together. Each then has its own order of
+     * campaigns, which spreads the new leaders. And since their elections wait for the same cores
+     * and disks, they take longer than the gap between two campaigns: see {@link #givesWay}.
+     */
+    public void amongMany(long id) {
+        groupId = id | 1;
+    }
+
+    private boolean isBefore(long id, long other) {
+        return Long.compareUnsigned(rank(id), rank(other)) < 0;
+    }
+
+    private long rank(long id) {
+        if (groupId == 0) {
+            return id;
+        }
+        long mixed = (id ^ groupId) * GOLDEN_RATIO;
+        return (mixed ^ (mixed >>> Integer.SIZE)) * GOLDEN_RATIO;
+    }
+
+    /**
+     * Keeps two campaigns of a group {@link #amongMany} from splitting the votes. A member drops
+     * its plan when a rival with a log as long as its own has begun. If both have begun, the one
+     * whose turn is first ignores the other.
+     *
+     * @return whether raft may see this request for a vote or pre-vote
+     */
+    public boolean givesWay(RawNode node, Message request) {
+        if (groupId == 0 || !isEarly()) {
+            return true;
+        }
+        if (request.index() >= node.lastIndex()) {
+            ticksLeft = 0;
+        }
+        BasicStatus own = node.basicStatus();
+        Role role = own.softState().role();
+        if (request.type() != MessageType.PRE_VOTE
+                || role == Role.FOLLOWER
+                || role == Role.LEADER
+                || request.index() > node.lastIndex()
+                || isBefore(request.from(), own.id())) {
+            return true;
+        }
+        if (role == Role.PRE_CANDIDATE) {
+            // The rival may still have followed the old leader when it was asked.
+            try {
+                node.campaign();
+            } catch (RaftException _) {
+                return true;
+            }
+        }
+        return false;
+    }
+
     /** Handles the report that a member's process has ended. */
     public void ended(RawNode node, long memberId, ConfState members) {
         if (node.basicStatus().softState().lead() != memberId) {
@@ -63,11 +125,11 @@ public final class EndedLeader {
         earlyTicks = electionTicks;
         long localId = node.basicStatus().id();
         if (isPreVote && members.voters().contains(localId)) {
-            // The voters with lower ids campaign first.
+
             long earlier =
                     members.voters().stream()
                             .filter(id -> id != memberId)
-                            .filter(id -> Long.compareUnsigned(id, localId) < 0)
+                            .filter(id -> isBefore(id, localId))
                             .count();
             ticksLeft = 1 + TICKS_APART * Math.toIntExact(earlier);
         }

@@ -11,16 +11,16 @@ public final class MessageGate {
     private final Log log;
     private volatile Set<Long> removed = Set.of();
 
-    MessageGate(long localId, Log log) {
+    public MessageGate(long localId, Log log) {
         this.localId = localId;
         this.log = log.with("local-member-id", MemberIds.text(localId));
     }
 
-    void setRemoved(Set<Long> ids) {
+    public void setRemoved(Set<Long> ids) {
         removed = ids;
     }
 
-    Set<Long> removed() {
+    public Set<Long> removed() {
         return removed;
     }
 

@@ -143,7 +143,7 @@ public final class NetworkMetrics {
      * Metrics for all senders that are not members. They share one label, because unknown senders
      * must not be able to create labels.
      */
-    ReceiveMetrics strangers() {
+    public ReceiveMetrics strangers() {
         return strangers;
     }
 }

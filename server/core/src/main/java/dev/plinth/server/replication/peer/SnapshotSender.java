@@ -8,6 +8,7 @@ import dev.plinth.server.shared.observe.Log;
 import dev.plinth.server.state.cluster.MemberIds;
 import dev.plinth.server.state.snapshot.SnapshotSource.PinnedSnapshot;
 import java.io.IOException;
+import java.util.List;
 import java.util.concurrent.RejectedExecutionException;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicBoolean;
@@ -22,7 +23,7 @@ import org.jspecify.annotations.Nullable;
  * needs no memory beyond the socket's buffer. {@link SnapshotTransfer} resumes after a lost
  * connection.
  */
-final class SnapshotSender {
+public final class SnapshotSender {
     private static final long PAUSE_NANOS_MIN = TimeUnit.SECONDS.toNanos(2);
     private static final long PAUSE_NANOS_MAX = TimeUnit.MINUTES.toNanos(1);
 
@@ -50,8 +51,20 @@ final class SnapshotSender {
         this.metrics = metrics;
     }
 
+    /** A sender for a member that has no other connections to the receiver. */
+    public static SnapshotSender to(long memberId, List<String> urls, PeerSurroundings around) {
+        PeerMetrics metrics = new PeerMetrics(around.metrics(), around.self().memberId(), memberId);
+        PeerStatus status = new PeerStatus(memberId, metrics, around.clock(), around.log());
+        return new SnapshotSender(memberId, new UrlPicker(urls), status, around, metrics);
+    }
+
+    /** Replaces the receiver's URLs. Any thread. */
+    public void update(List<String> newUrls) {
+        urls.update(newUrls);
+    }
+
     /** Starts sending. Returns false if a transfer is already in progress. Any thread. */
-    boolean offer(Message message) {
+    public boolean offer(Message message) {
         if (!isUnderWay.compareAndSet(false, true)) {
             return false;
         }
@@ -100,7 +113,7 @@ final class SnapshotSender {
     }
 
     /** Call this when the member has reopened its streams. Any thread. */
-    void receiverReturned() {
+    public void receiverReturned() {
         SnapshotTransfer open = transfer;
         if (open != null) {
             open.receiverReturned();

@@ -98,7 +98,10 @@ final class SnapshotUpload implements WritableByteChannel {
             throws IOException {
         SnapshotUpload upload = new SnapshotUpload(surroundings, url);
         var request =
-                new DefaultHttpRequest(HttpVersion.HTTP_1_1, HttpMethod.POST, "/raft/snapshot");
+                new DefaultHttpRequest(
+                        HttpVersion.HTTP_1_1,
+                        HttpMethod.POST,
+                        surroundings.dialer().pathPrefix() + "/raft/snapshot");
         request.headers()
                 .set(HttpHeaderNames.HOST, url.hostHeader())
                 .set(HttpHeaderNames.CONTENT_TYPE, "application/octet-stream");

@@ -22,10 +22,13 @@ final class UrlPicker {
         return texts.isEmpty() ? NOWHERE : texts.stream().map(PeerUrl::of).toList();
     }
 
-    /** Replaces the URLs and starts with the first one. */
+    /** Replaces the URLs and, if they differ, starts with the first one. */
     synchronized void update(List<String> newUrls) {
-        urls = parsed(newUrls);
-        at = 0;
+        List<PeerUrl> parsed = parsed(newUrls);
+        if (!parsed.equals(urls)) {
+            urls = parsed;
+            at = 0;
+        }
     }
 
     synchronized PeerUrl pick() {

@@ -75,6 +75,11 @@ public final class ReadIndexer {
                 + leadership.doWork(askedTerm, committedIndex, nowNanos);
     }
 
+    /** Whether a caller waits for a round, or for its result. */
+    public boolean hasCallers() {
+        return reads.hasCallers() || leadership.hasCallers();
+    }
+
     /** How soon the next round is due; {@link Long#MAX_VALUE} if that does not depend on time. */
     public long delayNanos(long nowNanos) {
         return reads.delayNanos(nowNanos);

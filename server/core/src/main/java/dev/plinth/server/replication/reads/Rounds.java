@@ -116,6 +116,10 @@ final class Rounds {
         return failedReaders.sum();
     }
 
+    boolean hasCallers() {
+        return !inFlight.isEmpty() || !arriving.isEmpty();
+    }
+
     /** How long the callers that have no round yet must wait for one. */
     long delayNanos(long nowNanos) {
         if (arriving.isEmpty()) {

@@ -6,7 +6,7 @@ import java.io.IOException;
 public final class StreamFormatException extends IOException {
     private static final long serialVersionUID = 1L;
 
-    StreamFormatException(String message) {
+    public StreamFormatException(String message) {
         super(message);
     }
 

@@ -34,6 +34,8 @@ public enum PeerRoute {
     LEASES(Route.to(Access.ANYBODY, "/leases")),
     /** The remaining time and the keys of a lease, for a client of another member. */
     LEASES_INTERNAL(Route.to(Access.ANYBODY, "/leases/internal")),
+    /** The links that carry all keyspaces' raft messages, and each keyspace's own peer paths. */
+    KEYSPACES(Route.to(Access.ANYBODY, "/plinth/keyspaces/*")),
     /** What this member tells the stewards of the others. */
     STATE(Route.to(Access.ANYBODY, "/plinth/state")),
 

@@ -81,7 +81,7 @@ public final class PeerRouter implements PeerRequests {
             case LEASES, LEASES_INTERNAL -> begin(leases, exchange);
             case PROMOTE -> begin(promotions, exchange);
             case HASH -> begin(hashes, exchange);
-            case STATE, CATALOG, REPLICAS, REPAIR, REJOIN, VOTE, AUTOPILOT, POD ->
+            case KEYSPACES, STATE, CATALOG, REPLICAS, REPAIR, REJOIN, VOTE, AUTOPILOT, POD ->
                     begin(added.get(route), exchange);
             case null -> begin(null, exchange);
         };
@@ -89,7 +89,7 @@ public final class PeerRouter implements PeerRequests {
 
     private static RequestBody begin(@Nullable Endpoint endpoint, PeerExchange exchange) {
         return endpoint == null
-                ? RequestBody.ignored(() -> exchange.refuse(404, "404 page not found"))
+                ? RequestBody.ignored(() -> exchange.refuse(404, PeerExchange.NO_SUCH_PATH))
                 : endpoint.begin(exchange);
     }
 

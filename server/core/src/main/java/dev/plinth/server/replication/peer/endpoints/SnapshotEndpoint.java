@@ -3,7 +3,9 @@ package dev.plinth.server.replication.peer.endpoints;
 import dev.plinth.raft.Message;
 import dev.plinth.raft.MessageType;
 import dev.plinth.raft.Snapshot;
+import dev.plinth.server.replication.peer.MessageGate;
 import dev.plinth.server.replication.peer.NettyPeerTransport;
+import dev.plinth.server.replication.peer.PeerSurroundings;
 import dev.plinth.server.replication.peer.ReceiveMetrics;
 import dev.plinth.server.replication.peer.codec.MessageDecoder;
 import dev.plinth.server.replication.peer.codec.SplitFieldReader;
@@ -20,6 +22,7 @@ import java.io.IOException;
 import java.util.ArrayDeque;
 import java.util.List;
 import java.util.OptionalLong;
+import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -32,19 +35,43 @@ import org.jspecify.annotations.Nullable;
  * <p>As an extension of etcd's protocol, a sender can give its transfer a name. After a lost
  * connection, it can send a GET request to find out how much has arrived, and continue from there.
  */
-final class SnapshotEndpoint implements PeerRouter.Endpoint {
+public final class SnapshotEndpoint implements PeerRouter.Endpoint {
     private static final long MESSAGE_BYTES_MAX = 64L << 20;
     private static final long WAITING_BYTES_MAX = 4L << 20;
     private static final ByteBuf END = Unpooled.EMPTY_BUFFER;
 
-    private final NettyPeerTransport transport;
+    private final PeerSurroundings surroundings;
+    private final MessageGate gate;
+    private final Function<PeerExchange, ReceiveMetrics> senders;
     private final SnapshotSink sink;
     private final SnapshotParts parts;
 
     SnapshotEndpoint(NettyPeerTransport transport, SnapshotSink sink) {
-        this.transport = transport;
+        this(
+                transport.surroundings(),
+                transport.gate(),
+                sink,
+                exchange -> {
+                    RaftEndpoint.noteSender(transport, exchange);
+                    return RaftEndpoint.sender(transport, exchange);
+                });
+    }
+
+    /** For a member that has no transport of its own. The caller checks the request's headers. */
+    public SnapshotEndpoint(PeerSurroundings surroundings, MessageGate gate, SnapshotSink sink) {
+        this(surroundings, gate, sink, _ -> surroundings.metrics().strangers());
+    }
+
+    private SnapshotEndpoint(
+            PeerSurroundings surroundings,
+            MessageGate gate,
+            SnapshotSink sink,
+            Function<PeerExchange, ReceiveMetrics> senders) {
+        this.surroundings = surroundings;
+        this.gate = gate;
+        this.senders = senders;
         this.sink = sink;
-        this.parts = new SnapshotParts(transport.surroundings().snapshots().threads());
+        this.parts = new SnapshotParts(surroundings.snapshots().threads());
     }
 
     @Override
@@ -52,7 +79,6 @@ final class SnapshotEndpoint implements PeerRouter.Endpoint {
         if (exchange.method().equals("GET")) {
             return RequestBody.ignored(() -> tellPart(exchange));
         }
-        RaftEndpoint.noteSender(transport, exchange);
         return new Reception(exchange);
     }
 
@@ -97,7 +123,7 @@ final class SnapshotEndpoint implements PeerRouter.Endpoint {
         Reception(PeerExchange exchange) {
             this.exchange = exchange;
             this.channel = exchange.channel();
-            this.sender = RaftEndpoint.sender(transport, exchange);
+            this.sender = senders.apply(exchange);
             this.transfer = exchange.headers().get(PeerHeaders.TRANSFER);
         }
 
@@ -139,7 +165,7 @@ final class SnapshotEndpoint implements PeerRouter.Endpoint {
                 message = read;
                 sender.received(encoded.length);
                 sender.snapshotBegun();
-                begunNanos = transport.surroundings().clock().monotonicNanos();
+                begunNanos = surroundings.clock().monotonicNanos();
             } catch (StreamFormatException e) {
                 refuse(400, "failed to decode raft message (" + e.getMessage() + ")");
             }
@@ -223,7 +249,7 @@ final class SnapshotEndpoint implements PeerRouter.Endpoint {
                 }
                 isWriting = true;
             }
-            transport.surroundings().snapshots().threads().execute(this::writeWaiting);
+            surroundings.snapshots().threads().execute(this::writeWaiting);
         }
 
         private void writeWaiting() {
@@ -299,7 +325,7 @@ final class SnapshotEndpoint implements PeerRouter.Endpoint {
                 parts.end(transfer, channel);
             }
             if (message != null) {
-                long now = transport.surroundings().clock().monotonicNanos();
+                long now = surroundings.clock().monotonicNanos();
                 sender.snapshotEnded(isTaken, now - begunNanos);
             }
         }
@@ -324,7 +350,7 @@ final class SnapshotEndpoint implements PeerRouter.Endpoint {
 
         private void process(Snapshot kept) {
             Message read = message;
-            boolean isTaken = read != null && transport.gate().admits(read) && take(read, kept);
+            boolean isTaken = read != null && gate.admits(read) && take(read, kept);
             ended(isTaken);
             if (isTaken) {
                 exchange.done();
@@ -336,7 +362,7 @@ final class SnapshotEndpoint implements PeerRouter.Endpoint {
         private boolean take(Message read, Snapshot kept) {
             Message complete = read.toBuilder().snapshot(kept).build();
             // The callback would slow down a sender of many messages. There is only this one.
-            return transport.surroundings().receiver().receive(List.of(complete), () -> {});
+            return surroundings.receiver().receive(List.of(complete), () -> {});
         }
 
         private void discard() {
@@ -352,8 +378,7 @@ final class SnapshotEndpoint implements PeerRouter.Endpoint {
                 waiting.forEach(ByteBuf::release);
                 waiting.clear();
             }
-            transport
-                    .surroundings()
+            surroundings
                     .log()
                     .warn("failed to save incoming database snapshot", "error", e.getMessage());
             discard();

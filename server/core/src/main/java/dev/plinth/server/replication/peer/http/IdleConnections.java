@@ -8,7 +8,7 @@ import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
 
 /** The connections of a {@link PeerHttp} that wait for another request. Thread-safe. */
-final class IdleConnections {
+public final class IdleConnections {
     private static final int CONNECTIONS_MAX = 64;
 
     /** Members close an idle connection after five seconds, but a lost host closes nothing. */

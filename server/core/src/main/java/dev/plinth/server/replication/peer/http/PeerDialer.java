@@ -22,12 +22,28 @@ import org.jspecify.annotations.Nullable;
  * @param connector has the matching types of sockets
  * @param tls for https URLs; null if there are no TLS settings
  * @param timeouts when to close an idle stream
+ * @param pathPrefix precedes the path of each request
+ * @param shared the idle connections of all its users that keep some; null if each has its own
  */
 public record PeerDialer(
-        EventLoopGroup group, Connector connector, @Nullable ClientTls tls, PeerTimeouts timeouts) {
+        EventLoopGroup group,
+        Connector connector,
+        @Nullable ClientTls tls,
+        PeerTimeouts timeouts,
+        String pathPrefix,
+        @Nullable IdleConnections shared) {
     private static final int LINE_BYTES_MAX = 4096;
     private static final int HEADER_BYTES_MAX = 64 << 10;
     private static final int CHUNK_BYTES_MAX = 64 << 10;
+
+    /** Creates a dialer for the ordinary paths. */
+    public PeerDialer(
+            EventLoopGroup group,
+            Connector connector,
+            @Nullable ClientTls tls,
+            PeerTimeouts timeouts) {
+        this(group, connector, tls, timeouts, "", null);
+    }
 
     /** Creates a dialer for loops on Java's selector that uses no proxy, and default timeouts. */
     public PeerDialer(
@@ -43,6 +59,16 @@ public record PeerDialer(
                         null),
                 tls,
                 PeerTimeouts.DEFAULT);
+    }
+
+    /** A dialer whose users share idle connections, also with those of {@link #under}. */
+    public PeerDialer sharingConnections() {
+        return new PeerDialer(group, connector, tls, timeouts, pathPrefix, new IdleConnections());
+    }
+
+    /** A dialer for the paths below a prefix. A member that does not serve it is unreachable. */
+    public PeerDialer under(String prefix) {
+        return new PeerDialer(group, connector, tls, timeouts, prefix, shared);
     }
 
     /** An event loop for the connections to a member. */

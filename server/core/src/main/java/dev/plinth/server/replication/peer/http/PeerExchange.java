@@ -3,17 +3,22 @@ package dev.plinth.server.replication.peer.http;
 import io.netty.buffer.Unpooled;
 import io.netty.channel.Channel;
 import io.netty.channel.ChannelFutureListener;
+import io.netty.channel.ChannelHandler;
 import io.netty.channel.ChannelHandlerContext;
+import io.netty.channel.ChannelPipeline;
 import io.netty.handler.codec.http.DefaultFullHttpResponse;
 import io.netty.handler.codec.http.DefaultHttpResponse;
 import io.netty.handler.codec.http.FullHttpResponse;
 import io.netty.handler.codec.http.HttpHeaderNames;
+import io.netty.handler.codec.http.HttpHeaderValues;
 import io.netty.handler.codec.http.HttpHeaders;
 import io.netty.handler.codec.http.HttpRequest;
 import io.netty.handler.codec.http.HttpResponseStatus;
+import io.netty.handler.codec.http.HttpServerCodec;
 import io.netty.handler.codec.http.HttpUtil;
 import io.netty.handler.codec.http.HttpVersion;
 import io.netty.handler.codec.http.QueryStringDecoder;
+import io.netty.handler.timeout.IdleStateHandler;
 import java.nio.charset.StandardCharsets;
 import java.util.HashMap;
 import java.util.Map;
@@ -23,10 +28,11 @@ import java.util.concurrent.atomic.AtomicBoolean;
 public final class PeerExchange {
     public static final String TEXT = "text/plain; charset=utf-8";
     public static final String JSON = "application/json";
+    public static final String NO_SUCH_PATH = "404 page not found";
 
     private final ChannelHandlerContext context;
     private final HttpRequest request;
-    private final String path;
+    private String path;
     private final Runnable onResponse;
     private final AtomicBoolean hasResponse = new AtomicBoolean();
     private final Map<String, String> responseHeaders = new HashMap<>();
@@ -44,6 +50,11 @@ public final class PeerExchange {
 
     public String path() {
         return path;
+    }
+
+    /** Hides the start of the path from the next endpoint. Call this on the event loop. */
+    public void skipPath(int length) {
+        path = path.substring(length);
     }
 
     public HttpHeaders headers() {
@@ -117,6 +128,27 @@ public final class PeerExchange {
                                             : ChannelFutureListener.CLOSE);
                     onResponse.run();
                 });
+    }
+
+    /**
+     * Switches the connection from HTTP to another protocol. Call this on the event loop.
+     *
+     * @param handler gets the bytes from now on
+     */
+    public void upgrade(String protocol, ChannelHandler handler) {
+        hasResponse.set(true);
+        var response =
+                new DefaultFullHttpResponse(
+                        HttpVersion.HTTP_1_1, HttpResponseStatus.SWITCHING_PROTOCOLS);
+        response.headers()
+                .set(HttpHeaderNames.CONNECTION, HttpHeaderValues.UPGRADE)
+                .set(HttpHeaderNames.UPGRADE, protocol);
+        var _ = context.writeAndFlush(response);
+        ChannelPipeline pipeline = context.pipeline();
+        pipeline.remove(IdleStateHandler.class);
+        pipeline.remove(PeerConnection.class);
+        pipeline.addLast(handler);
+        pipeline.remove(HttpServerCodec.class);
     }
 
     /**

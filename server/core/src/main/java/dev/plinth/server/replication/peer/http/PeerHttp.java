@@ -58,7 +58,12 @@ public final class PeerHttp {
      * event loop for milliseconds. Only for requests that do no harm if they arrive twice.
      */
     public static PeerHttp keepingConnections(PeerDialer dialer) {
-        return new PeerHttp(dialer, new IdleConnections());
+        IdleConnections shared = dialer.shared();
+        return new PeerHttp(dialer, shared == null ? new IdleConnections() : shared);
+    }
+
+    public PeerDialer dialer() {
+        return dialer;
     }
 
     /** Sends a GET request. */
@@ -107,7 +112,8 @@ public final class PeerHttp {
             long timeoutNanos,
             int bytesMax) {
         FullHttpRequest request =
-                new DefaultFullHttpRequest(HttpVersion.HTTP_1_1, method, path, body);
+                new DefaultFullHttpRequest(
+                        HttpVersion.HTTP_1_1, method, dialer.pathPrefix() + path, body);
         request.headers().set(HttpHeaderNames.HOST, url.hostHeader());
         HttpUtil.setKeepAlive(request, idle != null);
         if (body.isReadable() || method.equals(HttpMethod.POST)) {
@@ -115,6 +121,13 @@ public final class PeerHttp {
         }
         headers.accept(request.headers());
         return new Exchange(url, request, bytesMax).start(timeoutNanos);
+    }
+
+    /** Callers would take such a 404 for the endpoint's own, such as "lease not found". */
+    private boolean isOutsideOfPrefix(Response response) {
+        return response.status() == 404
+                && !dialer.pathPrefix().isEmpty()
+                && response.text().equals(PeerExchange.NO_SUCH_PATH);
     }
 
     /** One request, with its second attempt if it needs one. Its steps run on one event loop. */
@@ -197,7 +210,10 @@ public final class PeerHttp {
 
         private void ended(
                 Channel connection, @Nullable Response response, @Nullable Throwable failure) {
-            if (failure == null) {
+            if (response != null && isOutsideOfPrefix(response)) {
+                result.completeExceptionally(
+                        new IOException(url + " does not serve " + dialer.pathPrefix()));
+            } else if (failure == null) {
                 result.complete(response);
             } else if (!(failure instanceof CallingConnection.Unheard)) {
                 result.completeExceptionally(failure);

@@ -1,0 +1,256 @@
+package dev.plinth.server.replication.consensus;
+
+import dev.plinth.raft.ConfState;
+import dev.plinth.raft.Message;
+import dev.plinth.raft.MessageType;
+import dev.plinth.raft.ProgressStatus;
+import dev.plinth.raft.RawNode;
+import dev.plinth.raft.ReplicationState;
+import java.util.ArrayList;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import java.util.concurrent.atomic.AtomicLong;
+import java.util.function.BooleanSupplier;
+import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Decides when a member of an idle group needs no ticks. Raft is safe with any clock, so a mistake
+ * here could only delay an election.
+ *
+ * <p>If the members in contact have everything, the leader numbers its heartbeats with a
+ * <em>round</em>. An idle follower returns the number and rests. The leader rests when all of them
+ * have. Any other message, any waiting request and any change of contact ends the round for the
+ * member that sees it. The others learn of it in the ordinary way: a leader sends heartbeats again,
+ * and a follower that gets none <em>calls</em> for them, and campaigns in the end.
+ *
+ * <p>A member also rests while it has neither a leader nor contact with a majority.
+ *
+ * <p>The round travels in the field {@code vote}, and a call is a rejected heartbeat response. Raft
+ * uses neither. Only for the raft loop, except where a method says so.
+ */
+final class Rest {
+    /** After a change, one heartbeat finds who takes the shortcuts, and the next one tells all. */
+    private static final int SETTLING_TICKS = 2;
+
+    /** A leader that wakes with its follower sends a heartbeat after one tick. */
+    private static final int CALL_TICKS = 2;
+
+    private final RawNode node;
+    private final long localId;
+    private final StatusPublisher publisher;
+    private final int callAllTicks;
+    private final BooleanSupplier needsTicks;
+    private final AtomicLong contactEpoch = new AtomicLong();
+
+    /** The followers that have not returned this leader's round yet. */
+    private final Set<Long> awaited = new HashSet<>();
+
+    private PeerTransport transport = PeerTransport.NONE;
+    private volatile boolean isAllowed;
+    private @Nullable Round round;
+    private long roundsBegun;
+    private @Nullable Circumstances settled;
+    private int settlingTicks;
+    private int silentTicks;
+
+    /** Who belongs to the group, who leads it, and who is in contact. */
+    private record Circumstances(long term, long leaderId, ConfState members, long contactEpoch) {}
+
+    private record Round(long number, long lastIndex, Circumstances circumstances) {}
+
+    /**
+     * @param needsTicks whether something waits at this member
+     */
+    Rest(RawNode node, StatusPublisher publisher, int electionTicks, BooleanSupplier needsTicks) {
+        this.node = node;
+        this.localId = node.basicStatus().id();
+        this.publisher = publisher;
+        this.callAllTicks = Math.max(CALL_TICKS + 1, electionTicks / 2);
+        this.needsTicks = needsTicks;
+    }
+
+    void allow() {
+        isAllowed = true;
+    }
+
+    /** Any thread. */
+    boolean isAllowed() {
+        return isAllowed;
+    }
+
+    void connect(PeerTransport peers) {
+        transport = peers;
+    }
+
+    /** Any thread. It is a counter and no command, so that a full inbox cannot lose it. */
+    void contactChanged() {
+        contactEpoch.incrementAndGet();
+    }
+
+    /** Any thread. */
+    long contactEpoch() {
+        return contactEpoch.get();
+    }
+
+    /** Whether this member needs no tick until its next turn. Call this at the end of a turn. */
+    boolean holds() {
+        if (publisher.status().leaderId() == 0) {
+            return !hasMajorityInContact() && !needsTicks.getAsBoolean();
+        }
+        return currentRound() != null && awaited.isEmpty();
+    }
+
+    /** Ends the round if something has happened since it began. */
+    private @Nullable Round currentRound() {
+        Round begun = round;
+        if (begun != null
+                && (node.lastIndex() != begun.lastIndex()
+                        || !begun.circumstances().equals(circumstances())
+                        || !node.takesProposals()
+                        || needsTicks.getAsBoolean())) {
+            round = null;
+        }
+        return round;
+    }
+
+    private Circumstances circumstances() {
+        return new Circumstances(
+                node.term(), publisher.status().leaderId(), publisher.members(), contactEpoch());
+    }
+
+    private boolean isInContact(long id) {
+        return id == localId || transport.connectedSinceNanos(id).isPresent();
+    }
+
+    private boolean hasMajorityInContact() {
+        List<Long> voters = publisher.members().voters();
+        return voters.stream().filter(this::isInContact).count() > voters.size() / 2;
+    }
+
+    /** Call this with each tick, after the progress is published and before messages leave. */
+    void tick() {
+        if (!isAllowed) {
+            return;
+        }
+        long leaderId = publisher.status().leaderId();
+        if (node.isLeader()) {
+            offerRound();
+        } else if (leaderId != 0 && leaderId != localId && ++silentTicks >= CALL_TICKS) {
+            // A leader may hang while its link lives. Followers that rest would then not vote.
+            call(silentTicks == callAllTicks ? others() : Stream.of(leaderId));
+        }
+    }
+
+    private void offerRound() {
+        Circumstances now = circumstances();
+        if (!now.equals(settled)) {
+            settled = now;
+            settlingTicks = SETTLING_TICKS;
+        }
+        long last = node.lastIndex();
+        boolean isQuiet = node.appliedIndex() == last && hasMajorityInContact();
+        List<Long> followers = new ArrayList<>();
+        for (Map.Entry<Long, ProgressStatus> member : publisher.progress().entrySet()) {
+            if (!isInContact(member.getKey())) {
+                continue;
+            }
+            isQuiet &= member.getValue().match() == last;
+            if (member.getKey() != localId) {
+                followers.add(member.getKey());
+                if (member.getValue().state() != ReplicationState.REPLICATE) {
+                    settlingTicks = SETTLING_TICKS;
+                }
+            }
+        }
+        if (settlingTicks > 0 || !isQuiet) {
+            settlingTicks = Math.max(0, settlingTicks - 1);
+            round = null;
+        } else if (currentRound() == null) {
+            round = new Round(++roundsBegun, last, now);
+            awaited.clear();
+            awaited.addAll(followers);
+        }
+    }
+
+    /** Wakes the followers, which get no heartbeat from a leader that wakes and steps down. */
+    void leadershipLost() {
+        if (isAllowed) {
+            call(others());
+        }
+    }
+
+    private Stream<Long> others() {
+        ConfState members = publisher.members();
+        return Stream.concat(members.voters().stream(), members.learners().stream())
+                .filter(id -> id != localId);
+    }
+
+    private void call(Stream<Long> ids) {
+        Message.Builder call = Message.of(MessageType.HEARTBEAT_RESP).from(localId).reject(true);
+        transport.send(ids.map(id -> call.to(id).build()).toList());
+    }
+
+    /** Whether a heartbeat response only wakes this member, and is not for raft. */
+    boolean isCall(Message response) {
+        return isAllowed && response.reject();
+    }
+
+    /** Puts the round into the heartbeats and their responses. Other messages end it. */
+    void sending(List<Message> messages) {
+        for (int i = 0; round != null && i < messages.size(); i++) {
+            Message message = messages.get(i);
+            if (isConfirmation(message)) {
+                continue;
+            }
+            Round current = currentRound();
+            if (current != null && carriesRound(message, current.circumstances().leaderId())) {
+                messages.set(i, message.toBuilder().vote(current.number()).build());
+            } else {
+                round = null;
+            }
+        }
+    }
+
+    private boolean carriesRound(Message message, long leaderId) {
+        boolean isHeartbeat =
+                leaderId == localId
+                        ? message.type() == MessageType.HEARTBEAT
+                        : message.type() == MessageType.HEARTBEAT_RESP && message.to() == leaderId;
+        // A context belongs to a read.
+        return isHeartbeat && message.context().isEmpty();
+    }
+
+    /** One without news waits for the next tick, so it may follow the start of a round. */
+    private static boolean isConfirmation(Message message) {
+        return message.type() == MessageType.APP_RESP && !message.reject();
+    }
+
+    /**
+     * Call this after raft has seen a message.
+     *
+     * @param epoch the {@link #contactEpoch} when it arrived; its sender may be gone by now
+     */
+    void received(Message message, long epoch) {
+        if (!isAllowed) {
+            return;
+        }
+        MessageType type = message.type();
+        boolean isOfThisTerm = message.term() == node.term();
+        if (isOfThisTerm && (type == MessageType.HEARTBEAT || type == MessageType.APP)) {
+            silentTicks = 0;
+        }
+        Round begun = round;
+        if (message.vote() == 0 || !isOfThisTerm) {
+            round = isConfirmation(message) ? begun : null;
+        } else if (type == MessageType.HEARTBEAT) {
+            var now = new Circumstances(node.term(), message.from(), publisher.members(), epoch);
+            round = new Round(message.vote(), node.lastIndex(), now);
+            awaited.clear();
+        } else if (begun != null && begun.number() == message.vote()) {
+            awaited.remove(message.from());
+        }
+    }
+}
