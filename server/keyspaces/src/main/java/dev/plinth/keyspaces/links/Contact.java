@@ -1,0 +1,178 @@
+package dev.plinth.keyspaces.links;
+
+import dev.plinth.raft.Message;
+import dev.plinth.raft.MessageType;
+import dev.plinth.server.replication.peer.codec.StreamFormatException;
+import java.util.concurrent.atomic.AtomicBoolean;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Two replicas of a keyspace that know of each other. It ends with either of them, and with the
+ * session. Only for the thread of {@link Links}, except where a method says so.
+ */
+final class Contact {
+    private final Session session;
+    private final LinkedReplica replica;
+    private final Link.Remote remote;
+    private final long sinceNanos;
+    private final Outflow outflow;
+    private final Inflow inflow;
+    private final AtomicBoolean isInSmallLine = new AtomicBoolean();
+    private volatile boolean owesRemoval;
+    private boolean isInBulkLine;
+    private boolean hasArrivals;
+    private boolean isConfirmed;
+    private boolean isClosed;
+
+    Contact(Session session, LinkedReplica replica, Link.Remote remote, Links links) {
+        this.session = session;
+        this.replica = replica;
+        this.remote = remote;
+        this.sinceNanos = links.clock().monotonicNanos();
+        this.outflow =
+                new Outflow(
+                        replica.clusterId(),
+                        replica.run(),
+                        remote.run(),
+                        links.queued().new Share(),
+                        links.clock());
+        this.inflow =
+                new Inflow(
+                        replica.receiver(), this::admits, replica.untaken(), this::enterSmallLine);
+    }
+
+    /** Any thread. */
+    long remoteId() {
+        return remote.replicaId();
+    }
+
+    /** Any thread. */
+    long memberId() {
+        return session.link().memberId();
+    }
+
+    /** Any thread. */
+    long sinceNanos() {
+        return sinceNanos;
+    }
+
+    /** Returns false if the message is lost. Any thread. */
+    boolean offer(Message message) {
+        boolean isTaken = outflow.offer(message);
+        if (isTaken) {
+            enterSmallLine();
+        }
+        return isTaken;
+    }
+
+    /** Tells the other replica that its group has removed it. Any thread. */
+    void tellRemoved() {
+        owesRemoval = true;
+        enterSmallLine();
+    }
+
+    private void enterSmallLine() {
+        if (!isInSmallLine.get() && isInSmallLine.compareAndSet(false, true)) {
+            session.enterSmallLine(this);
+        }
+    }
+
+    private boolean admits(Message message) {
+        if (replica.gate().isRemoved(remoteId())) {
+            // The first report may have met a full inbox.
+            tellRemoved();
+            return false;
+        }
+        // A snapshot's message must come with its database.
+        return message.type() != MessageType.SNAP && replica.gate().admits(message);
+    }
+
+    /** Tells the other side that this one is ready. It sends nothing before. */
+    void begin(FrameWriter small) {
+        write(small, Frame.Kind.TAKEN, 0);
+    }
+
+    private void write(FrameWriter small, Frame.Kind kind, long value) {
+        small.write(kind, replica.clusterId(), replica.run(), remote.run(), value);
+    }
+
+    void handle(Frame frame, @Nullable Message message) throws StreamFormatException {
+        if (frame.senderRun != remote.run() || frame.receiverRun != replica.run()) {
+            return;
+        }
+        if (message != null) {
+            if (!hasArrivals) {
+                hasArrivals = true;
+                session.hasArrivals(this);
+            }
+            if (frame.kind == Frame.Kind.DATA) {
+                inflow.addData(frame.sequence, message, Frame.HEADER_BYTES + frame.value);
+            } else {
+                inflow.add(message);
+            }
+        } else if (frame.kind == Frame.Kind.REMOVED) {
+            replica.receiver().removed(remoteId());
+        } else if (isConfirmed) {
+            outflow.taken(frame.value);
+            enterSmallLine();
+        } else {
+            isConfirmed = true;
+            replica.gained(this);
+        }
+    }
+
+    void deliver() {
+        if (hasArrivals) {
+            hasArrivals = false;
+            inflow.deliver();
+        }
+    }
+
+    void takeSmallTurn(FrameWriter small) {
+        isInSmallLine.set(false);
+        if (isClosed) {
+            return;
+        }
+        long taken = inflow.takeReport();
+        if (taken > 0) {
+            write(small, Frame.Kind.TAKEN, taken);
+        }
+        boolean hasMore = outflow.writeSmall(small);
+        if (owesRemoval) {
+            owesRemoval = false;
+            write(small, Frame.Kind.REMOVED, 0);
+        }
+        if (hasMore) {
+            enterSmallLine();
+        }
+        lineUp();
+    }
+
+    void takeBulkTurn(FrameWriter bulk) {
+        isInBulkLine = false;
+        if (!isClosed) {
+            outflow.writeBulk(bulk);
+            lineUp();
+        }
+    }
+
+    private void lineUp() {
+        Lane next = outflow.nextLane();
+        if (next == Lane.SMALL) {
+            enterSmallLine();
+        } else if (next == Lane.BULK && !isInBulkLine) {
+            isInBulkLine = true;
+            session.enterBulkLine(this);
+        }
+    }
+
+    void close() {
+        // No message may follow the report that its sender is gone.
+        deliver();
+        isClosed = true;
+        outflow.close();
+        if (isConfirmed) {
+            replica.lost(this);
+        }
+    }
+}

@@ -1,0 +1,85 @@
+package dev.plinth.keyspaces.links;
+
+import dev.plinth.raft.Message;
+import dev.plinth.server.replication.peer.codec.MessageDecoder;
+import dev.plinth.server.replication.peer.codec.SplitFieldReader;
+import dev.plinth.server.replication.peer.codec.StreamDecoder;
+import dev.plinth.server.replication.peer.codec.StreamFormatException;
+import io.netty.buffer.ByteBuf;
+import org.jspecify.annotations.Nullable;
+
+/** Parses the frames of one connection, which may be split at any point. */
+final class FrameReader {
+    /** Gets the frames. */
+    interface Handler {
+        /**
+         * Handles a complete frame.
+         *
+         * @param frame only valid during the call
+         * @param message null unless this kind of frame has one
+         */
+        void handle(Frame frame, @Nullable Message message) throws StreamFormatException;
+    }
+
+    private static final Frame.Kind[] KINDS = Frame.Kind.values();
+    private static final int NUMBERS = Frame.HEADER_BYTES / Long.BYTES;
+
+    private final SplitFieldReader fields = new SplitFieldReader(StreamDecoder.FRAME_BYTES_MAX);
+    private final Frame frame = new Frame();
+    private final Handler handler;
+    private int numbersRead;
+
+    FrameReader(Handler handler) {
+        this.handler = handler;
+    }
+
+    /** Reads all bytes. After an exception, the reader is of no use. */
+    void read(ByteBuf in) throws StreamFormatException {
+        while (true) {
+            while (numbersRead < NUMBERS) {
+                if (!fields.readNumber(in)) {
+                    return;
+                }
+                take(fields.number());
+            }
+            Message message = null;
+            if (hasMessage()) {
+                byte[] encoded = fields.readPayload(in);
+                if (encoded == null) {
+                    return;
+                }
+                message = MessageDecoder.message(encoded);
+            }
+            numbersRead = 0;
+            handler.handle(frame, message);
+        }
+    }
+
+    private boolean hasMessage() {
+        return frame.kind == Frame.Kind.MESSAGE || frame.kind == Frame.Kind.DATA;
+    }
+
+    private void take(long number) throws StreamFormatException {
+        switch (numbersRead++) {
+            case 0 -> {
+                int kind = (int) (number >>> Frame.SEQUENCE_BITS);
+                if (kind >= KINDS.length) {
+                    throw new StreamFormatException("unknown kind of frame " + kind);
+                }
+                frame.kind = KINDS[kind];
+                frame.sequence = number & ((1L << Frame.SEQUENCE_BITS) - 1);
+            }
+            case 1 -> frame.clusterId = number;
+            case 2 -> {
+                frame.senderRun = (int) (number >>> Integer.SIZE);
+                frame.receiverRun = (int) number;
+            }
+            default -> {
+                frame.value = number;
+                if (hasMessage()) {
+                    fields.beginPayload(number);
+                }
+            }
+        }
+    }
+}

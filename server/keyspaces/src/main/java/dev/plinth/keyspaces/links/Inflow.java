@@ -1,0 +1,123 @@
+package dev.plinth.keyspaces.links;
+
+import dev.plinth.raft.Message;
+import dev.plinth.raft.MessageType;
+import dev.plinth.server.replication.consensus.MessageReceiver;
+import dev.plinth.server.replication.peer.codec.StreamFormatException;
+import java.util.ArrayDeque;
+import java.util.ArrayList;
+import java.util.Deque;
+import java.util.List;
+import java.util.concurrent.atomic.AtomicLong;
+import java.util.function.Predicate;
+
+/**
+ * The messages for one replica from its counterpart on one link. It restores the order of data that
+ * came over both lanes, and counts what raft has taken. Only for the thread of {@link Links}.
+ */
+final class Inflow {
+    /** How much raft must have taken before the sender is told. */
+    private static final long REPORT_BYTES = 32 << 10;
+
+    private record Early(long sequence, Message message, long bytes) {}
+
+    private final MessageReceiver receiver;
+    private final Predicate<Message> gate;
+    private final SharedBytes.Share share;
+    private final Runnable reportDue;
+
+    /** These all came over one lane, since the missing one is the next on the other. */
+    private final Deque<Early> early = new ArrayDeque<>(0);
+
+    private final List<Message> arrived = new ArrayList<>();
+    private final AtomicLong takenBytes = new AtomicLong();
+    private long earlyBytes;
+    private long arrivedBytes;
+    private long sequence;
+    private volatile long reportedBytes;
+
+    /**
+     * @param reportDue runs on any thread when {@link #takeReport} has news
+     */
+    Inflow(
+            MessageReceiver receiver,
+            Predicate<Message> gate,
+            SharedBytes.Share share,
+            Runnable reportDue) {
+        this.receiver = receiver;
+        this.gate = gate;
+        this.share = share;
+        this.reportDue = reportDue;
+    }
+
+    void add(Message message) {
+        if (gate.test(message)) {
+            arrived.add(message);
+        }
+    }
+
+    void addData(long number, Message message, long bytes) throws StreamFormatException {
+        if (number != sequence) {
+            if (number < sequence || earlyBytes >= Outflow.WINDOW_BYTES) {
+                throw new StreamFormatException("got data " + number + " instead of " + sequence);
+            }
+            early.add(new Early(number, message, bytes));
+            earlyBytes += bytes;
+            return;
+        }
+        addNext(message, bytes);
+        while (!early.isEmpty() && early.getFirst().sequence() == sequence) {
+            Early next = early.removeFirst();
+            earlyBytes -= next.bytes();
+            addNext(next.message(), next.bytes());
+        }
+    }
+
+    private void addNext(Message message, long bytes) {
+        sequence++;
+        // raft repeats appends, but not proposals.
+        if (message.type() != MessageType.PROP && share.isFull()) {
+            count(bytes);
+            return;
+        }
+        share.add(bytes);
+        arrivedBytes += bytes;
+        add(message);
+    }
+
+    /** Passes on what has arrived. */
+    void deliver() {
+        long bytes = arrivedBytes;
+        arrivedBytes = 0;
+        Runnable taken =
+                bytes == 0
+                        ? () -> {}
+                        : () -> {
+                            share.add(-bytes);
+                            count(bytes);
+                        };
+        List<Message> messages =
+                arrived.size() == 1 ? List.of(arrived.getFirst()) : List.copyOf(arrived);
+        arrived.clear();
+        if (messages.isEmpty() || !receiver.receive(messages, taken)) {
+            taken.run();
+        }
+    }
+
+    /** Any thread. */
+    private void count(long bytes) {
+        if (takenBytes.addAndGet(bytes) - reportedBytes >= REPORT_BYTES) {
+            reportDue.run();
+        }
+    }
+
+    /** How much raft has taken in all; 0 if that is not worth a frame. */
+    long takeReport() {
+        long taken = takenBytes.get();
+        if (taken - reportedBytes < REPORT_BYTES) {
+            return 0;
+        }
+        reportedBytes = taken;
+        return taken;
+    }
+}

@@ -1,0 +1,223 @@
+package dev.plinth.keyspaces.links;
+
+import dev.plinth.raft.Message;
+import dev.plinth.raft.MessageType;
+import dev.plinth.server.replication.consensus.MessageReceiver;
+import dev.plinth.server.replication.consensus.PeerTransport;
+import dev.plinth.server.replication.peer.MessageGate;
+import dev.plinth.server.replication.peer.MessageQueue;
+import dev.plinth.server.shared.observe.Log;
+import dev.plinth.server.state.cluster.ClusterView;
+import java.util.Arrays;
+import java.util.List;
+import java.util.OptionalLong;
+import java.util.Set;
+import org.jspecify.annotations.Nullable;
+
+/** The transport of one replica. It reaches the others that run on linked members. Any thread. */
+public final class LinkedReplica implements PeerTransport, AutoCloseable {
+    /** Sends snapshots, which do not travel on links. */
+    public interface Snapshots {
+        /**
+         * Starts a transfer to the replica on a member, and reports its end to {@link
+         * MessageReceiver#snapshotSent}. Returns false if it cannot start.
+         */
+        boolean offer(Message message, long memberId);
+
+        /** The replica is in contact again, possibly after a restart. */
+        default void returned(long replicaId) {}
+    }
+
+    private final Links links;
+    private final long clusterId;
+    private final long id;
+    private final int run;
+    private final MessageReceiver receiver;
+    private final MessageGate gate;
+    private final Snapshots snapshots;
+    private final SharedBytes.Share untaken;
+
+    /** Few, and looking one up in a map would box its ID for each message. */
+    private volatile Contact[] contacts = {};
+
+    // Guarded by this. raft does not repeat proposals, so they wait while a link is reopened.
+    private @Nullable MessageQueue held;
+    private long heldFor;
+    private boolean isStarted;
+    private boolean isClosed;
+
+    LinkedReplica(
+            Links links,
+            long clusterId,
+            long id,
+            MessageReceiver receiver,
+            Snapshots snapshots,
+            Log log) {
+        this.links = links;
+        this.clusterId = clusterId;
+        this.id = id;
+        this.run = links.newRun();
+        this.receiver = receiver;
+        this.gate = new MessageGate(id, log);
+        this.snapshots = snapshots;
+        this.untaken = links.untaken().new Share();
+    }
+
+    long clusterId() {
+        return clusterId;
+    }
+
+    long id() {
+        return id;
+    }
+
+    int run() {
+        return run;
+    }
+
+    MessageReceiver receiver() {
+        return receiver;
+    }
+
+    SharedBytes.Share untaken() {
+        return untaken;
+    }
+
+    /** Knows the replicas that the group has removed. */
+    public MessageGate gate() {
+        return gate;
+    }
+
+    private @Nullable Contact contact(long replicaId) {
+        for (Contact contact : contacts) {
+            if (contact.remoteId() == replicaId) {
+                return contact;
+            }
+        }
+        return null;
+    }
+
+    @Override
+    public void send(List<Message> messages) {
+        for (int i = 0; i < messages.size(); i++) {
+            Message message = messages.get(i);
+            long to = message.to();
+            Contact contact = contact(to);
+            if (message.type() == MessageType.SNAP) {
+                if (contact == null || !snapshots.offer(message, contact.memberId())) {
+                    receiver.unreachable(to);
+                    receiver.snapshotSent(to, false);
+                }
+            } else if (contact == null || !contact.offer(message)) {
+                notSent(message);
+            }
+        }
+    }
+
+    private void notSent(Message message) {
+        switch (message.type()) {
+            case APP -> receiver.unreachable(message.to());
+            case PROP -> hold(message);
+            default -> {}
+        }
+    }
+
+    private synchronized void hold(Message proposal) {
+        Contact gainedMeanwhile = contact(proposal.to());
+        if (gainedMeanwhile != null && gainedMeanwhile.offer(proposal)) {
+            return;
+        }
+        MessageQueue queue = held;
+        if (queue == null || heldFor != proposal.to()) {
+            queue = new MessageQueue(links.clock());
+            held = queue;
+            heldFor = proposal.to();
+        }
+        var _ = queue.offer(proposal);
+    }
+
+    private synchronized @Nullable MessageQueue takeHeld(long replicaId) {
+        MessageQueue queue = heldFor == replicaId ? held : null;
+        if (queue != null) {
+            held = null;
+        }
+        return queue;
+    }
+
+    /** The first call shows this replica to the others: its loops run by then. */
+    @Override
+    public synchronized void setMembers(ClusterView view) {
+        gate.setRemoved(Set.copyOf(view.removed()));
+        for (Contact contact : contacts) {
+            tellIfRemoved(contact);
+        }
+        if (!isStarted && !isClosed) {
+            isStarted = true;
+            links.execute(() -> links.started(this));
+        }
+    }
+
+    private void tellIfRemoved(Contact contact) {
+        if (gate.isRemoved(contact.remoteId())) {
+            contact.tellRemoved();
+        }
+    }
+
+    @Override
+    public OptionalLong connectedSinceNanos(long replicaId) {
+        Contact contact = contact(replicaId);
+        return contact == null || gate.isRemoved(replicaId)
+                ? OptionalLong.empty()
+                : OptionalLong.of(contact.sinceNanos());
+    }
+
+    @Override
+    public Set<Long> removedIds() {
+        return gate.removed();
+    }
+
+    void gained(Contact contact) {
+        synchronized (this) {
+            MessageQueue queue = takeHeld(contact.remoteId());
+            if (queue != null) {
+                for (Message next = queue.poll(); next != null; next = queue.poll()) {
+                    var _ = contact.offer(next);
+                }
+            }
+            Contact[] more = Arrays.copyOf(contacts, contacts.length + 1);
+            more[more.length - 1] = contact;
+            contacts = more;
+            tellIfRemoved(contact);
+        }
+        snapshots.returned(contact.remoteId());
+        receiver.connected(contact.remoteId());
+        receiver.contactChanged();
+    }
+
+    void lost(Contact contact) {
+        synchronized (this) {
+            contacts =
+                    Arrays.stream(contacts)
+                            .filter(each -> !each.equals(contact))
+                            .toArray(Contact[]::new);
+        }
+        receiver.unreachable(contact.remoteId());
+        receiver.contactChanged();
+    }
+
+    void ended(long replicaId) {
+        var _ = takeHeld(replicaId);
+        receiver.ended(replicaId);
+    }
+
+    /** Tells the others that this replica has stopped. */
+    @Override
+    public synchronized void close() {
+        if (isStarted && !isClosed) {
+            links.execute(() -> links.stopped(this));
+        }
+        isClosed = true;
+        // Its loop will not take what is left in its inbox.
+        untaken.close();
+    }
+}

@@ -1,0 +1,256 @@
+package dev.plinth.keyspaces.links;
+
+import dev.plinth.server.replication.consensus.Consensus;
+import dev.plinth.server.replication.consensus.MessageReceiver;
+import dev.plinth.server.shared.observe.Log;
+import dev.plinth.server.state.cluster.ClusterMember;
+import dev.plinth.server.state.cluster.ClusterView;
+import dev.plinth.walio.io.Clock;
+import java.util.LinkedHashMap;
+import java.util.Map;
+import java.util.concurrent.Executor;
+import java.util.concurrent.atomic.AtomicInteger;
+import java.util.function.Consumer;
+import java.util.function.Supplier;
+import java.util.random.RandomGenerator;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * A member's links to all others. They exist while a replica runs here. One thread does all the
+ * work, and only it may call the methods, except for {@link #attach}.
+ */
+public final class Links {
+    /**
+     * What the links need.
+     *
+     * @param members those of the main store, as far as this member knows
+     * @param thread runs tasks in order, and never within the call
+     */
+    public record Environment(
+            Supplier<ClusterView> members,
+            Dialer dialer,
+            Executor thread,
+            Clock clock,
+            RandomGenerator random,
+            Log log) {}
+
+    /**
+     * The limits.
+     *
+     * @param heartbeatNanos raft's tick
+     * @param bytesMax for the appends that wait to be sent, and again for those that wait for raft
+     */
+    public record Settings(long heartbeatNanos, long electionNanos, long bytesMax) {}
+
+    /**
+     * Times as numbers of ticks.
+     *
+     * @param patience for a handshake, and for a sign of life between large messages
+     */
+    record Ticks(long second, long election, long patience) {}
+
+    private static final long SECOND_NANOS = 1_000_000_000L;
+
+    /** A limit, because a caller can claim any ID. */
+    private static final int STRANGERS_MAX = 64;
+
+    private final long localId;
+    private final Environment environment;
+    private final long tickNanos;
+    private final Ticks ticks;
+    private final SharedBytes queued;
+    private final SharedBytes untaken;
+    private final AtomicInteger runs;
+    private final Map<Long, LinkedReplica> replicas = new LinkedHashMap<>();
+    private final Map<Long, Link> links = new LinkedHashMap<>();
+    private @Nullable ClusterView followed;
+    private boolean isClosed;
+
+    /**
+     * @param localId this member's ID in the main store
+     */
+    public Links(long localId, Settings settings, Environment environment) {
+        this.localId = localId;
+        this.environment = environment;
+        this.tickNanos = Math.min(settings.heartbeatNanos(), SECOND_NANOS);
+        long election = settings.electionNanos() / tickNanos;
+        long second = SECOND_NANOS / tickNanos;
+        this.ticks = new Ticks(second, election, Math.max(5 * second, 2 * election));
+        this.queued = new SharedBytes(settings.bytesMax());
+        this.untaken = new SharedBytes(settings.bytesMax());
+        this.runs = new AtomicInteger(environment.random().nextInt());
+    }
+
+    /**
+     * Makes a replica's transport. With it, the replica may rest: see {@link Consensus#letRest}.
+     * Close an earlier one of the same keyspace first. Any thread.
+     */
+    public LinkedReplica attach(
+            long clusterId,
+            long replicaId,
+            MessageReceiver receiver,
+            LinkedReplica.Snapshots snapshots,
+            Log log) {
+        return new LinkedReplica(this, clusterId, replicaId, receiver, snapshots, log);
+    }
+
+    /** How often to call {@link #tick}. Do not make up for ticks that were missed. */
+    public long tickNanos() {
+        return tickNanos;
+    }
+
+    /** Sends signs of life, notices silence, and follows the members. */
+    public void tick() {
+        if (replicas.isEmpty()) {
+            return;
+        }
+        followMembers();
+        links.values().forEach(Link::tick);
+        links.values().removeIf(Link::isUnused);
+    }
+
+    /**
+     * Takes a connection that another member has dialed. Call {@link Connection#opened} next. A
+     * member that this one does not know yet is welcome, because it may lead keyspaces already.
+     *
+     * @return null if it is refused
+     */
+    public @Nullable Connection accept(long memberId, long sessionId, Lane lane) {
+        ClusterView members = environment.members().get();
+        boolean isOneTooMany =
+                !links.containsKey(memberId)
+                        && !members.members().containsKey(memberId)
+                        && links.size() >= members.members().size() + STRANGERS_MAX;
+        if (replicas.isEmpty()
+                || memberId == localId
+                || members.removed().contains(memberId)
+                || isOneTooMany) {
+            return null;
+        }
+        return link(memberId).accept(sessionId, lane);
+    }
+
+    public boolean hasReplicas() {
+        return !replicas.isEmpty();
+    }
+
+    /** Size of the appends and proposals that count against the limits. Any thread. */
+    public long waitingBytes() {
+        return queued.bytes() + untaken.bytes();
+    }
+
+    /** Ends all links for good. */
+    public void close() {
+        isClosed = true;
+        replicas.clear();
+        closeLinks();
+    }
+
+    private void closeLinks() {
+        links.values().forEach(link -> link.close("no replica runs here"));
+        links.clear();
+        followed = null;
+    }
+
+    private Link link(long memberId) {
+        return links.computeIfAbsent(memberId, id -> new Link(this, id, environment.log()));
+    }
+
+    private void followMembers() {
+        ClusterView members = environment.members().get();
+        if (members.equals(followed)) {
+            return;
+        }
+        followed = members;
+        for (long id : members.removed()) {
+            Link gone = links.remove(id);
+            if (gone != null) {
+                gone.close("the member was removed");
+            }
+        }
+        for (ClusterMember member : members.members().values()) {
+            if (member.id() != localId) {
+                link(member.id()).setUrls(member.peerUrls());
+            }
+        }
+    }
+
+    void started(LinkedReplica replica) {
+        if (isClosed) {
+            return;
+        }
+        LinkedReplica earlier = replicas.get(replica.clusterId());
+        if (earlier != null) {
+            stopped(earlier);
+        }
+        replicas.put(replica.clusterId(), replica);
+        forEachSession(session -> session.started(replica));
+        followMembers();
+    }
+
+    void stopped(LinkedReplica replica) {
+        if (!replicas.remove(replica.clusterId(), replica)) {
+            return;
+        }
+        if (replicas.isEmpty()) {
+            closeLinks();
+        } else {
+            forEachSession(session -> session.stopped(replica));
+        }
+    }
+
+    private void forEachSession(Consumer<Session> action) {
+        for (Link link : links.values()) {
+            Session session = link.session();
+            if (session != null) {
+                action.accept(session);
+            }
+        }
+    }
+
+    Iterable<LinkedReplica> replicas() {
+        return replicas.values();
+    }
+
+    @Nullable LinkedReplica replica(long clusterId) {
+        return replicas.get(clusterId);
+    }
+
+    /** Any thread. */
+    void execute(Runnable task) {
+        environment.thread().execute(task);
+    }
+
+    /** Any thread. */
+    int newRun() {
+        return runs.incrementAndGet();
+    }
+
+    long newSessionId() {
+        return environment.random().nextLong();
+    }
+
+    long localId() {
+        return localId;
+    }
+
+    Dialer dialer() {
+        return environment.dialer();
+    }
+
+    Clock clock() {
+        return environment.clock();
+    }
+
+    Ticks ticks() {
+        return ticks;
+    }
+
+    SharedBytes queued() {
+        return queued;
+    }
+
+    SharedBytes untaken() {
+        return untaken;
+    }
+}

@@ -1,0 +1,145 @@
+package dev.plinth.keyspaces.links;
+
+import dev.plinth.raft.Message;
+import dev.plinth.raft.MessageType;
+import dev.plinth.server.replication.consensus.PeerTransport;
+import dev.plinth.server.replication.peer.MessageQueue;
+import dev.plinth.walio.io.Clock;
+import java.util.Objects;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * The messages from one replica to its counterpart on one link. Appends and proposals, its
+ * <em>data</em>, stop at a window that the receiving raft loop opens again. So a receiver never has
+ * to stop reading, which would hold up other keyspaces. Only for the thread of {@link Links},
+ * except for {@link #offer}.
+ */
+final class Outflow {
+    static final long WINDOW_BYTES = 2 * PeerTransport.IN_FLIGHT_BYTES_MAX;
+
+    /** The largest data on the small lane, and about how much a keyspace writes there in a turn. */
+    static final int SMALL_BYTES = 32 << 10;
+
+    /** A keyspace with more on its way uses the bulk lane. */
+    private static final long LIGHT_BYTES = 128 << 10;
+
+    /** What a keyspace earns in each of its turns at the bulk lane. */
+    private static final int BULK_TURN_BYTES = 128 << 10;
+
+    private final long clusterId;
+    private final int localRun;
+    private final int remoteRun;
+    private final SharedBytes.Share share;
+
+    // Guarded by this.
+    private final MessageQueue urgent;
+    private final MessageQueue data;
+    private boolean isClosed;
+
+    private @Nullable Message head;
+    private int headBytes;
+    private long sequence;
+    private long sentBytes;
+    private long takenBytes;
+    private long earnedBytes;
+
+    Outflow(long clusterId, int localRun, int remoteRun, SharedBytes.Share share, Clock clock) {
+        this.clusterId = clusterId;
+        this.localRun = localRun;
+        this.remoteRun = remoteRun;
+        this.share = share;
+        this.urgent = new MessageQueue(clock);
+        this.data = new MessageQueue(clock);
+    }
+
+    /** Returns false if the message is lost. Any thread. */
+    synchronized boolean offer(Message message) {
+        if (isClosed) {
+            return false;
+        }
+        if (message.type() == MessageType.PROP) {
+            return data.offer(message);
+        }
+        if (message.type() != MessageType.APP) {
+            return urgent.offer(message);
+        }
+        long before = data.bytes();
+        boolean isTaken = !share.isFull() && data.offer(message);
+        share.add(data.bytes() - before);
+        return isTaken;
+    }
+
+    private synchronized @Nullable Message pollUrgent() {
+        return urgent.poll();
+    }
+
+    private synchronized @Nullable Message pollData() {
+        long before = data.bytes();
+        Message next = data.poll();
+        share.add(data.bytes() - before);
+        return next;
+    }
+
+    /** The receiver has taken this much in all. */
+    void taken(long bytes) {
+        takenBytes = bytes;
+    }
+
+    /** The lane for the next data; null if there is none, or if it must wait. */
+    @Nullable Lane nextLane() {
+        long underWay = sentBytes - takenBytes;
+        if (head == null && underWay < WINDOW_BYTES) {
+            Message next = pollData();
+            head = next;
+            headBytes = next == null ? 0 : FrameWriter.size(next);
+        }
+        if (head == null) {
+            return null;
+        }
+        return headBytes <= SMALL_BYTES && underWay <= LIGHT_BYTES ? Lane.SMALL : Lane.BULK;
+    }
+
+    /** Takes a turn at the small lane. Returns whether there may be more for it. */
+    boolean writeSmall(FrameWriter out) {
+        long left = SMALL_BYTES;
+        while (left > 0) {
+            Message message = pollUrgent();
+            if (message != null) {
+                int size = FrameWriter.size(message);
+                out.write(Frame.Kind.MESSAGE, 0, clusterId, localRun, remoteRun, message, size);
+                left -= size;
+            } else if (nextLane() == Lane.SMALL) {
+                left -= writeHead(out);
+            } else {
+                return false;
+            }
+        }
+        return true;
+    }
+
+    /** Takes a turn at the bulk lane. A large message has to save up over several turns. */
+    void writeBulk(FrameWriter out) {
+        earnedBytes += BULK_TURN_BYTES;
+        while (nextLane() == Lane.BULK) {
+            if (headBytes > earnedBytes) {
+                return;
+            }
+            earnedBytes -= writeHead(out);
+        }
+        earnedBytes = 0;
+    }
+
+    private int writeHead(FrameWriter out) {
+        Message message = Objects.requireNonNull(head);
+        head = null;
+        out.write(Frame.Kind.DATA, sequence++, clusterId, localRun, remoteRun, message, headBytes);
+        sentBytes += headBytes;
+        return headBytes;
+    }
+
+    synchronized void close() {
+        isClosed = true;
+        head = null;
+        share.close();
+    }
+}

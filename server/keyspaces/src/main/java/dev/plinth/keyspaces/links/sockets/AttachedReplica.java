@@ -1,0 +1,183 @@
+package dev.plinth.keyspaces.links.sockets;
+
+import dev.plinth.keyspaces.links.LinkedReplica;
+import dev.plinth.keyspaces.links.Links;
+import dev.plinth.keyspaces.replica.ReplicaNetwork;
+import dev.plinth.raft.Message;
+import dev.plinth.server.replication.consensus.CommitTimes;
+import dev.plinth.server.replication.consensus.MessageReceiver;
+import dev.plinth.server.replication.consensus.PeerTransport;
+import dev.plinth.server.replication.peer.NetworkMetrics;
+import dev.plinth.server.replication.peer.PeerSurroundings;
+import dev.plinth.server.replication.peer.SnapshotSender;
+import dev.plinth.server.replication.peer.SnapshotTransfers;
+import dev.plinth.server.replication.peer.endpoints.PeerRoute;
+import dev.plinth.server.replication.peer.endpoints.PeerRouter;
+import dev.plinth.server.replication.peer.endpoints.SnapshotEndpoint;
+import dev.plinth.server.replication.peer.http.PeerDialer;
+import dev.plinth.server.replication.peer.http.PeerExchange;
+import dev.plinth.server.replication.peer.http.PeerHeaders;
+import dev.plinth.server.replication.peer.http.PeerHttp;
+import dev.plinth.server.replication.peer.http.PeerIdentity;
+import dev.plinth.server.replication.peer.http.RequestBody;
+import dev.plinth.server.shared.observe.Log;
+import dev.plinth.server.state.cluster.ClusterMember;
+import dev.plinth.server.state.cluster.ClusterView;
+import dev.plinth.server.state.cluster.MemberIds;
+import dev.plinth.server.state.snapshot.SnapshotSink;
+import dev.plinth.server.state.snapshot.SnapshotSource;
+import dev.plinth.walio.io.Clock;
+import java.io.IOException;
+import java.util.Map;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.Executor;
+import java.util.function.Supplier;
+import org.jspecify.annotations.Nullable;
+
+/** One replica's transport, its snapshots, and the paths below its prefix. Any thread. */
+final class AttachedReplica
+        implements ReplicaNetwork.Attachment, PeerRouter.Endpoint, LinkedReplica.Snapshots {
+    /**
+     * What the network needs of a replica.
+     *
+     * @param commits null if they have no say in the rate of its snapshots
+     */
+    record Parts(
+            PeerIdentity self,
+            MessageReceiver receiver,
+            SnapshotSource source,
+            SnapshotSink sink,
+            @Nullable CommitTimes commits,
+            NetworkMetrics metrics,
+            Log log) {}
+
+    /**
+     * What all replicas share.
+     *
+     * @param sending runs the transfers of snapshots to other members
+     * @param receiving writes those that arrive. If it shared a limit with the former, two members
+     *     could wait for each other
+     */
+    record Shared(
+            Links links,
+            Supplier<ClusterView> members,
+            PeerDialer dialer,
+            long snapshotBytesPerSecond,
+            Executor sending,
+            Executor receiving,
+            Clock clock) {}
+
+    private final Shared shared;
+    private final GuardedFiles files;
+    private final LinkedReplica transport;
+    private final PeerSurroundings sending;
+    private final SnapshotEndpoint snapshots;
+    private final Map<Long, SnapshotSender> senders = new ConcurrentHashMap<>();
+    private final Map<PeerRoute, PeerRouter.Endpoint> endpoints = new ConcurrentHashMap<>();
+
+    AttachedReplica(Parts parts, Shared shared) {
+        PeerIdentity self = parts.self();
+        this.shared = shared;
+        this.files = new GuardedFiles(parts.source(), parts.sink());
+        this.transport =
+                shared.links()
+                        .attach(
+                                self.clusterId(),
+                                self.memberId(),
+                                parts.receiver(),
+                                this,
+                                parts.log());
+        this.sending = surroundings(parts, shared.sending());
+        this.snapshots =
+                new SnapshotEndpoint(
+                        surroundings(parts, shared.receiving()), transport.gate(), files);
+    }
+
+    private PeerSurroundings surroundings(Parts parts, Executor threads) {
+        PeerDialer dialer =
+                shared.dialer()
+                        .under(KeyspacePaths.PREFIX + MemberIds.text(parts.self().clusterId()));
+        return new PeerSurroundings(
+                parts.self(),
+                dialer,
+                new PeerHttp(dialer),
+                parts.receiver(),
+                new SnapshotTransfers(
+                        this::pin, shared.snapshotBytesPerSecond(), parts.commits(), threads),
+                parts.metrics(),
+                shared.clock(),
+                parts.log());
+    }
+
+    /** Hundreds of transfers may have waited for a member that is gone by now. */
+    private SnapshotSource.PinnedSnapshot pin(Message message) throws IOException {
+        if (transport.connectedSinceNanos(message.to()).isEmpty()) {
+            throw new IOException("the receiver is not connected");
+        }
+        return files.pin(message);
+    }
+
+    @Override
+    public PeerTransport transport() {
+        return transport;
+    }
+
+    @Override
+    public PeerDialer dialer() {
+        return sending.dialer();
+    }
+
+    @Override
+    public void serve(PeerRoute route, PeerRouter.Endpoint endpoint) {
+        endpoints.put(route, endpoint);
+    }
+
+    @Override
+    public boolean offer(Message message, long memberId) {
+        ClusterMember member = shared.members().get().members().get(memberId);
+        if (member == null) {
+            return false;
+        }
+        senders.keySet().removeAll(transport.removedIds());
+        SnapshotSender sender =
+                senders.computeIfAbsent(
+                        message.to(), id -> SnapshotSender.to(id, member.peerUrls(), sending));
+        sender.update(member.peerUrls());
+        return sender.offer(message);
+    }
+
+    @Override
+    public void returned(long replicaId) {
+        SnapshotSender sender = senders.get(replicaId);
+        if (sender != null) {
+            sender.receiverReturned();
+        }
+    }
+
+    /** Handles a request whose prefix was skipped. */
+    @Override
+    public RequestBody begin(PeerExchange exchange) {
+        PeerRoute route = PeerRoute.of(exchange.path());
+        if (route == PeerRoute.SNAPSHOT) {
+            return beginSnapshot(exchange);
+        }
+        PeerRouter.Endpoint endpoint = route == null ? null : endpoints.get(route);
+        return endpoint == null ? KeyspacePaths.notFound(exchange) : endpoint.begin(exchange);
+    }
+
+    private RequestBody beginSnapshot(PeerExchange exchange) {
+        if (!exchange.method().equals("POST") && !exchange.method().equals("GET")) {
+            return RequestBody.ignored(() -> exchange.refuseMethod("POST"));
+        }
+        String refusal = PeerHeaders.refusal(exchange.headers(), sending.self(), sending.log());
+        return refusal == null
+                ? snapshots.begin(exchange)
+                : RequestBody.ignored(() -> exchange.refuse(412, refusal));
+    }
+
+    /** May wait for a transfer to notice. */
+    void close() {
+        transport.close();
+        files.close();
+    }
+}

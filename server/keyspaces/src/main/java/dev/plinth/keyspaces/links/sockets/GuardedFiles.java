@@ -1,0 +1,148 @@
+package dev.plinth.keyspaces.links.sockets;
+
+import dev.plinth.raft.Message;
+import dev.plinth.raft.Snapshot;
+import dev.plinth.raft.SnapshotMetadata;
+import dev.plinth.server.state.snapshot.SnapshotSink;
+import dev.plinth.server.state.snapshot.SnapshotSource;
+import java.io.IOException;
+import java.nio.ByteBuffer;
+import java.nio.channels.WritableByteChannel;
+import java.util.HashSet;
+import java.util.Set;
+
+/**
+ * Keeps the transfers of snapshots away from a replica's files once it has stopped. Their threads
+ * outlive it, and its directory may already belong to its successor. Any thread.
+ */
+final class GuardedFiles implements SnapshotSource, SnapshotSink {
+    private final SnapshotSource source;
+    private final SnapshotSink sink;
+
+    // Guarded by this.
+    private final Set<Thread> users = new HashSet<>();
+    private boolean isClosed;
+
+    GuardedFiles(SnapshotSource source, SnapshotSink sink) {
+        this.source = source;
+        this.sink = sink;
+    }
+
+    private synchronized void enter() throws IOException {
+        if (isClosed) {
+            throw new IOException("the keyspace has stopped");
+        }
+        users.add(Thread.currentThread());
+    }
+
+    private synchronized void leave() {
+        users.remove(Thread.currentThread());
+        notifyAll();
+    }
+
+    private interface Use<T> {
+        T run() throws IOException;
+    }
+
+    private <T> T use(Use<T> use) throws IOException {
+        enter();
+        try {
+            return use.run();
+        } finally {
+            leave();
+        }
+    }
+
+    /** Interrupts the transfers, and waits until they have let go of the files. */
+    synchronized void close() {
+        isClosed = true;
+        users.forEach(Thread::interrupt);
+        boolean isInterrupted = false;
+        while (!users.isEmpty()) {
+            try {
+                wait();
+            } catch (InterruptedException _) {
+                isInterrupted = true;
+            }
+        }
+        if (isInterrupted) {
+            Thread.currentThread().interrupt();
+        }
+    }
+
+    @Override
+    public PinnedSnapshot pin(Message message) throws IOException {
+        enter();
+        try {
+            return new Pinned(source.pin(message));
+        } catch (IOException | RuntimeException | Error e) {
+            leave();
+            throw e;
+        }
+    }
+
+    @Override
+    public IncomingDatabase begin(SnapshotMetadata snapshot) throws IOException {
+        return new Incoming(use(() -> sink.begin(snapshot)));
+    }
+
+    private final class Pinned implements PinnedSnapshot {
+        private final PinnedSnapshot pinned;
+
+        Pinned(PinnedSnapshot pinned) {
+            this.pinned = pinned;
+        }
+
+        @Override
+        public Message message() {
+            return pinned.message();
+        }
+
+        @Override
+        public long databaseBytes() {
+            return pinned.databaseBytes();
+        }
+
+        @Override
+        public void writeTo(WritableByteChannel channel, long offset) throws IOException {
+            pinned.writeTo(channel, offset);
+        }
+
+        @Override
+        public void close() {
+            try {
+                pinned.close();
+            } finally {
+                leave();
+            }
+        }
+    }
+
+    private final class Incoming implements IncomingDatabase {
+        private final IncomingDatabase database;
+
+        Incoming(IncomingDatabase database) {
+            this.database = database;
+        }
+
+        @Override
+        public void write(ByteBuffer bytes) throws IOException {
+            enter();
+            try {
+                database.write(bytes);
+            } finally {
+                leave();
+            }
+        }
+
+        @Override
+        public Snapshot keep(Snapshot announced) throws IOException {
+            return use(() -> database.keep(announced));
+        }
+
+        @Override
+        public void discard() {
+            database.discard();
+        }
+    }
+}

@@ -1,0 +1,223 @@
+package dev.plinth.keyspaces.links.sockets;
+
+import dev.plinth.keyspaces.links.Links;
+import dev.plinth.keyspaces.replica.ReplicaNetwork;
+import dev.plinth.raft.WireForm;
+import dev.plinth.server.boot.engine.Engine;
+import dev.plinth.server.boot.engine.MemberCore;
+import dev.plinth.server.boot.engine.Surroundings;
+import dev.plinth.server.boot.extension.OpenedMember;
+import dev.plinth.server.boot.extension.RunningMember;
+import dev.plinth.server.replication.consensus.Consensus;
+import dev.plinth.server.replication.consensus.ConsensusMember;
+import dev.plinth.server.replication.peer.NetworkMetrics;
+import dev.plinth.server.replication.peer.endpoints.PeerRoute;
+import dev.plinth.server.replication.peer.http.PeerDialer;
+import dev.plinth.server.replication.peer.http.PeerExchange;
+import dev.plinth.server.replication.peer.http.PeerIdentity;
+import dev.plinth.server.replication.peer.http.RequestBody;
+import dev.plinth.server.shared.config.ServerConfig;
+import dev.plinth.server.shared.lifecycle.RunningParts;
+import dev.plinth.server.shared.observe.Log;
+import dev.plinth.server.shared.threads.ThreadPools;
+import dev.plinth.server.state.cluster.ClusterView;
+import dev.plinth.server.state.cluster.MemberIds;
+import dev.plinth.walio.io.Clock;
+import io.netty.channel.EventLoop;
+import io.netty.util.concurrent.Future;
+import java.security.SecureRandom;
+import java.util.List;
+import java.util.Map;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.Executor;
+import java.util.concurrent.RejectedExecutionException;
+import java.util.concurrent.TimeUnit;
+import java.util.function.Supplier;
+
+/**
+ * Connects all replicas of this member with those of the others. Its work runs on the event loop of
+ * the peer port, and it has threads of its own only while snapshots are under way. Any thread.
+ */
+public final class SharedNetwork implements ReplicaNetwork, AutoCloseable {
+    /** How many snapshots a member sends at a time, so that a large one does not stop the rest. */
+    static final int SNAPSHOTS_MAX = 4;
+
+    /** The links may hold this part of the heap in each direction. */
+    private static final int HEAP_PARTS = 32;
+
+    private static final long BYTES_MAX = 64L << 20;
+
+    /**
+     * The limits.
+     *
+     * @param isSnapshotRateFixed whether the rate is the operator's limit for the whole member
+     */
+    record Settings(
+            Links.Settings links, long snapshotBytesPerSecond, boolean isSnapshotRateFixed) {}
+
+    private final KeyspacePaths paths;
+    private final boolean isSnapshotRateFixed;
+    private final EventLoop loop;
+    private final LinkHandshake handshake;
+    private final Links links;
+    private final RunningParts pools;
+    private final AttachedReplica.Shared shared;
+    private final Future<?> ticks;
+    private final Log log;
+
+    /** By the cluster ID as it stands in a path. */
+    private final Map<String, AttachedReplica> attached = new ConcurrentHashMap<>();
+
+    /**
+     * Starts the network of a member. It opens connections once a replica runs.
+     *
+     * @param paths what the member serves as {@link PeerRoute#KEYSPACES}
+     */
+    public static SharedNetwork start(RunningMember member, KeyspacePaths paths) {
+        OpenedMember main = member.opened();
+        ServerConfig config = main.around().config();
+        long bytesMax = Math.min(BYTES_MAX, Runtime.getRuntime().maxMemory() / HEAP_PARTS);
+        return new SharedNetwork(
+                identity(main.consensus()),
+                main.membership()::view,
+                member.http().dialer(),
+                new Settings(
+                        new Links.Settings(
+                                TimeUnit.MILLISECONDS.toNanos(config.raft().tickMillis()),
+                                TimeUnit.MILLISECONDS.toNanos(config.raft().electionMillis()),
+                                bytesMax),
+                        config.peers().snapshotBytesPerSecond(),
+                        config.peers().isSnapshotRateFixed()),
+                paths,
+                main.around().clock(),
+                main.around().log());
+    }
+
+    /**
+     * @param dialer its only event loop must also be that of the peer port
+     */
+    SharedNetwork(
+            PeerIdentity self,
+            Supplier<ClusterView> members,
+            PeerDialer dialer,
+            Settings settings,
+            KeyspacePaths paths,
+            Clock clock,
+            Log log) {
+        this.paths = paths;
+        this.log = log;
+        this.isSnapshotRateFixed = settings.isSnapshotRateFixed();
+        this.loop = dialer.nextLoop();
+        this.handshake = new LinkHandshake(self, members, dialer, loop, log);
+        this.links =
+                new Links(
+                        self.memberId(),
+                        settings.links(),
+                        new Links.Environment(
+                                members,
+                                handshake,
+                                unlessStopped(loop),
+                                clock,
+                                new SecureRandom(),
+                                log));
+        this.pools = new RunningParts(log);
+        Executor transfers = unlessStopped(new ThreadPools(pools, 1).transfers());
+        this.shared =
+                new AttachedReplica.Shared(
+                        links,
+                        members,
+                        dialer.sharingConnections(),
+                        settings.snapshotBytesPerSecond(),
+                        new FewAtOnce(isSnapshotRateFixed ? 1 : SNAPSHOTS_MAX, transfers),
+                        transfers,
+                        clock);
+        this.ticks =
+                loop.scheduleWithFixedDelay(
+                        this::tick, links.tickNanos(), links.tickNanos(), TimeUnit.NANOSECONDS);
+        paths.leadTo(this::route);
+    }
+
+    private static Executor unlessStopped(Executor threads) {
+        return task -> {
+            try {
+                threads.execute(task);
+            } catch (RejectedExecutionException _) {
+                // This member is stopping.
+            }
+        };
+    }
+
+    /** Receivers look up the URLs in the main store. */
+    private static PeerIdentity identity(Consensus consensus) {
+        ConsensusMember member = consensus.member();
+        return new PeerIdentity(
+                member.memberId(),
+                member.clusterId(),
+                member.serverVersion(),
+                WireForm.V3_7,
+                List::of);
+    }
+
+    private void tick() {
+        try {
+            links.tick();
+        } catch (RuntimeException | Error fault) {
+            // It would cancel all further ticks.
+            log.error("failed to keep up the links for keyspaces", fault);
+        }
+    }
+
+    @Override
+    public Attachment attach(
+            Surroundings around, Engine engine, MemberCore core, RunningParts parts) {
+        Consensus consensus = core.consensus();
+        consensus.letRest();
+        return attach(
+                new AttachedReplica.Parts(
+                        identity(consensus),
+                        consensus.receiver(),
+                        core.states(),
+                        core.received(),
+                        isSnapshotRateFixed ? null : consensus.raftLoop().commitTimes(),
+                        new NetworkMetrics(around.metrics()),
+                        around.log()),
+                parts);
+    }
+
+    Attachment attach(AttachedReplica.Parts replica, RunningParts parts) {
+        String name = MemberIds.text(replica.self().clusterId());
+        AttachedReplica added = new AttachedReplica(replica, shared);
+        attached.put(name, added);
+        parts.onClose(
+                "links",
+                () -> {
+                    attached.remove(name, added);
+                    added.close();
+                });
+        return added;
+    }
+
+    private RequestBody route(PeerExchange exchange) {
+        String path = exchange.path();
+        if (path.equals(LinkHandshake.PATH)) {
+            return RequestBody.ignored(() -> handshake.accept(exchange, links));
+        }
+        int end = path.indexOf('/', KeyspacePaths.PREFIX.length());
+        AttachedReplica replica =
+                end < 0 ? null : attached.get(path.substring(KeyspacePaths.PREFIX.length(), end));
+        if (replica == null) {
+            return KeyspacePaths.notFound(exchange);
+        }
+        exchange.skipPath(end);
+        return replica.begin(exchange);
+    }
+
+    /** Call this after the replicas have stopped. */
+    @Override
+    public void close() {
+        paths.leadTo(null);
+        ticks.cancel(false);
+        unlessStopped(loop).execute(links::close);
+        pools.close();
+    }
+}

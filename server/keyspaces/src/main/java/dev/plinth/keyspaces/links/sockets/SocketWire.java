@@ -1,0 +1,90 @@
+package dev.plinth.keyspaces.links.sockets;
+
+import dev.plinth.keyspaces.links.Connection;
+import dev.plinth.keyspaces.links.Wire;
+import dev.plinth.server.clients.listener.SocketLoops;
+import io.netty.buffer.ByteBuf;
+import io.netty.channel.Channel;
+import io.netty.channel.ChannelHandlerContext;
+import io.netty.channel.ChannelInboundHandlerAdapter;
+import io.netty.channel.epoll.EpollChannelOption;
+import io.netty.channel.epoll.EpollSocketChannel;
+import io.netty.util.ReferenceCountUtil;
+
+/** Joins a socket that has left HTTP behind with its connection. Only for the event loop. */
+final class SocketWire extends ChannelInboundHandlerAdapter implements Wire {
+    private final Channel channel;
+    private final Connection connection;
+    private boolean isBroken;
+
+    SocketWire(Channel channel, Connection connection) {
+        this.channel = channel;
+        this.connection = connection;
+        if (channel instanceof EpollSocketChannel) {
+            // Keyspaces take turns in the link's queues, but not in the kernel's.
+            channel.config()
+                    .setOption(EpollChannelOption.TCP_NOTSENT_LOWAT, SocketLoops.UNSENT_BYTES_MAX);
+        }
+    }
+
+    @Override
+    public ByteBuf allocate(int bytes) {
+        return channel.alloc().ioBuffer(bytes);
+    }
+
+    @Override
+    public boolean isWritable() {
+        return channel.isWritable();
+    }
+
+    @Override
+    public void write(ByteBuf frames) {
+        var _ = channel.write(frames, channel.voidPromise());
+    }
+
+    @Override
+    public void flush() {
+        channel.flush();
+    }
+
+    @Override
+    public void close() {
+        var _ = channel.close();
+    }
+
+    @Override
+    public void channelRead(ChannelHandlerContext context, Object part) {
+        try {
+            if (part instanceof ByteBuf bytes && !isBroken) {
+                connection.received(bytes);
+            }
+        } finally {
+            ReferenceCountUtil.release(part);
+        }
+    }
+
+    @Override
+    public void channelReadComplete(ChannelHandlerContext context) {
+        connection.readComplete();
+    }
+
+    @Override
+    public void channelWritabilityChanged(ChannelHandlerContext context) {
+        if (channel.isWritable()) {
+            connection.writable();
+        }
+    }
+
+    @Override
+    public void channelInactive(ChannelHandlerContext context) {
+        connection.closed("connection closed");
+    }
+
+    @Override
+    public void exceptionCaught(ChannelHandlerContext context, Throwable cause) {
+        // TLS may pass on more, but our place in the stream is lost. A failed write gets here
+        // while the session is writing, so the session ends after this task.
+        isBroken = true;
+        channel.eventLoop().execute(() -> connection.closed(String.valueOf(cause)));
+    }
+}
