@@ -120,6 +120,11 @@ final class ThreadRules {
             }
 
             @Override
+            public void shrink(long durableIndex) throws IOException {
+                checked().shrink(durableIndex);
+            }
+
+            @Override
             public void close() throws IOException {
                 log.close();
             }

@@ -141,6 +141,7 @@ public final class WholeMember {
      * @param checkpointBytes bytes of changes that trigger an earlier checkpoint
      * @param heapBytes the size of the heap, from which the limits for entries in memory follow
      * @param exactSnapshotCountMax see {@link EngineOptions}
+     * @param isElastic whether the log grows with its load and shrinks often, as in a keyspace
      */
     public record Limits(
             long segmentBytes,
@@ -149,7 +150,8 @@ public final class WholeMember {
             long checkpointNanos,
             long checkpointBytes,
             long heapBytes,
-            long exactSnapshotCountMax) {
+            long exactSnapshotCountMax,
+            boolean isElastic) {
         /** Small files; otherwise the values of a server. */
         public static final Limits USUAL =
                 new Limits(
@@ -159,12 +161,14 @@ public final class WholeMember {
                         BackendOptions.DEFAULT.checkpointIntervalNanos(),
                         BackendOptions.DEFAULT.checkpointBytes(),
                         1 << 30,
-                        EngineOptions.SERVER.exactSnapshotCountMax());
+                        EngineOptions.SERVER.exactSnapshotCountMax(),
+                        /* isElastic= */ false);
     }
 
     private static final long MILLI = 1_000_000L;
     private static final long SECOND = 1_000_000_000L;
     private static final int MAP_BYTES = 256 << 10;
+    private static final int QUIET_SEGMENT_BYTES = 16 << 10;
     private static final int REQUEST_BYTES_MAX = 1 << 20;
 
     private final ThreadRules rules;
@@ -265,7 +269,11 @@ public final class WholeMember {
                                         WalOptions.defaults()
                                                 .withSegmentBytes(limits.segmentBytes())
                                                 .withBufferBytes(limits.logBufferBytes())
-                                                .withBackgroundFiller(false),
+                                                .withBackgroundFiller(false)
+                                                .withQuietSegmentBytes(
+                                                        limits.isElastic()
+                                                                ? QUIET_SEGMENT_BYTES
+                                                                : 0),
                                         server.database()
                                                 .withInitialMapBytes(MAP_BYTES)
                                                 .withPopulate(false),
@@ -361,6 +369,15 @@ public final class WholeMember {
         Timers timers = new Timers(clock);
         timers.every(500 * MILLI, reaper::turn);
         timers.every(30 * SECOND, () -> purge(log, config));
+        if (around.limits().isElastic()) {
+            // Far more often than in a server, and also under load.
+            timers.every(
+                    300 * MILLI,
+                    () -> {
+                        core.consensus().shrink(/* freesFiles= */ true);
+                        purge(log, config);
+                    });
+        }
         // Far more often than in a server, so that it meets snapshots that are being installed.
         timers.every(250 * MILLI, () -> removeOvertaken(core.received(), engine));
         OwnLeases leases =

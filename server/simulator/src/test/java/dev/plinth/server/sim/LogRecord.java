@@ -119,6 +119,11 @@ public final class LogRecord {
             }
 
             @Override
+            public void shrink(long durableIndex) throws IOException {
+                log.shrink(durableIndex);
+            }
+
+            @Override
             public void close() throws IOException {
                 log.close();
             }

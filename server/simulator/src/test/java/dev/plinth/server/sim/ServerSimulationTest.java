@@ -49,6 +49,15 @@ class ServerSimulationTest {
     }
 
     @Test
+    void membersWhoseLogsShrinkLoseNothing() {
+        for (int i = 0; i < Integer.getInteger("plinth.server.sim.elastic.seeds", 2); i++) {
+            SimulationOptions options = SimulationOptions.draw(405 + 5L * i);
+            assertThat(options.limits().isElastic()).isTrue();
+            assertThat(new ServerSimulation(options, null).run().answered()).isPositive();
+        }
+    }
+
+    @Test
     void theSameSeedGivesTheSameRun() {
         SimulationOptions options = SimulationOptions.draw(FIRST);
         ServerSimulation.Totals first = new ServerSimulation(options, null).run();

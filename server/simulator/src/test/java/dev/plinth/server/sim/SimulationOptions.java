@@ -112,7 +112,7 @@ public record SimulationOptions(
                 random.nextInt(8) == 0 ? 5_000 : 1 + random.nextInt(60),
                 random.nextInt(3) == 0 ? 1 << 20 : 300 + random.nextInt(4_000),
                 random.nextInt(3) == 0 ? 1000 : 1 + random.nextInt(20),
-                limits(random),
+                limits(random, seed),
                 WRITE_PATHS[random.nextInt(WRITE_PATHS.length)],
                 (50 + random.nextInt(isHostile ? 30_000 : 3_000)) * MICRO,
                 isCalm ? 0 : random.nextDouble() * (isHostile ? 0.2 : 0.02),
@@ -139,7 +139,8 @@ public record SimulationOptions(
                 random.nextBoolean() ? 0.5 : 0.05);
     }
 
-    private static Limits limits(RandomGenerator random) {
+    /** The first seeds have no elastic logs, because the planted bugs are looked for in them. */
+    private static Limits limits(RandomGenerator random, long seed) {
         return new Limits(
                 (4L + random.nextInt(28)) * BLOCK,
                 (2 + random.nextInt(6)) * BLOCK,
@@ -147,7 +148,8 @@ public record SimulationOptions(
                 (100 + random.nextInt(3000)) * MILLI,
                 random.nextInt(2) == 0 ? 64L << 20 : 1_000 + random.nextInt(20_000),
                 random.nextInt(3) == 0 ? 1 << 30 : 16_000 + random.nextInt(64_000),
-                Limits.USUAL.exactSnapshotCountMax());
+                Limits.USUAL.exactSnapshotCountMax(),
+                /* isElastic= */ seed > 400 && seed % 5 == 0);
     }
 
     /**

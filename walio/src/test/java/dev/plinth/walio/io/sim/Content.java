@@ -170,8 +170,8 @@ final class Content {
     void truncate(long newSize) {
         if (newSize < size) {
             zero(newSize, size - newSize);
-            allocatedBlocks.clear(
-                    (int) ((newSize + BLOCK - 1) / BLOCK), allocatedBlocks.length() + 1);
+            int firstFreed = (int) ((newSize + BLOCK - 1) / BLOCK);
+            allocatedBlocks.clear(firstFreed, Math.max(firstFreed, allocatedBlocks.length()));
         }
         if (newSize != size) {
             resize(newSize);
