@@ -19,7 +19,7 @@ import org.jspecify.annotations.Nullable;
  * {@link Change.Copy}. The log cannot help it, because its database is past these entries.
  */
 public final class CatalogStore implements Addition {
-    /** Called on the apply loop. It must not block, nor use the store. */
+    /** Called on the apply loop. It must not block. */
     public interface Listener {
         void keyspaceChanged(long clusterId);
 

@@ -1,0 +1,76 @@
+package dev.plinth.keyspaces.keeper;
+
+import dev.plinth.keyspaces.catalog.Change;
+import dev.plinth.keyspaces.catalog.Keyspace;
+import dev.plinth.keyspaces.replica.Replica;
+import dev.plinth.server.state.cluster.ClusterMember;
+import java.util.List;
+import java.util.concurrent.TimeUnit;
+import org.jspecify.annotations.Nullable;
+
+/** Ends a creation: makes the keyspace active, or gives it up if it never can be. */
+final class Activation {
+    /** The founder activates at once. The others step in if it has stopped. */
+    private static final long DEPUTY_NANOS = TimeUnit.SECONDS.toNanos(3);
+
+    /** How long the others have to finish without a founder that has left the cluster. */
+    private static final long ABANDONED_NANOS = TimeUnit.MINUTES.toNanos(1);
+
+    private static final long KEEP_MILLIS = TimeUnit.HOURS.toMillis(24);
+
+    private final Desk desk;
+    private final Chores chores;
+    private @Nullable Long completeSinceNanos;
+    private @Nullable Long abandonedSinceNanos;
+
+    Activation(Desk desk, Chores chores) {
+        this.desk = desk;
+        this.chores = chores;
+    }
+
+    /** The voters of the cluster that are no voters of the group yet. */
+    static List<ClusterMember> missing(Desk desk, Keyspace keyspace, Group group) {
+        return desk.main().members().list().stream()
+                .filter(member -> !member.isLearner() && !desk.store().isLeaving(member.id()))
+                .filter(member ->
+                        !group.voters().contains(keyspace.seats().getOrDefault(member.id(), 0L)))
+                .toList();
+    }
+
+    /** Returns whether it has proposed something. */
+    boolean step(Keyspace keyspace, @Nullable Replica replica, boolean isDefective) {
+        if (keyspace.state() != Keyspace.State.CREATING || !desk.comparisons().isCurrent()) {
+            return false;
+        }
+        boolean isFounder = keyspace.founderId() == desk.memberId();
+        if (replica != null
+                && replica.isAnnounced()
+                && missing(desk, keyspace, desk.kept().group(replica)).isEmpty()) {
+            completeSinceNanos = completeSinceNanos == null ? chores.now() : completeSinceNanos;
+            if (!isFounder && !chores.isOver(completeSinceNanos + DEPUTY_NANOS)) {
+                return false;
+            }
+            chores.propose(new Change.Activate(keyspace.clusterId(), desk.clock().wallMillis()));
+            return true;
+        }
+        completeSinceNanos = null;
+        if (isFounder ? isDefective : isAbandoned(keyspace)) {
+            chores.log().warn("giving up a creation, because the first replica is gone");
+            chores.propose(
+                    new Change.Delete(
+                            keyspace.clusterId(),
+                            desk.keepUntil(KEEP_MILLIS),
+                            /* isOnlyIfCreating= */ true));
+            return true;
+        }
+        return false;
+    }
+
+    private boolean isAbandoned(Keyspace keyspace) {
+        if (desk.main().members().members().containsKey(keyspace.founderId())) {
+            return false;
+        }
+        abandonedSinceNanos = abandonedSinceNanos == null ? chores.now() : abandonedSinceNanos;
+        return chores.isOver(abandonedSinceNanos + ABANDONED_NANOS);
+    }
+}

@@ -1,0 +1,149 @@
+package dev.plinth.keyspaces.keeper;
+
+import dev.plinth.keyspaces.catalog.Address;
+import dev.plinth.keyspaces.catalog.Change;
+import dev.plinth.keyspaces.catalog.Keyspace;
+import dev.plinth.keyspaces.local.KeyspaceControl;
+import dev.plinth.server.error.EtcdError;
+import dev.plinth.server.state.cluster.MemberIds;
+import dev.plinth.server.state.result.RefusedException;
+import java.nio.file.Path;
+import java.util.HashMap;
+import java.util.Map;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionStage;
+import java.util.function.Consumer;
+import java.util.function.LongFunction;
+import org.jspecify.annotations.Nullable;
+
+/** Carries out the operator's changes. */
+final class Control implements KeyspaceControl {
+    private final Desk desk;
+    private final LongFunction<Tender> tenders;
+
+    /** Only for the keeper's turns. */
+    private final Map<Long, Creation> creations = new HashMap<>();
+
+    /** Guarded by this, so that no call is posted after the keeper's last turn. */
+    private boolean isStopped;
+
+    Control(Desk desk, LongFunction<Tender> tenders) {
+        this.desk = desk;
+        this.tenders = tenders;
+    }
+
+    @Override
+    public CompletionStage<Keyspace> create(
+            String name, Address address, long quotaBytes, @Nullable Path snapshot) {
+        return begin(new Creation.Order(name, address, quotaBytes, snapshot, null));
+    }
+
+    @Override
+    public CompletionStage<Keyspace> restore(String name, Path snapshot, long keepMillis) {
+        return begin(new Creation.Order(name, Address.NONE, 0, snapshot, keepMillis));
+    }
+
+    private CompletionStage<Keyspace> begin(Creation.Order order) {
+        return inTurn(done -> {
+            long clusterId = desk.host().random().nextLong();
+            Creation creation = new Creation(order, clusterId, desk, done);
+            creations.put(clusterId, creation);
+            creation.start();
+        });
+    }
+
+    @Override
+    public CompletionStage<Void> update(
+            String name, Address before, Address after, long quotaBytes) {
+        return change(new Change.Update(name, before, after, quotaBytes));
+    }
+
+    @Override
+    public CompletionStage<Void> delete(long clusterId, long keepMillis) {
+        return change(
+                new Change.Delete(
+                        clusterId, desk.keepUntil(keepMillis), /* isOnlyIfCreating= */ false));
+    }
+
+    @Override
+    public CompletionStage<Void> undelete(long clusterId) {
+        return change(new Change.Undelete(clusterId));
+    }
+
+    private CompletionStage<Void> change(Change change) {
+        return desk.kept()
+                .change(change)
+                .exceptionallyCompose(failure -> {
+                    RefusedException refused = RefusedException.of(failure);
+                    return CompletableFuture.failedStage(
+                            refused.error() == EtcdError.UNMAPPED
+                                    ? refused
+                                    : RefusedException.unmapped(
+                                            "the main store has not confirmed the change ("
+                                                    + text(refused)
+                                                    + "); it may still take effect, as the list of keyspaces will show"));
+                });
+    }
+
+    @Override
+    public CompletionStage<Void> repair(long clusterId) {
+        return inTurn(done -> {
+            Keyspace keyspace = desk.store().get(clusterId);
+            if (keyspace == null) {
+                done.completeExceptionally(
+                        RefusedException.unmapped(
+                                "no keyspace has the cluster ID " + MemberIds.text(clusterId)));
+            } else if (keyspace.state() == Keyspace.State.CREATING
+                    && keyspace.founderId() == desk.memberId()) {
+                done.completeExceptionally(
+                        RefusedException.unmapped(
+                                "this member is still creating the keyspace; wait for that, or delete it"));
+            } else {
+                tenders.apply(clusterId).requestRepair(done);
+                desk.look().accept(clusterId);
+            }
+        });
+    }
+
+    private synchronized <T> CompletionStage<T> inTurn(Consumer<CompletableFuture<T>> call) {
+        if (isStopped) {
+            return CompletableFuture.failedStage(RefusedException.of(EtcdError.STOPPED));
+        }
+        CompletableFuture<T> done = new CompletableFuture<>();
+        desk.turns().post(() -> call.accept(done));
+        // A caller that could cancel it would hand the files to a tender while they are being made.
+        return done.minimalCompletionStage();
+    }
+
+    /** Whether a call is making files that the catalog does not know yet. */
+    boolean isFounding(long clusterId) {
+        Creation creation = creations.get(clusterId);
+        return creation != null && !creation.isDone() && desk.store().get(clusterId) == null;
+    }
+
+    void look(long clusterId) {
+        Creation creation = creations.get(clusterId);
+        if (creation != null) {
+            creation.look();
+            if (creation.isDone()) {
+                creations.remove(clusterId);
+            }
+        }
+    }
+
+    synchronized void refuseCalls() {
+        isStopped = true;
+    }
+
+    void failCalls() {
+        creations.values().forEach(each -> each.fail("the member is stopping; " + each.progress()));
+    }
+
+    /** The words that a client would get for a failure. */
+    static String text(Throwable failure) {
+        RefusedException refused = RefusedException.of(failure);
+        return refused.error() == EtcdError.UNMAPPED
+                ? String.valueOf(refused.getMessage())
+                : refused.error().text();
+    }
+}

@@ -1,0 +1,96 @@
+package dev.plinth.keyspaces.keeper;
+
+import dev.plinth.keyspaces.catalog.Change;
+import dev.plinth.keyspaces.catalog.Keyspace;
+import java.util.concurrent.TimeUnit;
+
+/** The only code that deletes a keyspace's files. Its replica is closed. */
+final class Disposal {
+    /** The wall clock may be set while a keyspace waits for its time. */
+    private static final long WAIT_MILLIS_MAX = TimeUnit.MINUTES.toMillis(10);
+
+    private enum Files {
+        UNSEEN,
+        GONE,
+        REPORTED
+    }
+
+    private final long clusterId;
+    private final Desk desk;
+    private final Chores chores;
+    private Files files = Files.UNSEEN;
+
+    Disposal(long clusterId, Desk desk, Chores chores) {
+        this.clusterId = clusterId;
+        this.desk = desk;
+        this.chores = chores;
+    }
+
+    /** The keyspace is alive, so it may get files again. */
+    void reset() {
+        files = Files.UNSEEN;
+    }
+
+    /**
+     * The log decides between an expiry and an undelete, so files go only after the expiry is
+     * applied. A member that has missed the undelete would accept its own proposal, so it first
+     * gives the others time to tell it.
+     */
+    void tendDeleted(Keyspace keyspace) {
+        long leftMillis = keyspace.keepUntilMillis() - desk.clock().wallMillis();
+        if (leftMillis > 0) {
+            chores.report(null);
+            var _ =
+                    chores.isOver(
+                            chores.now()
+                                    + TimeUnit.MILLISECONDS.toNanos(
+                                            Math.min(leftMillis, WAIT_MILLIS_MAX)));
+        } else if (!desk.comparisons().isSettled()) {
+            var _ = chores.isOver(chores.now() + Comparisons.SETTLE_NANOS);
+        } else if (!keyspace.isExpired()) {
+            chores.propose(new Change.Expire(clusterId, keyspace.keepUntilMillis()));
+        } else if (files != Files.GONE) {
+            chores.work(
+                    "delete its files",
+                    this::delete,
+                    () -> {
+                        files = Files.GONE;
+                        chores.report(null);
+                    });
+        } else if (keyspace.seats().containsKey(desk.memberId())
+                || keyspace.seats().keySet().stream()
+                        .noneMatch(desk.main().members().members()::containsKey)) {
+            chores.propose(new Change.Release(clusterId, desk.memberId()));
+        }
+    }
+
+    /** Returns whether there is still something to do or to report. */
+    boolean tendUnknown() {
+        if (files == Files.UNSEEN && desk.comparisons().isCurrent()) {
+            chores.work(
+                    this::deleteIfNeverRun,
+                    found -> {
+                        files = found;
+                        chores.report(
+                                found == Files.GONE
+                                        ? null
+                                        : "the cluster does not list the keyspace that has files with this"
+                                                + " cluster ID in DATA-DIR/keyspaces; they are left alone");
+                    },
+                    failure -> chores.failed("clear up after a failed creation", failure));
+        }
+        return files != Files.GONE;
+    }
+
+    private Files deleteIfNeverRun() throws Exception {
+        if (desk.host().notes().all().contains(clusterId)) {
+            delete();
+        }
+        return desk.replicas().stored().contains(clusterId) ? Files.REPORTED : Files.GONE;
+    }
+
+    private void delete() throws Exception {
+        desk.replicas().delete(clusterId);
+        desk.host().notes().remove(clusterId);
+    }
+}

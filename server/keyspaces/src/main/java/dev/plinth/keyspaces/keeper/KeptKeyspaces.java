@@ -1,0 +1,135 @@
+package dev.plinth.keyspaces.keeper;
+
+import dev.plinth.keyspaces.catalog.Catalog;
+import dev.plinth.keyspaces.catalog.CatalogStore;
+import dev.plinth.keyspaces.catalog.Change;
+import dev.plinth.keyspaces.local.LocalKeyspaces;
+import dev.plinth.keyspaces.replica.Replica;
+import dev.plinth.server.state.cluster.ClusterView;
+import dev.plinth.server.state.result.RefusedException;
+import java.util.Collection;
+import java.util.List;
+import java.util.Map;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionStage;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.CopyOnWriteArrayList;
+import java.util.function.Function;
+import java.util.function.LongConsumer;
+import org.jspecify.annotations.Nullable;
+
+/** What the keeper publishes. It works without one, and then has no replicas. */
+public final class KeptKeyspaces implements LocalKeyspaces {
+    static final String BEHIND =
+            "this member has missed changes of the list of keyspaces while it ran an earlier release,"
+                    + " and is fetching them; try again, or use another member";
+
+    private final CatalogStore store;
+    private final MainStore main;
+    private final Function<Replica, Group> groups;
+    private final Map<Long, Replica> replicas = new ConcurrentHashMap<>();
+    private final Map<Long, String> troubles = new ConcurrentHashMap<>();
+    private final List<Runnable> listeners = new CopyOnWriteArrayList<>();
+    private final List<LongConsumer> replicaListeners = new CopyOnWriteArrayList<>();
+
+    /**
+     * Creates the view of a member.
+     *
+     * @param groups {@link Group#of}, unless the replicas are no real ones
+     */
+    public KeptKeyspaces(CatalogStore store, MainStore main, Function<Replica, Group> groups) {
+        this.store = store;
+        this.main = main;
+        this.groups = groups;
+    }
+
+    @Override
+    public Catalog catalog() {
+        return store.catalog();
+    }
+
+    @Override
+    public ClusterView members() {
+        return main.members();
+    }
+
+    @Override
+    public long memberId() {
+        return main.memberId();
+    }
+
+    @Override
+    public @Nullable Replica replica(long clusterId) {
+        return replicas.get(clusterId);
+    }
+
+    @Override
+    public Collection<Replica> replicas() {
+        return List.copyOf(replicas.values());
+    }
+
+    @Override
+    public @Nullable String trouble(long clusterId) {
+        return troubles.get(clusterId);
+    }
+
+    @Override
+    public CompletionStage<Void> setLeaving(long memberId, boolean isLeaving) {
+        return change(new Change.Leave(memberId, isLeaving));
+    }
+
+    @Override
+    public void onChange(Runnable listener) {
+        listeners.add(listener);
+    }
+
+    @Override
+    public void onReplicaChange(LongConsumer listener) {
+        replicaListeners.add(listener);
+    }
+
+    /** What this member tells another one that asks about a keyspace, or about none with 0. */
+    public Report report(long clusterId) {
+        Replica replica = replicas.get(clusterId);
+        boolean serves = replica != null && replica.isAnnounced() && replica.end() == null;
+        return Report.of(
+                main.memberId(),
+                main.clusterId(),
+                store,
+                replica != null && serves ? groups.apply(replica) : null);
+    }
+
+    /** A copy that is behind would report another result than the cluster's. */
+    CompletionStage<Void> change(Change change) {
+        return store.isBehind()
+                ? CompletableFuture.failedStage(RefusedException.unmapped(BEHIND))
+                : main.propose(store.encode(change));
+    }
+
+    CatalogStore store() {
+        return store;
+    }
+
+    MainStore main() {
+        return main;
+    }
+
+    Group group(Replica replica) {
+        return groups.apply(replica);
+    }
+
+    void setReplica(long clusterId, @Nullable Replica replica) {
+        replicas.compute(clusterId, (_, _) -> replica);
+    }
+
+    void setTrouble(long clusterId, @Nullable String trouble) {
+        troubles.compute(clusterId, (_, _) -> trouble);
+    }
+
+    void announce(Collection<Long> changedReplicas) {
+        for (long clusterId : changedReplicas) {
+            replicaListeners.forEach(listener -> listener.accept(clusterId));
+        }
+        listeners.forEach(Runnable::run);
+    }
+}

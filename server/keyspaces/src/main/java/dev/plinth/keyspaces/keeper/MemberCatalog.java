@@ -1,0 +1,83 @@
+package dev.plinth.keyspaces.keeper;
+
+import dev.plinth.keyspaces.catalog.CatalogRows;
+import dev.plinth.keyspaces.catalog.CatalogStore;
+import dev.plinth.mvcc.backend.Backend;
+import dev.plinth.server.boot.extension.OpenedMember;
+import dev.plinth.server.shared.lifecycle.StartException;
+import dev.plinth.server.state.cluster.Membership;
+import java.io.IOException;
+import java.io.UncheckedIOException;
+
+/**
+ * Connects the catalog with a member's main store. This is all that runs while there are no
+ * keyspaces. It has neither sockets nor threads.
+ */
+public final class MemberCatalog {
+    private final OpenedMember member;
+    private final Events events = new Events();
+    private final CatalogStore store;
+
+    /** Only for the apply loop, once that runs. */
+    private Backend loaded;
+
+    private MemberCatalog(OpenedMember member) {
+        Membership membership = member.membership();
+        this.member = member;
+        this.store =
+                new CatalogStore(
+                        CatalogRows.of(member.backend()),
+                        membership.clusterId(),
+                        membership::view,
+                        events);
+        this.loaded = member.backend().get();
+    }
+
+    /** Call this before the first entry is applied, and never for a keyspace's own store. */
+    public static MemberCatalog open(OpenedMember member) throws StartException {
+        MemberCatalog catalog = new MemberCatalog(member);
+        try {
+            catalog.store.load();
+        } catch (IOException e) {
+            throw new StartException(unreadable(e), e);
+        }
+        member.additions().accept(catalog.store);
+        member.membership().onChange(catalog::membersChanged);
+        return catalog;
+    }
+
+    @SuppressWarnings("ReferenceEquality")
+    private void membersChanged() {
+        if (member.backend().get() != loaded) {
+            loaded = member.backend().get();
+            try {
+                store.load();
+            } catch (IOException e) {
+                throw new UncheckedIOException(unreadable(e), e);
+            }
+        }
+        events.membersChanged();
+    }
+
+    private static String unreadable(IOException e) {
+        return "cannot read the list of keyspaces: " + e.getMessage();
+    }
+
+    public CatalogStore store() {
+        return store;
+    }
+
+    public Events events() {
+        return events;
+    }
+
+    /** Whether the member needs a {@link Keeper}. Any thread. */
+    public boolean needsKeeper() {
+        return !store.isUnused() || events.isAsked();
+    }
+
+    /** Creates the view that a keeper and the other parts share. */
+    public KeptKeyspaces newView() {
+        return new KeptKeyspaces(store, MainStore.of(member), Group::of);
+    }
+}

@@ -1,0 +1,78 @@
+package dev.plinth.keyspaces.keeper;
+
+import com.google.gson.JsonArray;
+import com.google.gson.JsonElement;
+import com.google.gson.JsonObject;
+import com.google.gson.JsonParser;
+import dev.plinth.keyspaces.catalog.CatalogStore;
+import dev.plinth.server.state.cluster.MemberIds;
+import java.util.Set;
+import java.util.stream.Collectors;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * What a member tells the keepers of the others.
+ *
+ * @param clusterId that of its main store
+ * @param serial how many entries its copy of the catalog has seen
+ * @param group null unless a replica of the keyspace in question serves there
+ */
+public record Report(long memberId, long clusterId, long serial, @Nullable Group group) {
+    public static Report of(
+            long memberId, long clusterId, CatalogStore store, @Nullable Group group) {
+        return new Report(memberId, clusterId, store.serial(), group);
+    }
+
+    public String toJson() {
+        JsonObject json = new JsonObject();
+        json.addProperty("member", MemberIds.text(memberId));
+        json.addProperty("cluster", MemberIds.text(clusterId));
+        json.addProperty("serial", serial);
+        if (group != null) {
+            json.addProperty("replica", MemberIds.text(group.replicaId()));
+            json.addProperty("leader", MemberIds.text(group.leaderId()));
+            json.add("voters", array(group.voters()));
+            json.add("learners", array(group.learners()));
+            json.add("removed", array(group.removed()));
+        }
+        return json.toString();
+    }
+
+    private static JsonArray array(Set<Long> ids) {
+        JsonArray array = new JsonArray();
+        ids.stream().sorted().map(MemberIds::text).forEach(array::add);
+        return array;
+    }
+
+    /** Returns null if the text is no report. */
+    static @Nullable Report parse(String text) {
+        try {
+            JsonObject json = JsonParser.parseString(text).getAsJsonObject();
+            Group group =
+                    json.has("replica")
+                            ? new Group(
+                                    id(json.get("replica")),
+                                    id(json.get("leader")),
+                                    ids(json.get("voters")),
+                                    ids(json.get("learners")),
+                                    ids(json.get("removed")))
+                            : null;
+            return new Report(
+                    id(json.get("member")),
+                    id(json.get("cluster")),
+                    json.get("serial").getAsLong(),
+                    group);
+        } catch (RuntimeException _) {
+            // Gson has a different exception for each way in which a field can be wrong.
+            return null;
+        }
+    }
+
+    private static long id(JsonElement text) {
+        return MemberIds.parse(text.getAsString());
+    }
+
+    private static Set<Long> ids(JsonElement array) {
+        return array.getAsJsonArray().asList().stream().map(Report::id).collect(Collectors.toSet());
+    }
+}

@@ -1,0 +1,128 @@
+package dev.plinth.keyspaces.keeper;
+
+import dev.plinth.keyspaces.catalog.ReplicaIds;
+import dev.plinth.server.state.cluster.ClusterMember;
+import dev.plinth.server.state.cluster.MemberIds;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Objects;
+import java.util.Set;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionStage;
+import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * What all other members have said at about one time.
+ *
+ * @param silences for each member without a report, its name and the reason
+ */
+record Survey(List<Report> reports, List<String> silences) {
+    private static final Survey NOBODY = new Survey(List.of(), List.of());
+
+    /** Never fails. */
+    static CompletionStage<Survey> make(MainStore main, Peers peers, long clusterId) {
+        CompletionStage<Survey> all = CompletableFuture.completedStage(NOBODY);
+        for (ClusterMember member : main.members().list()) {
+            if (member.id() != main.memberId()) {
+                all = all.thenCombine(ask(main, peers, clusterId, member, 0), Survey::plus);
+            }
+        }
+        return all;
+    }
+
+    private static CompletionStage<Survey> ask(
+            MainStore main, Peers peers, long clusterId, ClusterMember member, int url) {
+        if (url == member.peerUrls().size()) {
+            return CompletableFuture.completedStage(silence(member, "does not respond"));
+        }
+        return peers.ask(member.peerUrls().get(url), clusterId)
+                .thenApply(response -> read(main, member, response))
+                .exceptionallyCompose(_ -> ask(main, peers, clusterId, member, url + 1));
+    }
+
+    private static Survey read(MainStore main, ClusterMember member, Peers.Response response) {
+        if (response.status() == 404) {
+            return silence(member, "is an etcd, or a Plinth without keyspaces");
+        }
+        Report report = response.status() == 200 ? Report.parse(response.text()) : null;
+        if (report == null) {
+            return silence(member, "is not ready (HTTP status " + response.status() + ")");
+        }
+        return report.memberId() == member.id() && report.clusterId() == main.clusterId()
+                ? new Survey(List.of(report), List.of())
+                : silence(member, "does not respond: another member has its peer URL");
+    }
+
+    private static Survey silence(ClusterMember member, String reason) {
+        return new Survey(List.of(), List.of(describe(member) + " " + reason));
+    }
+
+    static String describe(ClusterMember member) {
+        String where =
+                member.name().isEmpty() ? String.join(",", member.peerUrls()) : member.name();
+        return "member " + MemberIds.text(member.id()) + " (" + where + ")";
+    }
+
+    private Survey plus(Survey more) {
+        return new Survey(
+                Stream.concat(reports.stream(), more.reports.stream()).toList(),
+                Stream.concat(silences.stream(), more.silences.stream()).toList());
+    }
+
+    private Stream<Group> groups() {
+        return reports.stream().map(Report::group).filter(Objects::nonNull);
+    }
+
+    /** Whether the other members' replicas are a majority of these voters. */
+    boolean hasMajorityOf(Set<Long> voters) {
+        return groups().filter(group -> voters.contains(group.replicaId())).count() * 2
+                > voters.size();
+    }
+
+    /**
+     * The view of a leader that a majority follows without this member; null if there is none. Such
+     * a leader has all that was committed, so this member's files can go.
+     */
+    @Nullable Group leader() {
+        return groups().filter(this::isFollowed).findFirst().orElse(null);
+    }
+
+    private boolean isFollowed(Group leader) {
+        long followers =
+                groups().filter(group -> group.leaderId() == leader.replicaId())
+                        .filter(group -> leader.voters().contains(group.replicaId()))
+                        .count();
+        return leader.leaderId() == leader.replicaId() && followers * 2 > leader.voters().size();
+    }
+
+    /** Why there is no {@link #leader}, for an operator. */
+    String obstacle() {
+        List<String> parts = new ArrayList<>();
+        parts.add(
+                silences.isEmpty() && groups().findAny().isEmpty()
+                        ? "no other member serves the keyspace; if its files are gone everywhere, restore it from a snapshot, or delete it"
+                        : "the other replicas have no leader with a majority");
+        parts.addAll(silences);
+        return String.join("; ", parts);
+    }
+
+    /**
+     * An ID that this member has never had. The group is asked too, because a restore may have
+     * taken the catalog back.
+     */
+    long nextId(long memberId, List<Long> ownIds) {
+        Stream<Long> known =
+                groups().flatMap(it -> Stream.of(it.voters(), it.learners(), it.removed()))
+                        .flatMap(Set::stream);
+        long latest = memberId;
+        for (long id : Stream.concat(ownIds.stream(), known).toList()) {
+            if (ReplicaIds.isOn(id, memberId)
+                    && ReplicaIds.generation(id, memberId)
+                            > ReplicaIds.generation(latest, memberId)) {
+                latest = id;
+            }
+        }
+        return ReplicaIds.next(latest);
+    }
+}

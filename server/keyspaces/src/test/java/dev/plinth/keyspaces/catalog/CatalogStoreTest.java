@@ -1,0 +1,281 @@
+package dev.plinth.keyspaces.catalog;
+
+import static java.util.Objects.requireNonNull;
+import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertFalse;
+import static org.junit.jupiter.api.Assertions.assertNull;
+import static org.junit.jupiter.api.Assertions.assertSame;
+import static org.junit.jupiter.api.Assertions.assertThrows;
+import static org.junit.jupiter.api.Assertions.assertTrue;
+
+import com.google.protobuf.ByteString;
+import dev.plinth.keyspaces.catalog.Keyspace.State;
+import dev.plinth.keyspaces.keeper.Events;
+import dev.plinth.server.state.cluster.ClusterMember;
+import dev.plinth.server.state.cluster.ClusterView;
+import dev.plinth.server.state.result.RefusedException;
+import java.io.IOException;
+import java.util.HexFormat;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import java.util.TreeMap;
+import java.util.stream.IntStream;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
+
+class CatalogStoreTest {
+    private static final long HOME = 77;
+    private static final Address SHOP = new Address(2479, List.of("shop.db"), List.of("api"));
+
+    private final TreeMap<Long, ClusterMember> members = new TreeMap<>();
+    private final MemoryRows rows = new MemoryRows(Map.of());
+    private final CatalogStore store = store(rows, HOME);
+
+    CatalogStoreTest() {
+        for (long id = 1; id <= 4; id++) {
+            members.put(id, new ClusterMember(id, "m" + id, List.of(), List.of(), id == 4));
+        }
+    }
+
+    private CatalogStore store(CatalogRows from, long home) {
+        return new CatalogStore(
+                from, home, () -> new ClusterView(members, Set.of(), null, null), new Events());
+    }
+
+    @AfterEach
+    void rowsHaveTheWholeCatalog() throws IOException {
+        CatalogStore again = store(rows, HOME);
+        again.load();
+        assertEquals(store.catalog(), again.catalog());
+        assertEquals(store.serial(), again.serial());
+    }
+
+    private void apply(Change... changes) throws RefusedException {
+        for (Change change : changes) {
+            store.apply(store.encode(change));
+        }
+    }
+
+    private void refused(String reason, Change change) {
+        Catalog before = store.catalog();
+        String message =
+                String.valueOf(
+                        assertThrows(RefusedException.class, () -> apply(change)).getMessage());
+        assertTrue(message.contains(reason), message);
+        assertSame(before, store.catalog());
+    }
+
+    private static Change create(String name, long id, Address address) {
+        return new Change.Create(name, id, address, 0, 1, 0, 0);
+    }
+
+    private void active(String name, long id, Address address) throws RefusedException {
+        apply(create(name, id, address), new Change.Activate(id, 0));
+    }
+
+    private Keyspace get(long id) {
+        return requireNonNull(store.get(id));
+    }
+
+    private static Address clients(String... names) {
+        return new Address(0, List.of(), List.of(names));
+    }
+
+    private static Address servers(String... names) {
+        return new Address(0, List.of(names), List.of());
+    }
+
+    @ParameterizedTest
+    @ValueSource(strings = {"", "Shop", "a.b", "..", "a/b", "-a", "a-", "a b", "a\n", "ü"})
+    void nameMustBeALabel(String name) {
+        refused("is no name", create(name, 10, Address.NONE));
+    }
+
+    @ParameterizedTest
+    @ValueSource(strings = {"", "Shop.db", "*.db", "db.", "a..b", "10.0.0.1", "::1", "db:2379"})
+    void serverNameMustBeAHostName(String name) {
+        refused("is no server name", create("shop", 10, servers(name)));
+    }
+
+    @Test
+    void namesPortsAndServerNamesHaveOneOwner() throws RefusedException {
+        active("shop", 10, SHOP);
+        apply(new Change.Update("main", Address.NONE, servers("db"), 0));
+        refused("own store", create("main", 11, Address.NONE));
+        refused("exists already", create("shop", 11, Address.NONE));
+        refused("is taken", create("other", 10, Address.NONE));
+        refused(
+                "port 2479 belongs to \"shop\"",
+                create("b", 11, new Address(2479, List.of(), List.of())));
+        refused("belongs to \"shop\"", create("b", 11, servers("shop.db")));
+        refused("belongs to \"main\"", create("b", 11, servers("db")));
+        refused(
+                "belongs to \"shop\"",
+                new Change.Update("main", servers("db"), servers("shop.db"), 0));
+        refused("changed meanwhile", new Change.Update("shop", Address.NONE, Address.NONE, 0));
+    }
+
+    @Test
+    void clientNameIsSharedOnlyIfTheClientCanChoose() throws RefusedException {
+        active("shop", 10, SHOP);
+        active("events", 11, clients("api"));
+        refused("already leads to \"events\"", create("leases", 12, clients("x", "api")));
+        refused("already leads to \"events\"", new Change.Update("shop", SHOP, clients("api"), 0));
+    }
+
+    @Test
+    void limitLeavesRoomForARestore_andAChangeWritesTwoRows() throws RefusedException {
+        for (int i = 1; i <= Catalog.KEYSPACES_MAX; i++) {
+            apply(create("k" + i, i, Address.NONE));
+        }
+        refused("1000 keyspaces, which is the limit", create("more", 5000, Address.NONE));
+        int before = rows.writes;
+        apply(new Change.Activate(1, 0));
+        assertEquals(before + 2, rows.writes);
+        apply(new Change.Create("k1", 5000, Address.NONE, 0, 1, 1, 0));
+    }
+
+    @Test
+    void seatsOnlyMoveForward() throws RefusedException {
+        long second = ReplicaIds.next(2);
+        apply(create("shop", 10, SHOP), new Change.Seat(10, 2, 2), new Change.Seat(10, 2, second));
+        refused("not the latest", new Change.Seat(10, 2, 2));
+        refused("not the latest", new Change.Seat(10, 3, second));
+        refused("no member", new Change.Seat(10, 9, 9));
+        apply(new Change.Leave(3, true), create("shop", 10, SHOP));
+        refused("is leaving", new Change.Seat(10, 3, 3));
+        refused("a learner", new Change.Create("b", 11, Address.NONE, 0, 4, 0, 0));
+        assertEquals(Map.of(1L, 1L, 2L, second), get(10).seats());
+    }
+
+    @Test
+    void restoreTakesOverWhenItIsActive() throws RefusedException {
+        active("shop", 10, SHOP);
+        apply(new Change.Create("shop", 11, Address.NONE, 0, 2, 10, 500));
+        refused("has not ended", new Change.Create("shop", 12, Address.NONE, 0, 2, 10, 500));
+        apply(new Change.Update("shop", SHOP, servers("shop.db"), 9));
+        assertEquals(get(10), store.catalog().byName("shop"));
+        apply(new Change.Activate(11, 1000), new Change.Activate(11, 2000));
+        assertEquals(get(11), store.catalog().byName("shop"));
+        assertEquals(
+                List.of(servers("shop.db"), 9L), List.of(get(11).address(), get(11).quotaBytes()));
+        assertEquals(
+                List.of(State.DELETED, 1500L), List.of(get(10).state(), get(10).keepUntilMillis()));
+        refused("has ended", new Change.Delete(11, 1, true));
+        refused("exists already", new Change.Undelete(10));
+    }
+
+    @Test
+    void recordStaysUntilEachMemberHasDeletedItsFiles() throws RefusedException {
+        active("shop", 10, SHOP);
+        apply(new Change.Delete(10, 100, false), new Change.Undelete(10));
+        refused("keeps its files", new Change.Expire(10, 100));
+        apply(new Change.Delete(10, 200, false));
+        refused("keeps its files", new Change.Expire(10, 100));
+        refused("keeps its files", new Change.Release(10, 1));
+        apply(new Change.Expire(10, 200), new Change.Delete(10, 900, false));
+        refused("has passed", new Change.Undelete(10));
+        apply(new Change.Release(10, 1), new Change.Release(10, 2));
+        members.remove(4L);
+        assertTrue(get(10).isExpired());
+        apply(new Change.Release(10, 3));
+        assertNull(store.get(10));
+        assertEquals(new Address(0, List.of("shop.db"), List.of("api")), store.catalog().retired());
+        active("again", 11, servers("shop.db"));
+        assertEquals(clients("api"), store.catalog().retired());
+    }
+
+    @Test
+    void undeleteNeedsMostOfItsMembers() throws RefusedException {
+        active("shop", 10, SHOP);
+        apply(new Change.Seat(10, 2, 2), new Change.Delete(10, 100, false));
+        members.remove(2L);
+        refused("only 1 of the 2 members", new Change.Undelete(10));
+    }
+
+    @Test
+    void oldestRetiredNamesAreForgotten() throws RefusedException {
+        Address before = clients("first");
+        active("shop", 10, before);
+        for (int round = 0; round < 43; round++) {
+            int from = round * 100;
+            Address next =
+                    clients(
+                            IntStream.range(from, from + 100)
+                                    .mapToObj(i -> "c" + i)
+                                    .toArray(String[]::new));
+            apply(new Change.Update("shop", before, next, 0));
+            before = next;
+        }
+        List<String> retired = store.catalog().retired().clientNames();
+        assertEquals(Content.RETIRED_MAX, retired.size());
+        assertFalse(retired.contains("first"));
+        assertTrue(retired.contains("c4199"));
+    }
+
+    @Test
+    void anotherClusterFindsOrphans() throws Exception {
+        active("shop", 10, SHOP);
+        apply(new Change.Leave(3, true));
+        CatalogStore restored = store(new MemoryRows(rows.all()), HOME + 1);
+        restored.load();
+        assertTrue(requireNonNull(restored.get(10)).isOrphan());
+        assertEquals(Set.of(), restored.catalog().leaving());
+    }
+
+    @Test
+    void changeOfALaterReleaseCountsAsMissed() {
+        assertThrows(
+                RefusedException.class, () -> store.apply(ByteString.copyFrom(new byte[] {2})));
+        assertTrue(store.isBehind());
+    }
+
+    @Test
+    void unreadableRowIsNamed() {
+        CatalogStore broken =
+                store(
+                        new MemoryRows(
+                                Map.of("keyspace/a", ByteString.copyFrom(new byte[] {1, 9}))),
+                        HOME);
+        String message = String.valueOf(assertThrows(IOException.class, broken::load).getMessage());
+        assertTrue(message.contains("plinthCatalog/keyspace/a"), message);
+    }
+
+    @Test
+    void formatStaysWhatLogsAndDatabasesHave() throws IOException {
+        Address address = new Address(7, List.of("s"), List.of("c"));
+        Map<String, Change> changes = new TreeMap<>();
+        changes.put(
+                "010161020701017301016303040506", new Change.Create("a", 2, address, 3, 4, 5, 6));
+        changes.put("02010203", new Change.Seat(1, 2, 3));
+        changes.put("030102", new Change.Activate(1, 2));
+        changes.put(
+                "0401610000000701017301016303", new Change.Update("a", Address.NONE, address, 3));
+        changes.put("05010201", new Change.Delete(1, 2, true));
+        changes.put("06ffffffffffffffffff01", new Change.Undelete(-1));
+        changes.put("070102", new Change.Expire(1, 2));
+        changes.put("080102", new Change.Release(1, 2));
+        changes.put("090101", new Change.Leave(1, true));
+        changes.put("0a01", new Change.Compare(Change.Wish.COMPARISON));
+        changes.put("0a02", new Change.Compare(Change.Wish.COPY));
+        changes.put(
+                "0b01016b017600",
+                new Change.Copy(Map.of("k", ByteString.copyFromUtf8("v")), false));
+        for (Map.Entry<String, Change> each : changes.entrySet()) {
+            Encoding.Stamped stamped = new Encoding.Stamped(9, each.getValue());
+            assertEquals("0109" + each.getKey(), hex(Encoding.encode(stamped)));
+            assertEquals(stamped, Encoding.decode(Encoding.encode(stamped)));
+        }
+        Keyspace keyspace = new Keyspace("a", 2, State.DELETED, address, 3, 4, Map.of(4L, 5L), 6);
+        assertEquals(
+                "010161020207010173010163030401040506010008", hex(Encoding.encode(keyspace, 8)));
+        assertEquals(List.of(State.CREATING, State.ACTIVE, State.DELETED), List.of(State.values()));
+    }
+
+    private static String hex(ByteString bytes) {
+        return HexFormat.of().formatHex(bytes.toByteArray());
+    }
+}

@@ -1,0 +1,204 @@
+package dev.plinth.keyspaces.keeper;
+
+import static java.util.Objects.requireNonNull;
+
+import com.google.protobuf.ByteString;
+import dev.plinth.keyspaces.catalog.CatalogStore;
+import dev.plinth.keyspaces.catalog.MemoryRows;
+import dev.plinth.keyspaces.local.KeyspaceControl;
+import dev.plinth.server.state.cluster.ClusterView;
+import dev.plinth.server.state.result.RefusedException;
+import java.io.IOException;
+import java.io.UncheckedIOException;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionStage;
+import org.jspecify.annotations.Nullable;
+
+/** A member with a real catalog and keeper. A crash takes it back to its last checkpoint. */
+final class FakeMember {
+    /** What a crash loses. */
+    final class Life implements MainStore {
+        final Events events = new Events();
+        final MemoryRows rows = new MemoryRows(checkpoint);
+        final CatalogStore store = new CatalogStore(rows, cluster.clusterId, this::members, events);
+        final KeptKeyspaces kept =
+                new KeptKeyspaces(
+                        store,
+                        this,
+                        replica -> cluster.group(replica.clusterId()).view(replica.id()));
+        final List<Runnable> jobs = new ArrayList<>();
+        final Keeper keeper =
+                new Keeper(
+                        kept,
+                        events,
+                        new Keeper.Host(
+                                files,
+                                files,
+                                cluster::ask,
+                                jobs::add,
+                                2,
+                                repairsItself,
+                                cluster,
+                                cluster.random,
+                                cluster.log));
+        ClusterView view = checkpointView;
+        int applied = checkpointIndex;
+        boolean isAwake = true;
+
+        @Override
+        public long memberId() {
+            return id;
+        }
+
+        @Override
+        public long clusterId() {
+            return cluster.clusterId;
+        }
+
+        @Override
+        public ClusterView members() {
+            return view;
+        }
+
+        @Override
+        public CompletionStage<Void> propose(ByteString change) {
+            return cluster.propose(this, change);
+        }
+
+        @Override
+        public CompletionStage<Void> catchUp() {
+            return cluster.propose(this, null);
+        }
+    }
+
+    final FakeFiles files;
+    long id;
+    boolean repairsItself;
+
+    /** Whether it runs a release without keyspaces. */
+    boolean isOld;
+
+    @Nullable Life life;
+    private final FakeCluster cluster;
+    private Map<String, ByteString> checkpoint = Map.of();
+    private ClusterView checkpointView;
+    private int checkpointIndex;
+
+    FakeMember(FakeCluster cluster, long id, ClusterView view) {
+        this.cluster = cluster;
+        this.id = id;
+        this.checkpointView = view;
+        this.files = new FakeFiles(cluster, this);
+    }
+
+    void start() {
+        Life next = new Life();
+        next.events.wakeWith(() -> next.isAwake = true);
+        life = next;
+        load();
+        cluster.announce();
+    }
+
+    private void load() {
+        try {
+            store().load();
+        } catch (IOException e) {
+            throw new UncheckedIOException(e);
+        }
+    }
+
+    void kill() {
+        life = null;
+        cluster.groups
+                .values()
+                .forEach(group -> group.running.values().removeIf(one -> one.member.equals(this)));
+    }
+
+    void restart() {
+        kill();
+        start();
+    }
+
+    void saveCheckpoint() {
+        checkpoint = up().rows.all();
+        checkpointView = up().view;
+        checkpointIndex = up().applied;
+    }
+
+    void installSnapshotOf(FakeMember leader) {
+        up().rows.all().keySet().forEach(up().rows::delete);
+        leader.up().rows.all().forEach(up().rows::put);
+        up().applied = leader.up().applied;
+        load();
+    }
+
+    Life up() {
+        return requireNonNull(life);
+    }
+
+    CatalogStore store() {
+        return up().store;
+    }
+
+    KeyspaceControl control() {
+        return up().keeper.control();
+    }
+
+    String trouble(long clusterId) {
+        return String.valueOf(up().kept.trouble(clusterId));
+    }
+
+    void addSteps(List<Runnable> steps) {
+        Life now = life;
+        if (now == null) {
+            return;
+        }
+        if (now.applied < cluster.entries.size()) {
+            steps.add(step(() -> apply(now, cluster.entries.get(now.applied++))));
+        }
+        if (!isOld && (now.isAwake || now.keeper.idleNanosMax() == 0)) {
+            steps.add(
+                    step(() -> {
+                        now.isAwake = false;
+                        var _ = now.keeper.doWork();
+                    }));
+        }
+        if (!now.jobs.isEmpty()) {
+            steps.add(step(() -> now.jobs.remove(cluster.random.nextInt(now.jobs.size())).run()));
+        }
+    }
+
+    private Runnable step(Runnable work) {
+        return () -> {
+            try {
+                cluster.mayCrash(this);
+                work.run();
+            } catch (FakeCluster.Crash _) {
+                // The cluster starts it again.
+            }
+        };
+    }
+
+    private void apply(Life now, FakeCluster.Entry entry) {
+        CompletableFuture<Void> done =
+                now.equals(entry.proposer()) ? entry.done() : new CompletableFuture<>();
+        if (entry.members() != null) {
+            now.view = entry.members();
+            now.events.membersChanged();
+        }
+        try {
+            if (entry.change() != null && !isOld) {
+                now.store.apply(entry.change());
+            }
+            done.complete(null);
+        } catch (RefusedException refused) {
+            done.completeExceptionally(refused);
+        }
+        if (cluster.random.nextInt(8) == 0) {
+            saveCheckpoint();
+        }
+    }
+}

@@ -1,0 +1,338 @@
+package dev.plinth.keyspaces.keeper;
+
+import static java.util.Objects.requireNonNull;
+import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertFalse;
+import static org.junit.jupiter.api.Assertions.assertNotNull;
+import static org.junit.jupiter.api.Assertions.assertNull;
+import static org.junit.jupiter.api.Assertions.assertThrows;
+import static org.junit.jupiter.api.Assertions.assertTrue;
+
+import dev.plinth.keyspaces.catalog.Address;
+import dev.plinth.keyspaces.catalog.Keyspace;
+import dev.plinth.keyspaces.catalog.ReplicaIds;
+import dev.plinth.keyspaces.replica.Replica;
+import java.io.IOException;
+import java.nio.file.Path;
+import java.util.List;
+import java.util.Set;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionException;
+import java.util.concurrent.CompletionStage;
+import org.junit.jupiter.api.Test;
+
+class KeeperTest {
+    private final FakeCluster cluster = new FakeCluster(1, 3);
+    private final FakeMember one = cluster.members.get(0);
+    private final FakeMember two = cluster.members.get(1);
+    private final FakeMember three = cluster.members.get(2);
+
+    private <T> T await(CompletionStage<T> call) {
+        CompletableFuture<T> result = call.toCompletableFuture();
+        assertTrue(cluster.runUntil(result::isDone, 120));
+        cluster.run(0);
+        return result.join();
+    }
+
+    private void refused(String reason, CompletionStage<?> call) {
+        contains(
+                reason,
+                String.valueOf(
+                        assertThrows(CompletionException.class, () -> await(call)).getMessage()));
+    }
+
+    private static void contains(String part, String text) {
+        assertTrue(text.contains(part), text);
+    }
+
+    private CompletionStage<Keyspace> creating(String name) {
+        return one.control().create(name, Address.NONE, 0, null);
+    }
+
+    private long create(String name) {
+        return await(creating(name)).clusterId();
+    }
+
+    private void requireVoters(long id, Long... voters) {
+        assertEquals(Set.of(voters), cluster.group(id).voters);
+        assertEquals(Set.of(voters), cluster.group(id).running.keySet());
+    }
+
+    private void end(long id, long replicaId, Replica.End.Kind kind) {
+        requireNonNull(cluster.group(id).running.get(replicaId)).end(kind);
+    }
+
+    @Test
+    void creationWaitsForNoTimer_andAnIdleKeeperHasNone() {
+        requireVoters(create("shop"), 1L, 2L, 3L);
+        assertEquals(0, cluster.monotonicNanos());
+        cluster.run(60);
+        cluster.members.forEach(
+                each -> assertEquals(Long.MAX_VALUE, each.up().keeper.idleNanosMax()));
+    }
+
+    @Test
+    void creationNamesTheMembersThatPreventIt_andLeavesNothing() {
+        two.isOld = true;
+        three.kill();
+        refused(
+                "member 2 (m2) is an etcd, or a Plinth without keyspaces, and member 3 (m3) does not respond",
+                creating("shop"));
+        assertEquals(0, cluster.truth().serial());
+        assertEquals(Set.of(), one.files.stored());
+    }
+
+    @Test
+    void loserOfARaceForANameLosesItsFiles() {
+        CompletionStage<Keyspace> first = creating("shop");
+        CompletionStage<Keyspace> second = two.control().create("shop", Address.NONE, 0, null);
+        refused("torn", three.control().create("other", Address.NONE, 0, Path.of("torn")));
+        cluster.run(1);
+        assertTrue(
+                first.toCompletableFuture().isCompletedExceptionally()
+                        ^ second.toCompletableFuture().isCompletedExceptionally());
+        cluster.members.forEach(each -> assertEquals(1, each.files.stored().size()));
+        cluster.members.forEach(each -> assertEquals(Set.of(), each.files.notes));
+    }
+
+    @Test
+    void creationThatHangsSaysWhy_andCanBeDeleted() {
+        CompletionStage<Keyspace> call = creating("shop");
+        assertTrue(cluster.runUntil(() -> !one.files.stored.isEmpty(), 0));
+        three.kill();
+        refused("still being created, and it waits for member 3 (m3)", call);
+        three.start();
+        three.kill();
+        await(two.control().delete(one.files.stored().iterator().next(), 0));
+        three.start();
+        requireVoters(create("shop"), 1L, 2L, 3L);
+    }
+
+    @Test
+    void creationWhoseFounderHasLeftFreesItsName() {
+        var _ = creating("shop");
+        assertTrue(cluster.runUntil(() -> cluster.truth().catalog().byName("shop") != null, 0));
+        one.kill();
+        cluster.members.remove(one);
+        cluster.announce();
+        cluster.run(61);
+        requireVoters(
+                await(two.control().create("shop", Address.NONE, 0, null)).clusterId(), 2L, 3L);
+    }
+
+    @Test
+    void replicasStartWithoutTheMainStoresQuorum() {
+        long id = create("shop");
+        cluster.members.forEach(FakeMember::saveCheckpoint);
+        cluster.hasQuorum = false;
+        cluster.members.forEach(FakeMember::restart);
+        cluster.run(0);
+        requireVoters(id, 1L, 2L, 3L);
+        refused("it may still take effect", one.control().delete(id, 0));
+    }
+
+    @Test
+    void replicasFollowUpdatesDeletionAndItsUndoing() {
+        long id = create("shop");
+        await(two.control().update("shop", Address.NONE, Address.NONE, 5));
+        cluster.group(id)
+                .running
+                .values()
+                .forEach(each -> assertEquals(5, each.settings.quotaBytes()));
+        await(two.control().delete(id, 60_000));
+        cluster.run(59);
+        assertEquals(Set.of(), cluster.group(id).running.keySet());
+        await(three.control().undelete(id));
+        cluster.run(600);
+        requireVoters(id, 1L, 2L, 3L);
+    }
+
+    @Test
+    void failedReplicaStartsAgainAfterGrowingPauses() {
+        long id = create("shop");
+        for (long millis = 100; millis <= 400; millis *= 2) {
+            long before = cluster.wallMillis();
+            end(id, 2, Replica.End.Kind.FAILED);
+            cluster.run(0);
+            contains("has failed", two.trouble(id));
+            assertTrue(cluster.runUntil(() -> two.up().kept.replica(id) != null, 10));
+            assertEquals(millis, cluster.wallMillis() - before);
+        }
+        assertNull(two.up().kept.trouble(id));
+    }
+
+    @Test
+    void damagedReplicaWaitsForTheOperator_andForAMajorityWithoutIt() {
+        long id = create("shop");
+        requireNonNull(two.files.stored.get(id)).isDamaged = true;
+        end(id, 2, Replica.End.Kind.DAMAGED);
+        cluster.run(100);
+        contains("keyspace repair shop", two.trouble(id));
+        three.kill();
+        refused("member 3 (m3) does not respond", two.control().repair(id));
+        assertEquals(Set.of(), two.files.aside.keySet());
+        three.start();
+        cluster.run(0);
+        await(two.control().repair(id));
+        requireVoters(id, 1L, ReplicaIds.next(2), 3L);
+        assertEquals(Set.of(id), two.files.aside.keySet());
+    }
+
+    @Test
+    void repairsOfSoundReplicasNeverCostTheMajority() {
+        for (int seed = 0; seed < 20; seed++) {
+            FakeCluster other = new FakeCluster(seed, 3);
+            var _ = other.members.getFirst().control().create("shop", Address.NONE, 0, null);
+            other.run(0);
+            long id = other.groups.keySet().iterator().next();
+            other.members.forEach(each -> each.control().repair(id));
+            other.run(60);
+            assertEquals(3, other.group(id).voters.size());
+            assertEquals(other.group(id).voters, other.group(id).running.keySet());
+        }
+    }
+
+    @Test
+    void keyspaceWhoseFilesAreGoneEverywhereNeverStartsEmpty() {
+        long id = create("shop");
+        for (FakeMember each : cluster.members) {
+            each.files.stored.clear();
+            each.repairsItself = true;
+            each.restart();
+        }
+        cluster.run(600);
+        contains("restore it from a snapshot, or delete it", one.trouble(id));
+        cluster.members.forEach(each -> assertEquals(Set.of(), each.files.stored()));
+        requireVoters(
+                await(one.control().restore("shop", Path.of("saved"), 0)).clusterId(), 1L, 2L, 3L);
+    }
+
+    @Test
+    void removedReplicaReturnsOnlyWhenItsMemberStays() {
+        long id = create("shop");
+        await(one.up().kept.setLeaving(3, true));
+        cluster.run(60);
+        requireVoters(id, 1L, 2L);
+        requireVoters(create("other"), 1L, 2L);
+        await(one.up().kept.setLeaving(3, false));
+        requireVoters(id, 1L, 2L, ReplicaIds.next(3));
+    }
+
+    @Test
+    void memberWithANewIdSetsItsOldFilesAside() {
+        long id = create("shop");
+        three.kill();
+        cluster.group(id).remove(3);
+        three.id = 4;
+        three.start();
+        cluster.run(0);
+        requireVoters(id, 1L, 2L, 4L);
+        assertEquals(3, requireNonNull(three.files.aside.get(id)).replicaId);
+    }
+
+    @Test
+    void unknownFilesAreReportedAndLeftAlone() {
+        one.files.stored.put(99L, new FakeFiles.Stored(1));
+        one.restart();
+        cluster.run(600);
+        contains("left alone", one.trouble(99));
+        assertEquals(Set.of(99L), one.files.stored());
+    }
+
+    @Test
+    void afterARestoreOfTheMainStoreEachKeyspaceIsRestoredOrDeleted() throws IOException {
+        long shop = create("shop");
+        long other = create("other");
+        cluster.restoreMain();
+        cluster.run(600);
+        contains("the main store was restored", two.trouble(shop));
+        assertEquals(List.of(), List.copyOf(two.up().kept.replicas()));
+        assertEquals(Set.of(shop, other), two.files.stored());
+        long fresh = await(one.control().restore("shop", Path.of("saved"), 0)).clusterId();
+        await(one.control().delete(other, 0));
+        cluster.run(60);
+        requireVoters(fresh, 101L, 102L, 103L);
+        assertEquals(Set.of(fresh), two.files.stored());
+    }
+
+    private void runOldRelease(FakeMember member, Runnable meanwhile) {
+        member.saveCheckpoint();
+        member.isOld = true;
+        member.restart();
+        meanwhile.run();
+        cluster.run(0);
+        member.saveCheckpoint();
+        member.isOld = false;
+    }
+
+    @Test
+    void memberThatHasMissedAnUndeleteKeepsItsFiles_andGetsACopy() {
+        long id = create("shop");
+        await(one.control().delete(id, 60_000));
+        runOldRelease(
+                three,
+                () -> {
+                    await(one.control().undelete(id));
+                    cluster.run(600);
+                });
+        three.restart();
+        cluster.run(60);
+        assertEquals(cluster.truth().catalog(), three.store().catalog());
+        requireVoters(id, 1L, 2L, 3L);
+    }
+
+    @Test
+    void snapshotWithoutTheCatalogIsMadeUpFor() {
+        long id = create("shop");
+        FakeMember etcd = new FakeMember(cluster, 9, one.up().view);
+        etcd.start();
+        cluster.run(0);
+        etcd.up().applied = cluster.entries.size();
+        two.installSnapshotOf(etcd);
+        assertTrue(two.store().isBehind());
+        refused("has missed changes", two.control().delete(id, 0));
+        cluster.run(10);
+        assertFalse(two.store().isBehind());
+        assertEquals(cluster.truth().catalog(), two.store().catalog());
+        requireVoters(id, 1L, 2L, 3L);
+    }
+
+    @Test
+    void membersAgreeOnTheBestCopyIfTheCompleteOneIsGone() {
+        long id = create("shop");
+        runOldRelease(
+                two,
+                () ->
+                        runOldRelease(
+                                three,
+                                () ->
+                                        await(
+                                                one.control()
+                                                        .update(
+                                                                "shop",
+                                                                Address.NONE,
+                                                                Address.NONE,
+                                                                5))));
+        two.restart();
+        three.restart();
+        var _ = one.control().update("shop", Address.NONE, Address.NONE, 6);
+        one.kill();
+        cluster.run(0);
+        assertTrue(two.store().isBehind() && three.store().isBehind());
+        cluster.members.remove(one);
+        cluster.announce();
+        cluster.run(120);
+        assertFalse(two.store().isBehind() || three.store().isBehind());
+        assertEquals(two.store().catalog(), three.store().catalog());
+        assertNotNull(two.up().kept.replica(id));
+    }
+
+    @Test
+    void stopClosesAllReplicas_andEndsTheCalls() {
+        long id = create("shop");
+        CompletionStage<Keyspace> call = creating("other");
+        await(one.up().keeper.stop());
+        refused("the member is stopping", call);
+        assertFalse(cluster.group(id).runsOn(one));
+    }
+}
