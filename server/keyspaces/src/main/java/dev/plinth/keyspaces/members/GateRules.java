@@ -19,7 +19,7 @@ import org.jspecify.annotations.Nullable;
  * <p>Only active keyspaces object. One that is being created has nothing to lose. A deleted one
  * follows the members if it comes back, and deleting is the way out if one is broken for good.
  */
-record GateRules(Catalog catalog, ClusterView cluster, Survey survey) {
+record GateRules(long selfId, Catalog catalog, ClusterView cluster, Survey survey) {
     private static final int NAMES_MAX = 10;
 
     /** Whether all keyspaces keep their majority while these members are down. */
@@ -52,7 +52,7 @@ record GateRules(Catalog catalog, ClusterView cluster, Survey survey) {
         for (Keyspace keyspace : active()) {
             Survey.Leader leader = survey.leader(keyspace.clusterId());
             if (leader == null) {
-                if (mayVote(memberId, keyspace)) {
+                if (mayVote(memberId, keyspace) && !mayBeDeleted(memberId, keyspace)) {
                     leaderless.add(keyspace);
                 }
                 continue;
@@ -119,6 +119,20 @@ record GateRules(Catalog catalog, ClusterView cluster, Survey survey) {
     private boolean mayVote(long memberId, Keyspace keyspace) {
         ClusterMember member = cluster.members().get(memberId);
         return member != null && !member.isLearner() && keyspace.seats().containsKey(memberId);
+    }
+
+    /**
+     * A damaged member that asks about itself may have missed a deletion, and would never get its
+     * repair. The member that removes it checks again, with a current catalog.
+     */
+    private boolean mayBeDeleted(long memberId, Keyspace keyspace) {
+        MemberReport report = survey.reports().get(memberId);
+        return memberId == selfId
+                && report != null
+                && report.isDamaged()
+                && survey.reports().values().stream()
+                        .filter(other -> other.memberId() != memberId)
+                        .noneMatch(other -> other.replicas().containsKey(keyspace.clusterId()));
     }
 
     /** Whether so many voters cannot run it that waiting does not help. Silence proves nothing. */

@@ -69,7 +69,12 @@ record Gates(Site site, Surveyor surveyor, Removals removals) implements Depende
         return surveyor.survey(Surveyor.TIMEOUT_NANOS)
                 .thenCompose(survey -> {
                     String objection =
-                            rule.apply(new GateRules(site.catalog(), site.members(), survey));
+                            rule.apply(
+                                    new GateRules(
+                                            site.memberId(),
+                                            site.catalog(),
+                                            site.members(),
+                                            survey));
                     return objection == null
                             ? CompletableFuture.completedStage(null)
                             : CompletableFuture.failedStage(

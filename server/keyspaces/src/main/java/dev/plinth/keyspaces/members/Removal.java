@@ -99,7 +99,7 @@ final class Removal {
     private void surveyed(Survey survey) {
         Catalog catalog = site.catalog();
         ClusterView cluster = site.members();
-        GateRules rules = new GateRules(catalog, cluster, survey);
+        GateRules rules = new GateRules(site.memberId(), catalog, cluster, survey);
         boolean hasMark = catalog.leaving().contains(id);
         isMarked |= hasMark;
         if (isMarked && isRemoved()) {

@@ -138,6 +138,18 @@ class MembersTest {
     }
 
     @Test
+    void damagedMemberThatHasMissedADeletionMayStillAskForItsRepair() {
+        begin(3, 2);
+        world.member(3).isDamaged = true;
+        hang(2, 1, 2);
+        assertThat(outcome(world.member(3).gates().checkRemoval(3, Set.of(3L)))).contains("k2");
+        world.put(2, Keyspace.State.DELETED, world.keyspace(2).seats());
+        world.member(1).troubled.add(2L);
+        world.member(2).troubled.add(2L);
+        assertThat(outcome(world.member(3).gates().checkRemoval(3, Set.of(3L)))).isEmpty();
+    }
+
+    @Test
     void learnerStaysOneUntilItHasCaughtUpAndIsPromoted() {
         begin(3, 2);
         hang(2, 4);

@@ -23,7 +23,7 @@ import org.jspecify.annotations.Nullable;
 
 /** A member of a {@link ModelCluster}. Its agent only gets a turn if it is woken, or due. */
 final class ModelMember {
-    private static final Log SILENT =
+    static final Log SILENT =
             new Log(
                     new LogSink(
                             InstantSource.system(),
