@@ -67,6 +67,17 @@ class LessorTest {
     }
 
     @Test
+    void onlyThePrimaryHasWorkAtTheFirstExpiry() {
+        try (TestMember member = member(LessorOptions.DEFAULT)) {
+            grant(member, 1, 100, 0);
+            assertThat(member.lessor().idleNanos(0)).isEqualTo(Long.MAX_VALUE);
+            member.lessor().promote(1, 0, 0);
+            assertThat(member.lessor().idleNanos(40 * SECOND)).isEqualTo(60 * SECOND);
+            assertThat(member.lessor().idleNanos(101 * SECOND)).isZero();
+        }
+    }
+
+    @Test
     void revocationDeletesKeysInOrderInOneRevision() {
         try (TestMember member = member(LessorOptions.DEFAULT)) {
             grant(member, 9, 100, 0);
