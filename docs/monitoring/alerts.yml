@@ -179,3 +179,51 @@ groups:
           severity: warning
         annotations:
           summary: "the autopilot has been paused for 6 hours; plinth ctl autopilot resume ends that"
+      - alert: PlinthKeyspaceDown
+        expr: plinth_keyspace_up{job="plinth"} == 0
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: "{{ $labels.instance }} does not serve the keyspace {{ $labels.keyspace }}; plinth ctl keyspace status says why"
+      - alert: PlinthKeyspaceHasNoLeader
+        expr: plinth_keyspace_has_leader{job="plinth"} == 0
+        for: 1m
+        labels:
+          severity: critical
+        annotations:
+          summary: "{{ $labels.instance }} knows no leader of the keyspace {{ $labels.keyspace }}"
+      - alert: PlinthKeyspaceAlarm
+        expr: max by (job, keyspace) (plinth_keyspace_has_alarm{job="plinth"}) == 1
+        labels:
+          severity: critical
+        annotations:
+          summary: "the keyspace {{ $labels.keyspace }} has an alarm, and refuses writes"
+      - alert: PlinthKeyspaceNearQuota
+        expr: >-
+          max by (job, keyspace) (plinth_keyspace_db_size_bytes{job="plinth"} / plinth_keyspace_quota_bytes{job="plinth"}) > 0.9
+        for: 10m
+        labels:
+          severity: critical
+        annotations:
+          summary: "the keyspace {{ $labels.keyspace }} has used 90 % of its quota: compact and defragment, or raise the quota"
+      - alert: PlinthKeyspacePortClosed
+        expr: plinth_keyspace_replicas{job="plinth", condition="port-closed"} > 0
+        for: 1m
+        labels:
+          severity: warning
+        annotations:
+          summary: "{{ $labels.instance }} cannot open the ports of {{ $value }} keyspaces; its log says why"
+      - alert: PlinthKeyspaceCreationHangs
+        expr: max by (job) (plinth_keyspace_states{job="plinth", state="creating"}) > 0
+        for: 30m
+        labels:
+          severity: warning
+        annotations:
+          summary: "keyspaces have been in creation for 30 minutes; plinth ctl keyspace list shows which"
+      - alert: PlinthKeyspaceOutOfConnections
+        expr: increase(plinth_keyspace_refused_connections_total{job="plinth", reason="too-many-connections"}[10m]) > 0
+        labels:
+          severity: warning
+        annotations:
+          summary: "a store on {{ $labels.instance }} has used up its share of connections; see plinth_keyspace_connections"

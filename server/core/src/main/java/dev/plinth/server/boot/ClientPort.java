@@ -35,7 +35,6 @@ import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Locale;
 import java.util.Map;
-import java.util.Objects;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
 import java.util.function.UnaryOperator;
@@ -219,8 +218,8 @@ final class ClientPort implements ClientPorts, AutoCloseable {
     }
 
     @Override
-    public StoreServices main() {
-        return Objects.requireNonNull(main, "clients are not served yet");
+    public @Nullable StoreServices main() {
+        return main;
     }
 
     @Override

@@ -13,8 +13,8 @@ import org.jspecify.annotations.Nullable;
 
 /** A member's listeners for clients, for an extension that serves further stores. Any thread. */
 public interface ClientPorts {
-    /** The member's own store. It exists before its ports accept the first connection. */
-    StoreServices main();
+    /** The member's own store; null until shortly before its ports accept connections. */
+    @Nullable StoreServices main();
 
     /** Builds the services of another store, without the paths that concern the process. */
     StoreServices servicesOf(StoreServices.Store store) throws StartException;

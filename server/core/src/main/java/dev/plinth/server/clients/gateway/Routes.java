@@ -10,7 +10,9 @@ import dev.plinth.api.v3electionpb.ElectionGrpc;
 import dev.plinth.api.v3lockpb.LockGrpc;
 import dev.plinth.server.clients.api.InsightCalls;
 import io.grpc.MethodDescriptor;
+import java.util.List;
 import java.util.Map;
+import java.util.TreeMap;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
@@ -97,6 +99,15 @@ public final class Routes {
     /** All methods that have a path. */
     public static Stream<MethodDescriptor<?, ?>> methods() {
         return METHODS.values().stream();
+    }
+
+    /** All paths, with their methods. */
+    public static Map<String, MethodDescriptor<?, ?>> paths() {
+        Map<String, MethodDescriptor<?, ?>> paths = new TreeMap<>();
+        for (String prefix : List.of(PREFIX, OLD_PREFIX)) {
+            METHODS.forEach((path, method) -> paths.put(prefix + path, method));
+        }
+        return paths;
     }
 
     static boolean isGatewayPath(String path) {

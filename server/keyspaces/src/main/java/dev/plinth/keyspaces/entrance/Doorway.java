@@ -1,0 +1,206 @@
+package dev.plinth.keyspaces.entrance;
+
+import dev.plinth.keyspaces.local.LocalKeyspaces;
+import dev.plinth.keyspaces.replica.Replica;
+import dev.plinth.server.boot.extension.ClientPorts;
+import dev.plinth.server.clients.activity.Origin;
+import dev.plinth.server.clients.listener.Destination;
+import dev.plinth.server.clients.listener.Router;
+import dev.plinth.server.clients.serving.StoreServices;
+import dev.plinth.server.http2.ConnectionHandler;
+import dev.plinth.server.shared.lifecycle.StartException;
+import dev.plinth.server.shared.observe.LineAllowance;
+import dev.plinth.server.shared.observe.Log;
+import dev.plinth.server.shared.tls.RemoteIdentity;
+import io.netty.channel.Channel;
+import io.netty.util.AttributeKey;
+import java.net.InetSocketAddress;
+import java.time.InstantSource;
+import java.util.Map;
+import java.util.Objects;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.Future;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.function.Consumer;
+import org.jspecify.annotations.Nullable;
+
+/** Carries out the decisions of the {@link Reception} on sockets. Any thread. */
+final class Doorway {
+    /** How long a connection waits for a keyspace that is starting. */
+    private static final long WAIT_SECONDS = 2;
+
+    /** How long a refused connection stays open, so that its client can learn the reason. */
+    private static final long REFUSED_SECONDS = 10;
+
+    private static final AttributeKey<Connection> CONNECTION =
+            AttributeKey.valueOf(Doorway.class, "connection");
+
+    private final Reception reception;
+    private final ClientPorts ports;
+    private final Consumer<Refusal> onRefusal;
+    private final LineAllowance warnings;
+    private final Log log;
+    private final Map<Long, TenantServices> services = new ConcurrentHashMap<>();
+
+    Doorway(
+            Reception reception,
+            ClientPorts ports,
+            Consumer<Refusal> onRefusal,
+            InstantSource clock,
+            Log log) {
+        this.reception = reception;
+        this.ports = ports;
+        this.onRefusal = onRefusal;
+        this.warnings = new LineAllowance(clock);
+        this.log = log;
+    }
+
+    /**
+     * @param port as in {@link Visitor}
+     */
+    static Visitor visitor(Channel channel, int port) {
+        RemoteIdentity tls = RemoteIdentity.of(channel);
+        if (tls != null) {
+            return new Visitor(port, tls.serverName(), tls.commonName(), false);
+        }
+        // A closed connection may have no address, so the listener tells its kind.
+        var address = channel.parent().localAddress();
+        return new Visitor(
+                port, "", "", address != null && !(address instanceof InetSocketAddress));
+    }
+
+    /**
+     * @param port as in {@link Visitor}
+     */
+    Router router(int port) {
+        return new Router() {
+            @Override
+            public void accepted(Channel channel) {
+                Connection connection = connection(channel);
+                reception.accepted(connection);
+                connection.leaveOnClose();
+            }
+
+            @Override
+            public void route(Channel channel, Consumer<Destination> serve) {
+                Connection connection = connection(channel);
+                connection.serve = serve;
+                reception.arrived(connection, visitor(channel, port));
+                connection.leaveOnClose();
+            }
+        };
+    }
+
+    void adopt(Channel channel) {
+        Connection connection = connection(channel);
+        reception.adopt(connection, visitor(channel, 0));
+        connection.leaveOnClose();
+    }
+
+    private Connection connection(Channel channel) {
+        Connection fresh = new Connection(channel);
+        return Objects.requireNonNullElse(channel.attr(CONNECTION).setIfAbsent(fresh), fresh);
+    }
+
+    TenantServices servicesOf(Replica replica) {
+        return services.compute(
+                replica.clusterId(),
+                (_, known) ->
+                        known != null && known.areOf(replica)
+                                ? known
+                                : new TenantServices(replica, ports));
+    }
+
+    void forgetClosedReplicas(LocalKeyspaces keyspaces) {
+        services.entrySet()
+                .removeIf(entry -> !entry.getValue().areOf(keyspaces.replica(entry.getKey())));
+    }
+
+    private final class Connection implements Guest {
+        private final Channel channel;
+        private volatile @Nullable Consumer<Destination> serve;
+
+        Connection(Channel channel) {
+            this.channel = channel;
+        }
+
+        /** Follows each entry into the reception, which may come after the connection's end. */
+        void leaveOnClose() {
+            var _ = channel.closeFuture().addListener(_ -> reception.left(this));
+        }
+
+        private void leadTo(Destination destination) {
+            Objects.requireNonNull(serve).accept(destination);
+        }
+
+        @Override
+        public void serveMain() {
+            leadTo(Objects.requireNonNull(ports.main()).destination());
+        }
+
+        @Override
+        public void serve(Replica replica) {
+            TenantServices tenant = servicesOf(replica);
+            StoreServices built;
+            try {
+                built = tenant.connected();
+            } catch (StartException | RuntimeException e) {
+                // The replica may have closed since the decision.
+                if (warnings.take()) {
+                    log.error("cannot serve a client of a keyspace", e);
+                }
+                cut();
+                return;
+            }
+            var _ = channel.closeFuture().addListener(_ -> tenant.disconnected());
+            leadTo(built.destination());
+        }
+
+        @Override
+        public void refuse(Visitor visitor, Refusal why) {
+            AtomicBoolean isReported = new AtomicBoolean();
+            Runnable report =
+                    () -> {
+                        if (!isReported.getAndSet(true)) {
+                            onRefusal.accept(why);
+                            if (warnings.take()) {
+                                warn(visitor, why);
+                            }
+                        }
+                    };
+            after(REFUSED_SECONDS, this::cut);
+            leadTo(RefusingServices.of(visitor, why, ports.main(), report));
+        }
+
+        private void warn(Visitor visitor, Refusal why) {
+            log.warn(
+                    "refused a client connection",
+                    "reason",
+                    why.label(),
+                    "remote-addr",
+                    Origin.of(channel.remoteAddress(), "").address(),
+                    "local-addr",
+                    Origin.of(channel.localAddress(), "").address(),
+                    "server-name",
+                    Refusal.shortened(visitor.serverName()),
+                    "client-name",
+                    Refusal.shortened(visitor.clientName()));
+        }
+
+        @Override
+        public void await() {
+            after(WAIT_SECONDS, () -> reception.giveUp(this));
+        }
+
+        private void after(long seconds, Runnable task) {
+            Future<?> pending = channel.eventLoop().schedule(task, seconds, TimeUnit.SECONDS);
+            var _ = channel.closeFuture().addListener(_ -> pending.cancel(false));
+        }
+
+        @Override
+        public void cut() {
+            var _ = ConnectionHandler.cut(channel);
+        }
+    }
+}

@@ -1,0 +1,215 @@
+package dev.plinth.keyspaces.entrance;
+
+import dev.plinth.keyspaces.catalog.Catalog;
+import dev.plinth.keyspaces.local.LocalKeyspaces;
+import dev.plinth.keyspaces.metrics.KeyspaceMetrics;
+import dev.plinth.keyspaces.metrics.KeyspacePages;
+import dev.plinth.server.boot.engine.Surroundings;
+import dev.plinth.server.boot.extension.ClientPorts;
+import dev.plinth.server.boot.extension.RunningMember;
+import dev.plinth.server.clients.budget.MemoryBudget;
+import dev.plinth.server.shared.config.ListenUrl;
+import dev.plinth.server.shared.config.ServerConfig;
+import dev.plinth.server.shared.observe.Log;
+import dev.plinth.server.shared.threads.CallThreads;
+import java.time.Instant;
+import java.util.List;
+import java.util.Set;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionStage;
+import java.util.concurrent.RejectedExecutionException;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.concurrent.atomic.AtomicReference;
+import java.util.stream.Collectors;
+import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Leads the clients of a member to its keyspaces. It has no thread, and a timer only while a port
+ * cannot be opened. Any thread.
+ */
+public final class Entrance implements AutoCloseable {
+    /** A rough price of an idle connection with TLS, which bounds their number by the heap. */
+    private static final int CONNECTION_BYTES = 32 << 10;
+
+    private static final long RETRY_SECONDS = 1;
+
+    private final LocalKeyspaces keyspaces;
+    private final CallThreads threads;
+    private final Log log;
+    private final Reception reception;
+    private final Doorway doorway;
+    private final OwnPorts ports;
+    private final KeyspaceMetrics metrics;
+
+    /** The review that has yet to begin. All changes until then share it. */
+    private final AtomicReference<@Nullable CompletableFuture<Void>> nextReview =
+            new AtomicReference<>();
+
+    private final AtomicBoolean isRetrying = new AtomicBoolean();
+    private volatile boolean isClosed;
+
+    private Entrance(RunningMember member, LocalKeyspaces keyspaces) {
+        Surroundings around = member.opened().around();
+        ClientPorts clients = member.clients();
+        MemoryBudget memory = member.services().memory();
+        this.keyspaces = keyspaces;
+        this.threads = member.services().threads();
+        this.log = around.log();
+        long heapMax = Runtime.getRuntime().maxMemory() / CONNECTION_BYTES;
+        reception =
+                new Reception(
+                        keyspaces,
+                        ownUrls(around.config()),
+                        clients.connectionsMax(),
+                        (int) Math.min(heapMax, Integer.MAX_VALUE));
+        metrics =
+                new KeyspaceMetrics(
+                        keyspaces,
+                        reception::connections,
+                        port -> portTrouble(port) != null,
+                        around.clock());
+        doorway =
+                new Doorway(
+                        reception,
+                        clients,
+                        why -> metrics.refused(why.label()),
+                        () -> Instant.ofEpochMilli(around.clock().wallMillis()),
+                        log);
+        ports =
+                new OwnPorts(
+                        around.config().listeners().client(),
+                        url -> clients.listen(url, doorway.router(url.port()), memory),
+                        log);
+    }
+
+    /**
+     * Takes over the member's client ports, and registers the metrics of keyspaces. This does not
+     * block. If the catalog is not empty at the member's start, call it before clients are served.
+     */
+    public static Entrance open(RunningMember member, LocalKeyspaces keyspaces) {
+        Entrance entrance = new Entrance(member, keyspaces);
+        entrance.takeOver(member);
+        return entrance;
+    }
+
+    private void takeOver(RunningMember member) {
+        ClientPorts clients = member.clients();
+        metrics.register(
+                member.opened().around().metrics(),
+                Stream.of(Refusal.values()).map(Refusal::label).toList());
+        clients.screenMetricsWith(
+                new KeyspacePages(
+                        keyspaces,
+                        name -> reception.rules().isTenant(name),
+                        replica -> doorway.servicesOf(replica).get().endpoints()));
+        clients.routeWith(doorway.router(0)).forEach(doorway::adopt);
+        keyspaces.onChange(this::changed);
+        changed();
+    }
+
+    private static List<String> ownUrls(ServerConfig config) {
+        ServerConfig.Listeners listeners = config.listeners();
+        return Stream.of(
+                        config.cluster().advertiseClient(),
+                        listeners.client(),
+                        listeners.clientHttp())
+                .flatMap(urls -> ListenUrl.texts(urls).stream())
+                .toList();
+    }
+
+    /** How the main store's open connections have come in. This needs no entrance. */
+    public static Set<Visitor> mainVisitors(RunningMember member) {
+        return member.clients().mainConnections().stream()
+                .map(channel -> Doorway.visitor(channel, 0))
+                .collect(Collectors.toUnmodifiableSet());
+    }
+
+    /** Those of {@link #mainVisitors} that another catalog would refuse, or lead to a keyspace. */
+    public static Set<Visitor> lockedOut(
+            RunningMember member, LocalKeyspaces keyspaces, Catalog next) {
+        Rules rules =
+                Reception.rules(
+                        next, keyspaces.members(), ownUrls(member.opened().around().config()));
+        return mainVisitors(member).stream()
+                .filter(visitor -> !rules.choose(visitor).equals(Choice.MAIN))
+                .collect(Collectors.toUnmodifiableSet());
+    }
+
+    /** Why a keyspace's port could not be opened, which is tried again; otherwise null. */
+    public @Nullable String portTrouble(int port) {
+        return ports.trouble(port);
+    }
+
+    /** The connections of a keyspace on this member. */
+    public int connections(long clusterId) {
+        return reception.connections(clusterId);
+    }
+
+    /** Completes when the ports and the open connections follow the catalog as it is now. */
+    public CompletionStage<Void> settled() {
+        CompletableFuture<Void> done = new CompletableFuture<>();
+        CompletableFuture<Void> pending = nextReview.compareAndExchange(null, done);
+        if (pending != null) {
+            return pending;
+        }
+        try {
+            threads.background().execute(() -> review(done));
+        } catch (RejectedExecutionException _) {
+            // The member is stopping, and closes the ports itself.
+            done.complete(null);
+        }
+        return done;
+    }
+
+    private void changed() {
+        metrics.changed();
+        var _ = settled();
+    }
+
+    private void review(CompletableFuture<Void> done) {
+        synchronized (ports) {
+            nextReview.set(null);
+            try {
+                reception.review();
+                doorway.forgetClosedReplicas(keyspaces);
+                if (!isClosed && !ports.follow(reception.rules().ports())) {
+                    retryLater();
+                }
+            } catch (RuntimeException e) {
+                if (!isClosed) {
+                    log.error("cannot follow a change of the keyspaces; will try again", e);
+                    retryLater();
+                }
+            }
+        }
+        metrics.changed();
+        done.complete(null);
+    }
+
+    private void retryLater() {
+        if (isRetrying.getAndSet(true)) {
+            return;
+        }
+        Runnable retry =
+                () -> {
+                    isRetrying.set(false);
+                    changed();
+                };
+        try {
+            var _ = threads.timer().schedule(retry, RETRY_SECONDS, TimeUnit.SECONDS);
+        } catch (RejectedExecutionException _) {
+            // The member is stopping.
+        }
+    }
+
+    /** Closes the keyspaces' own ports. The rules stay, so that nobody falls through meanwhile. */
+    @Override
+    public void close() {
+        synchronized (ports) {
+            isClosed = true;
+            var _ = ports.follow(Set.of());
+        }
+    }
+}

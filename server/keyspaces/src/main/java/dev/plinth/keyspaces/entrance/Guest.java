@@ -1,0 +1,21 @@
+package dev.plinth.keyspaces.entrance;
+
+import dev.plinth.keyspaces.replica.Replica;
+
+/**
+ * A connection, as the {@link Reception} sees it. It is served or refused at most once. Any thread
+ * calls these methods, and {@link #cut} may overtake the others.
+ */
+public interface Guest {
+    void serveMain();
+
+    void serve(Replica replica);
+
+    void refuse(Visitor visitor, Refusal why);
+
+    /** Its keyspace may be ready in a moment. It calls {@link Reception#giveUp} after a while. */
+    void await();
+
+    /** Closes it without a word. */
+    void cut();
+}

@@ -1,0 +1,230 @@
+package dev.plinth.keyspaces.entrance;
+
+import dev.plinth.keyspaces.catalog.Catalog;
+import dev.plinth.keyspaces.catalog.Keyspace;
+import dev.plinth.keyspaces.catalog.Keyspace.State;
+import dev.plinth.keyspaces.local.LocalKeyspaces;
+import dev.plinth.keyspaces.replica.Replica;
+import dev.plinth.server.state.cluster.ClusterView;
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.LinkedHashSet;
+import java.util.List;
+import java.util.Map;
+import java.util.SequencedSet;
+import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Binds each connection to one store, and cuts it when that binding no longer holds. It has no
+ * sockets, threads or clock. Thread-safe; it calls a {@link Guest} outside its lock.
+ */
+public final class Reception {
+    private sealed interface Verdict {}
+
+    private record ToMain() implements Verdict {}
+
+    /** A replica that starts again is another object, so the verdict changes with it. */
+    private record ToReplica(Replica replica) implements Verdict {}
+
+    private record Waiting(long clusterId) implements Verdict {}
+
+    private record Refused(Refusal why) implements Verdict {}
+
+    private record Stay(Visitor visitor, Verdict verdict) {}
+
+    /** The rules, and what they were made from. */
+    private record Known(Catalog catalog, ClusterView members, Rules rules) {}
+
+    private final LocalKeyspaces keyspaces;
+    private final List<String> ownUrls;
+    private final Shares shares;
+    private final Map<Guest, Stay> stays = new HashMap<>();
+
+    /** Those in their handshake, and the refused ones; the oldest first. */
+    private final SequencedSet<Guest> strangers = new LinkedHashSet<>();
+
+    private @Nullable Known known;
+
+    /**
+     * @param ownUrls this member's client URLs, which the cluster may not know yet
+     * @param filesMax the connections for which the process has descriptors, without keyspaces
+     * @param heapMax the connections of keyspaces for which it has memory
+     */
+    public Reception(LocalKeyspaces keyspaces, List<String> ownUrls, int filesMax, int heapMax) {
+        this.keyspaces = keyspaces;
+        this.ownUrls = List.copyOf(ownUrls);
+        this.shares = new Shares(filesMax, heapMax);
+    }
+
+    static Rules rules(Catalog catalog, ClusterView members, List<String> ownUrls) {
+        Stream<String> urls = members.list().stream().flatMap(each -> each.clientUrls().stream());
+        return new Rules(catalog, Stream.concat(ownUrls.stream(), urls).toList());
+    }
+
+    /** The rules of the current catalog, even before {@link #review} has seen it. */
+    @SuppressWarnings("ReferenceEquality") // both are replaced when they change, and are large
+    public synchronized Rules rules() {
+        Catalog catalog = keyspaces.catalog();
+        ClusterView members = keyspaces.members();
+        if (known == null || known.catalog() != catalog || known.members() != members) {
+            known = new Known(catalog, members, rules(catalog, members, ownUrls));
+            shares.keepFilesFor(
+                    (int)
+                            catalog.keyspaces().stream()
+                                    .filter(each -> each.state() != State.DELETED)
+                                    .count());
+        }
+        return known.rules();
+    }
+
+    /**
+     * A connection begins its handshake. If too many do, the oldest gives way. Refusing the new one
+     * would let anybody keep all others out with silent connections.
+     */
+    public void accepted(Guest guest) {
+        Guest oldest = null;
+        synchronized (this) {
+            if (!shares.hasRoom(Shares.STRANGERS) && !strangers.isEmpty()) {
+                oldest = strangers.getFirst();
+                left(oldest);
+            }
+            strangers.add(guest);
+            shares.add(Shares.STRANGERS);
+        }
+        if (oldest != null) {
+            oldest.cut();
+        }
+    }
+
+    /** Its handshake is done. */
+    public void arrived(Guest guest, Visitor visitor) {
+        Runnable action;
+        synchronized (this) {
+            action = bind(guest, visitor, decide(rules(), visitor, /* mayWait= */ true));
+        }
+        action.run();
+    }
+
+    /** The main store served it before there were keyspaces. The next review decides on it. */
+    public synchronized void adopt(Guest guest, Visitor visitor) {
+        left(guest);
+        stays.put(guest, new Stay(visitor, new ToMain()));
+        shares.add(Shares.MAIN);
+    }
+
+    /** Ends its wait, if it still waits. */
+    public void giveUp(Guest guest) {
+        Runnable action;
+        synchronized (this) {
+            Stay stay = stays.get(guest);
+            if (stay == null || !(stay.verdict() instanceof Waiting)) {
+                return;
+            }
+            Visitor visitor = stay.visitor();
+            action = bind(guest, visitor, decide(rules(), visitor, /* mayWait= */ false));
+        }
+        action.run();
+    }
+
+    /** It is closed. Calling this again does nothing. */
+    public synchronized void left(Guest guest) {
+        Stay stay = stays.remove(guest);
+        if (strangers.remove(guest)) {
+            shares.remove(Shares.STRANGERS);
+        } else if (stay != null) {
+            shares.remove(owner(stay.verdict()));
+        }
+    }
+
+    /** Call this after each change of the catalog, the members or a replica. */
+    public void review() {
+        List<Runnable> actions = new ArrayList<>();
+        synchronized (this) {
+            Rules rules = rules();
+            for (Map.Entry<Guest, Stay> entry : new HashMap<>(stays).entrySet()) {
+                Guest guest = entry.getKey();
+                Stay stay = entry.getValue();
+                boolean waits = stay.verdict() instanceof Waiting;
+                Verdict now = decide(rules, stay.visitor(), waits);
+                if (now.equals(stay.verdict())) {
+                    continue;
+                }
+                if (waits) {
+                    actions.add(bind(guest, stay.visitor(), now));
+                } else {
+                    // Also a refused one, whose client then connects again and is served.
+                    left(guest);
+                    actions.add(guest::cut);
+                }
+            }
+        }
+        actions.forEach(Runnable::run);
+    }
+
+    public synchronized int connections(long clusterId) {
+        return shares.count(clusterId);
+    }
+
+    private Verdict decide(Rules rules, Visitor visitor, boolean mayWait) {
+        return switch (rules.choose(visitor)) {
+            case Choice.Main _ -> new ToMain();
+            case Choice.Refused(Refusal why) -> new Refused(why);
+            case Choice.To(Keyspace keyspace) -> decide(keyspace, mayWait);
+        };
+    }
+
+    private Verdict decide(Keyspace keyspace, boolean mayWait) {
+        if (keyspace.state() == State.DELETED) {
+            return new Refused(Refusal.DELETED);
+        }
+        long clusterId = keyspace.clusterId();
+        Replica replica = keyspaces.replica(clusterId);
+        boolean hasEnded = replica != null && replica.end() != null;
+        boolean isActive = keyspace.state() == State.ACTIVE;
+        if (isActive && replica != null && !hasEnded && replica.isAnnounced()) {
+            return new ToReplica(replica);
+        }
+        if (keyspace.isOrphan()) {
+            return new Refused(Refusal.NOT_RUNNING);
+        }
+        // A refused client would try again only after a second or more.
+        if (mayWait && !hasEnded && keyspaces.trouble(clusterId) == null) {
+            return new Waiting(clusterId);
+        }
+        if (!isActive) {
+            return new Refused(Refusal.CREATING);
+        }
+        boolean hasOthers = keyspaces.members().members().size() > 1;
+        return new Refused(hasOthers ? Refusal.NOT_RUNNING_HERE : Refusal.NOT_RUNNING);
+    }
+
+    /** Returns what to tell the guest. */
+    private Runnable bind(Guest guest, Visitor visitor, Verdict wanted) {
+        left(guest);
+        Verdict verdict =
+                wanted instanceof Refused || shares.hasRoom(owner(wanted))
+                        ? wanted
+                        : new Refused(Refusal.TOO_MANY_CONNECTIONS);
+        stays.put(guest, new Stay(visitor, verdict));
+        shares.add(owner(verdict));
+        if (verdict instanceof Refused) {
+            strangers.add(guest);
+        }
+        return switch (verdict) {
+            case ToMain _ -> guest::serveMain;
+            case ToReplica(Replica replica) -> () -> guest.serve(replica);
+            case Waiting _ -> guest::await;
+            case Refused(Refusal why) -> () -> guest.refuse(visitor, why);
+        };
+    }
+
+    private static Object owner(Verdict verdict) {
+        return switch (verdict) {
+            case ToMain _ -> Shares.MAIN;
+            case ToReplica(Replica replica) -> replica.clusterId();
+            case Waiting(long clusterId) -> clusterId;
+            case Refused _ -> Shares.STRANGERS;
+        };
+    }
+}

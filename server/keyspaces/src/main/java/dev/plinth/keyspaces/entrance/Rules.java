@@ -1,0 +1,164 @@
+package dev.plinth.keyspaces.entrance;
+
+import dev.plinth.keyspaces.catalog.Address;
+import dev.plinth.keyspaces.catalog.Catalog;
+import dev.plinth.keyspaces.catalog.Keyspace;
+import dev.plinth.keyspaces.catalog.Keyspace.State;
+import dev.plinth.server.shared.config.ListenUrl;
+import java.util.ArrayList;
+import java.util.Collection;
+import java.util.Comparator;
+import java.util.HashMap;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import java.util.stream.Collectors;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Chooses the store for a connection, by one catalog. Immutable.
+ *
+ * <p>A keyspace's own port chooses it. On the member's ports the server name chooses, and otherwise
+ * the certificate. Then the certificate must give access. A name that nothing has leads nowhere.
+ */
+public final class Rules {
+    private static final Comparator<Keyspace> BY_STATE = Comparator.comparingInt(Rules::rank);
+
+    private final Map<Integer, Keyspace> byPort = new HashMap<>();
+    private final Map<String, Keyspace> byServerName = new HashMap<>();
+    private final Map<String, List<Keyspace>> byClientName = new HashMap<>();
+    private final Set<String> mainServerNames = new HashSet<>();
+    private final Set<String> mainClientNames;
+    private final Set<String> retiredClientNames;
+    private final boolean knowsServerNames;
+    private final boolean knowsClientNames;
+
+    /**
+     * @param memberUrls the client URLs of the members, whose hosts lead to the main store
+     */
+    public Rules(Catalog catalog, Collection<String> memberUrls) {
+        Set<String> liveNames = new HashSet<>();
+        boolean hasClientNames = false;
+        // An address belongs to the active keyspace, even if its predecessor or successor has it.
+        for (Keyspace each : catalog.keyspaces().stream().sorted(BY_STATE).toList()) {
+            Address address = each.address();
+            if (address.port() != 0) {
+                byPort.putIfAbsent(address.port(), each);
+            }
+            address.serverNames()
+                    .forEach(name -> byServerName.putIfAbsent(Visitor.normal(name), each));
+            hasClientNames |= !address.clientNames().isEmpty();
+            boolean isCurrent =
+                    each.state() == State.DELETED
+                            ? !liveNames.contains(each.name())
+                            : liveNames.add(each.name());
+            if (isCurrent) {
+                for (String name : Set.copyOf(address.clientNames())) {
+                    byClientName.computeIfAbsent(name, _ -> new ArrayList<>()).add(each);
+                }
+            }
+        }
+        knowsClientNames = hasClientNames;
+        knowsServerNames = !byServerName.isEmpty() || !catalog.retired().serverNames().isEmpty();
+        byServerName.remove("");
+        mainClientNames = Set.copyOf(catalog.main().clientNames());
+        retiredClientNames = Set.copyOf(catalog.retired().clientNames());
+        mainServerNames.add("localhost");
+        memberUrls.forEach(url -> mainServerNames.add(Visitor.normal(hostOf(url))));
+        catalog.retired().serverNames().forEach(mainServerNames::remove);
+        catalog.main().serverNames().forEach(name -> mainServerNames.add(Visitor.normal(name)));
+        mainServerNames.add("");
+    }
+
+    private static int rank(Keyspace keyspace) {
+        return switch (keyspace.state()) {
+            case ACTIVE -> 0;
+            case CREATING -> 1;
+            case DELETED -> 2;
+        };
+    }
+
+    /** The server name that etcd's client sends for a URL; empty if it is no URL. */
+    private static String hostOf(String url) {
+        try {
+            ListenUrl parsed = ListenUrl.parse(url);
+            String host = parsed.host();
+            return parsed.isUnix()
+                    ? host.substring(host.lastIndexOf('/') + 1).replaceFirst(":\\d+$", "")
+                    : host;
+        } catch (IllegalArgumentException _) {
+            return "";
+        }
+    }
+
+    public Choice choose(Visitor visitor) {
+        String client = visitor.clientName();
+        if (visitor.port() != 0) {
+            return enter(byPort.get(visitor.port()), client);
+        }
+        if (visitor.isPlainSocket()) {
+            // The file's permissions guard it. It is the way back in for a locked-out operator.
+            return Choice.MAIN;
+        }
+        Keyspace named = byServerName.get(visitor.serverName());
+        if (named != null
+                || (knowsServerNames && !mainServerNames.contains(visitor.serverName()))) {
+            return enter(named, client);
+        }
+        if (mainClientNames.contains(client)) {
+            return Choice.MAIN;
+        }
+        List<Keyspace> listing = byClientName.get(client);
+        if (listing != null) {
+            return oneOf(listing);
+        }
+        if (retiredClientNames.contains(client)) {
+            return new Choice.Refused(Refusal.NOT_ENTITLED);
+        }
+        return knowsClientNames ? new Choice.Refused(Refusal.NOT_LISTED_FOR_MAIN) : Choice.MAIN;
+    }
+
+    private Choice enter(@Nullable Keyspace keyspace, String client) {
+        if (keyspace == null) {
+            return new Choice.Refused(Refusal.UNKNOWN_NAME);
+        }
+        List<String> listed = keyspace.address().clientNames();
+        boolean isEntitled =
+                listed.isEmpty()
+                        ? !byClientName.containsKey(client) || mainClientNames.contains(client)
+                        : listed.contains(client);
+        return isEntitled ? new Choice.To(keyspace) : new Choice.Refused(Refusal.NOT_ENTITLED);
+    }
+
+    /**
+     * A keyspace without a port or server name goes first, since nothing else leads to it. It does
+     * so even when it is deleted, or its clients would move on to their other keyspace.
+     */
+    private static Choice oneOf(List<Keyspace> listing) {
+        List<Keyspace> unaddressed =
+                listing.stream()
+                        .filter(each ->
+                                each.address().port() == 0
+                                        && each.address().serverNames().isEmpty())
+                        .toList();
+        List<Keyspace> candidates = unaddressed.isEmpty() ? listing : unaddressed;
+        return candidates.size() > 1 && candidates.get(1).state() != State.DELETED
+                ? new Choice.Refused(Refusal.AMBIGUOUS)
+                : new Choice.To(candidates.getFirst());
+    }
+
+    /** Whether a certificate is, or was, that of a keyspace, and is not also the main store's. */
+    public boolean isTenant(String clientName) {
+        return (byClientName.containsKey(clientName) || retiredClientNames.contains(clientName))
+                && !mainClientNames.contains(clientName);
+    }
+
+    /** The ports to listen on. A deleted keyspace frees its port. */
+    Set<Integer> ports() {
+        return byPort.values().stream()
+                .filter(each -> each.state() != State.DELETED)
+                .map(each -> each.address().port())
+                .collect(Collectors.toSet());
+    }
+}

@@ -1,0 +1,210 @@
+package dev.plinth.keyspaces.metrics;
+
+import dev.plinth.keyspaces.catalog.Keyspace;
+import dev.plinth.keyspaces.catalog.Keyspace.State;
+import dev.plinth.keyspaces.local.LocalKeyspaces;
+import dev.plinth.keyspaces.metrics.Reading.Store;
+import dev.plinth.server.shared.observe.Counter;
+import dev.plinth.server.shared.observe.Labeled;
+import dev.plinth.server.shared.observe.Metrics;
+import dev.plinth.walio.io.Clock;
+import java.util.Comparator;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Locale;
+import java.util.Map;
+import java.util.function.Function;
+import java.util.function.IntPredicate;
+import java.util.function.LongToIntFunction;
+import java.util.function.Predicate;
+import java.util.function.Supplier;
+import java.util.function.ToLongFunction;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * The series about keyspaces in the member's own metrics. Totals cover all of them. At most {@link
+ * #SHOWN_MAX} have series of their own: those in trouble first, then by name. Any thread.
+ */
+public final class KeyspaceMetrics {
+    public static final int SHOWN_MAX = 100;
+
+    /** One scrape asks many times. */
+    private static final long READINGS_NANOS = 100_000_000L;
+
+    private final LocalKeyspaces keyspaces;
+    private final LongToIntFunction connections;
+    private final IntPredicate isClosedPort;
+    private final Clock clock;
+    private volatile @Nullable Labeled<Counter> refusals;
+    private volatile boolean hasChanged = true;
+    private List<Reading> readings = List.of();
+    private long readNanos;
+
+    /**
+     * @param connections counts them by a keyspace's cluster ID
+     * @param isClosedPort whether a port could not be opened
+     */
+    public KeyspaceMetrics(
+            LocalKeyspaces keyspaces,
+            LongToIntFunction connections,
+            IntPredicate isClosedPort,
+            Clock clock) {
+        this.keyspaces = keyspaces;
+        this.connections = connections;
+        this.isClosedPort = isClosedPort;
+        this.clock = clock;
+    }
+
+    /** Registers the series, with one for each reason that {@link #refused} may get. */
+    public void register(Metrics metrics, List<String> reasons) {
+        Labeled<Counter> refused =
+                metrics.counters(
+                        "plinth_keyspace_refused_connections_total",
+                        "Client connections that no store has served.",
+                        "reason");
+        reasons.forEach(refused::with);
+        refusals = refused;
+        metrics.gauges(
+                "plinth_keyspace_states",
+                "Keyspaces that are creating, active, or deleted with their files kept.",
+                "state",
+                this::states);
+        metrics.gauges(
+                "plinth_keyspace_replicas",
+                "Active keyspaces that are, on this member, serving, leading, down, leaderless, alarmed, near-quota or port-closed.",
+                "condition",
+                this::conditions);
+        registerEach(metrics);
+    }
+
+    private void registerEach(Metrics metrics) {
+        metrics.gauges(
+                "plinth_keyspace_up",
+                "1 if this member serves the keyspace. This label has at most 100 values, those in trouble first.",
+                "keyspace",
+                shown(each -> bit(each.store() != null)));
+        metrics.gauges(
+                "plinth_keyspace_connections",
+                "Open client connections of the keyspace.",
+                "keyspace",
+                shown(each -> (long) each.connections()));
+        metrics.gauges(
+                "plinth_keyspace_has_leader",
+                "1 if this member knows a leader of the keyspace.",
+                "keyspace",
+                stored(store -> bit(store.hasLeader())));
+        metrics.gauges(
+                "plinth_keyspace_has_alarm",
+                "1 if the keyspace has an alarm.",
+                "keyspace",
+                stored(store -> bit(store.hasAlarm())));
+        metrics.gauges(
+                "plinth_keyspace_revision",
+                "The current revision of the keyspace.",
+                "keyspace",
+                stored(Store::revision));
+        metrics.gauges(
+                "plinth_keyspace_db_size_bytes",
+                "Size of the keyspace's database file.",
+                "keyspace",
+                stored(Store::sizeBytes));
+        metrics.gauges(
+                "plinth_keyspace_quota_bytes",
+                "Quota for the keyspace's database file.",
+                "keyspace",
+                stored(Store::quotaBytes));
+    }
+
+    public void refused(String reason) {
+        Labeled<Counter> counters = refusals;
+        if (counters != null) {
+            counters.with(reason).increment();
+        }
+    }
+
+    /** The next scrape must not use earlier readings. This does not block. */
+    public void changed() {
+        hasChanged = true;
+    }
+
+    private Map<String, Double> states() {
+        Map<String, Double> counts = new HashMap<>();
+        List<Keyspace> all = keyspaces.catalog().keyspaces();
+        for (State state : State.values()) {
+            counts.put(
+                    state.name().toLowerCase(Locale.ROOT),
+                    (double)
+                            all.stream()
+                                    .filter(each -> each.state() == state && !each.isExpired())
+                                    .count());
+        }
+        return counts;
+    }
+
+    private Map<String, Double> conditions() {
+        List<Reading> all = readings();
+        double serving = count(all, _ -> true);
+        return Map.of(
+                "serving", serving,
+                "down", all.size() - serving,
+                "leading", count(all, Store::isLeader),
+                "leaderless", count(all, store -> !store.hasLeader()),
+                "alarmed", count(all, Store::hasAlarm),
+                "near-quota", count(all, Store::isNearQuota),
+                "port-closed", (double) all.stream().filter(Reading::isPortClosed).count());
+    }
+
+    private static double count(List<Reading> all, Predicate<Store> condition) {
+        return (double)
+                all.stream()
+                        .filter(each -> each.store() != null && condition.test(each.store()))
+                        .count();
+    }
+
+    private static long bit(boolean isSet) {
+        return isSet ? 1 : 0;
+    }
+
+    private Supplier<Map<String, Double>> stored(ToLongFunction<Store> value) {
+        return shown(each -> each.store() == null ? null : value.applyAsLong(each.store()));
+    }
+
+    private Supplier<Map<String, Double>> shown(Function<Reading, @Nullable Long> value) {
+        return () -> {
+            List<Reading> all = readings();
+            Map<String, Double> values = new HashMap<>();
+            for (Reading each : all.subList(0, Math.min(all.size(), SHOWN_MAX))) {
+                Long number = value.apply(each);
+                if (number != null) {
+                    values.put(each.name(), number.doubleValue());
+                }
+            }
+            return values;
+        };
+    }
+
+    private synchronized List<Reading> readings() {
+        long now = clock.monotonicNanos();
+        if (hasChanged || now - readNanos > READINGS_NANOS) {
+            hasChanged = false;
+            readNanos = now;
+            readings =
+                    keyspaces.catalog().keyspaces().stream()
+                            .filter(each -> each.state() == State.ACTIVE)
+                            .map(this::read)
+                            .sorted(
+                                    Comparator.comparingInt(Reading::urgency)
+                                            .thenComparing(Reading::name))
+                            .toList();
+        }
+        return readings;
+    }
+
+    private Reading read(Keyspace keyspace) {
+        return new Reading(
+                keyspace.name(),
+                connections.applyAsInt(keyspace.clusterId()),
+                isClosedPort.test(keyspace.address().port()),
+                Store.of(keyspaces.replica(keyspace.clusterId())));
+    }
+}

@@ -1,0 +1,88 @@
+package dev.plinth.keyspaces.metrics;
+
+import dev.plinth.keyspaces.catalog.Keyspace;
+import dev.plinth.keyspaces.local.LocalKeyspaces;
+import dev.plinth.keyspaces.replica.Replica;
+import dev.plinth.server.clients.http.HttpConnection;
+import dev.plinth.server.clients.http.HttpResponder;
+import dev.plinth.server.clients.status.HttpRoute;
+import dev.plinth.server.clients.status.MetricsHttp;
+import dev.plinth.server.clients.status.StatusEndpoints;
+import dev.plinth.server.shared.lifecycle.StartException;
+import dev.plinth.server.shared.tls.RemoteIdentity;
+import io.netty.handler.codec.http.HttpRequest;
+import io.netty.handler.codec.http.HttpResponseStatus;
+import io.netty.handler.codec.http.QueryStringDecoder;
+import java.util.function.Predicate;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Offers each path of the metrics port for one keyspace, as in {@code /keyspaces/NAME/metrics}. The
+ * port is the operator's, so the certificates of tenants get nothing there.
+ */
+public final class KeyspacePages implements MetricsHttp.Screen {
+    public static final String PREFIX = "/keyspaces/";
+
+    /** Finds the fixed paths of a replica. */
+    public interface Endpoints {
+        StatusEndpoints of(Replica replica) throws StartException;
+    }
+
+    private final LocalKeyspaces keyspaces;
+    private final Predicate<String> isTenant;
+    private final Endpoints endpoints;
+
+    /**
+     * @param isTenant judges the common name of a certificate
+     */
+    public KeyspacePages(
+            LocalKeyspaces keyspaces, Predicate<String> isTenant, Endpoints endpoints) {
+        this.keyspaces = keyspaces;
+        this.isTenant = isTenant;
+        this.endpoints = endpoints;
+    }
+
+    @Override
+    public boolean handle(
+            HttpRequest request,
+            QueryStringDecoder uri,
+            HttpResponder response,
+            @Nullable RemoteIdentity identity) {
+        if (identity != null && isTenant.test(identity.commonName())) {
+            HttpConnection.refuse(
+                    response,
+                    HttpResponseStatus.FORBIDDEN,
+                    "this certificate belongs to a keyspace, whose metrics are on its client port\n");
+            return true;
+        }
+        String path = uri.rawPath();
+        int end = path.indexOf('/', PREFIX.length());
+        if (!path.startsWith(PREFIX) || end < 0) {
+            return false;
+        }
+        QueryStringDecoder rest =
+                new QueryStringDecoder(path.substring(end) + "?" + uri.rawQuery());
+        HttpRoute route = HttpRoute.of(rest.path());
+        if (route == null || !route.isOnMetricsPort()) {
+            return false;
+        }
+        Keyspace keyspace = keyspaces.catalog().byName(path.substring(PREFIX.length(), end));
+        if (keyspace == null) {
+            HttpConnection.refuse(response, HttpResponseStatus.NOT_FOUND, "no such keyspace\n");
+            return true;
+        }
+        Replica replica = keyspaces.replica(keyspace.clusterId());
+        String trouble = "this keyspace does not run on this member";
+        if (replica != null && replica.end() == null) {
+            try {
+                return endpoints
+                        .of(replica)
+                        .handle(request.method(), rest, request.headers(), response);
+            } catch (StartException e) {
+                trouble = String.valueOf(e.getMessage());
+            }
+        }
+        HttpConnection.refuse(response, HttpResponseStatus.SERVICE_UNAVAILABLE, trouble + "\n");
+        return true;
+    }
+}

@@ -1,0 +1,61 @@
+package dev.plinth.keyspaces.metrics;
+
+import dev.plinth.keyspaces.replica.Replica;
+import dev.plinth.server.clients.call.MemberState;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * An active keyspace on this member, at one moment.
+ *
+ * @param store null unless its replica serves clients
+ */
+record Reading(String name, int connections, boolean isPortClosed, @Nullable Store store) {
+    /** Lower than in the alert, so that the series exists by the time that it matters. */
+    private static final double NEAR_QUOTA = 0.8;
+
+    /**
+     * What a replica says about itself.
+     *
+     * @param quotaBytes not positive if there is no quota
+     */
+    record Store(
+            boolean hasLeader,
+            boolean isLeader,
+            boolean hasAlarm,
+            long revision,
+            long sizeBytes,
+            long quotaBytes) {
+        /** Null unless the replica serves clients. */
+        static @Nullable Store of(@Nullable Replica replica) {
+            if (replica == null || replica.end() != null || !replica.isAnnounced()) {
+                return null;
+            }
+            try {
+                MemberState state = replica.services().state();
+                long leader = state.member().leaderId();
+                return new Store(
+                        leader != 0,
+                        leader == state.member().memberId(),
+                        !state.alarms().active().isEmpty(),
+                        state.store().currentRevision(),
+                        state.backend().get().sizeBytes(),
+                        state.quota().limitBytes());
+            } catch (RuntimeException _) {
+                // It has closed meanwhile, which must not fail the member's own metrics.
+                return null;
+            }
+        }
+
+        boolean isNearQuota() {
+            return quotaBytes > 0 && sizeBytes > NEAR_QUOTA * quotaBytes;
+        }
+    }
+
+    /** The more that an operator needs to see it, the lower. */
+    int urgency() {
+        if (store == null || !store.hasLeader() || store.hasAlarm() || isPortClosed) {
+            return 0;
+        }
+        return store.isNearQuota() ? 1 : 2;
+    }
+}

@@ -1,0 +1,93 @@
+package dev.plinth.keyspaces.entrance;
+
+import dev.plinth.server.boot.EmbeddedMember;
+import dev.plinth.server.boot.extension.ExtensionProvider;
+import dev.plinth.server.boot.extension.MemberExtension;
+import dev.plinth.server.boot.extension.RunningMember;
+import dev.plinth.server.harness.LoopbackPorts;
+import dev.plinth.server.shared.config.ServerConfig;
+import dev.plinth.server.shared.lifecycle.StartException;
+import dev.plinth.server.shared.observe.Log;
+import dev.plinth.server.shared.observe.LogLevel;
+import dev.plinth.server.shared.observe.LogSink;
+import dev.plinth.walio.io.Clock;
+import java.io.OutputStream;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.time.InstantSource;
+import java.time.ZoneOffset;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+import java.util.concurrent.CompletableFuture;
+import org.jspecify.annotations.Nullable;
+
+/** A member in this process, with what an extension sees of it. */
+public record CapturedMember(EmbeddedMember embedded, RunningMember running)
+        implements AutoCloseable {
+    private static final ThreadLocal<CompletableFuture<RunningMember>> WANTED = new ThreadLocal<>();
+
+    /** Does nothing to the members of other tests. */
+    public static final class Provider implements ExtensionProvider {
+        @Override
+        public String module() {
+            return "tests";
+        }
+
+        @Override
+        public @Nullable MemberExtension create(
+                ServerConfig config,
+                @Nullable Map<String, String> environment,
+                Clock clock,
+                Log log) {
+            CompletableFuture<RunningMember> wanted = WANTED.get();
+            return wanted == null
+                    ? null
+                    : new MemberExtension() {
+                        @Override
+                        public void attach(RunningMember member) {
+                            wanted.complete(member);
+                        }
+                    };
+        }
+    }
+
+    static CapturedMember start(Path dir, OutputStream log, String... flags)
+            throws StartException, InterruptedException {
+        String peer = "http://127.0.0.1:" + LoopbackPorts.free();
+        String client = "http://127.0.0.1:" + LoopbackPorts.free();
+        List<String> all =
+                new ArrayList<>(
+                        List.of(
+                                "--data-dir=" + dir,
+                                "--listen-client-urls=" + client,
+                                "--advertise-client-urls=" + client,
+                                "--listen-peer-urls=" + peer,
+                                "--initial-advertise-peer-urls=" + peer,
+                                "--initial-cluster=default=" + peer));
+        all.addAll(List.of(flags));
+        LogSink sink =
+                new LogSink(
+                        InstantSource.system(),
+                        ZoneOffset.UTC,
+                        new LogSink.Settings(LogLevel.WARN, LogSink.Format.JSON, List.of(log)));
+        CompletableFuture<RunningMember> wanted = new CompletableFuture<>();
+        WANTED.set(wanted);
+        try {
+            EmbeddedMember embedded = EmbeddedMember.start(all, sink, () -> {});
+            embedded.awaitServing(Duration.ofMinutes(1));
+            return new CapturedMember(embedded, wanted.join());
+        } finally {
+            WANTED.remove();
+        }
+    }
+
+    long clusterId() {
+        return running.services().state().member().clusterId();
+    }
+
+    @Override
+    public void close() {
+        embedded.close();
+    }
+}

@@ -1,0 +1,176 @@
+package dev.plinth.keyspaces.entrance;
+
+import static dev.plinth.keyspaces.catalog.Keyspace.State.ACTIVE;
+import static dev.plinth.keyspaces.catalog.Keyspace.State.CREATING;
+import static dev.plinth.keyspaces.entrance.FakeKeyspaces.address;
+import static dev.plinth.keyspaces.entrance.FakeKeyspaces.keyspace;
+import static org.assertj.core.api.Assertions.assertThat;
+
+import dev.plinth.keyspaces.catalog.Address;
+import dev.plinth.keyspaces.catalog.Keyspace;
+import dev.plinth.keyspaces.replica.Replica;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Random;
+import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
+
+class ReceptionTest {
+    private static final int FILES = 200;
+
+    private final FakeKeyspaces keyspaces = new FakeKeyspaces();
+    private final Reception reception = new Reception(keyspaces, List.of(), FILES, 1000);
+
+    private static final class Client implements Guest {
+        final Visitor visitor;
+        String state = "new";
+        @Nullable Replica replica;
+
+        Client(Visitor visitor) {
+            this.visitor = visitor;
+        }
+
+        private void decided(String next) {
+            assertThat(state).isIn("new", "waiting");
+            state = next;
+        }
+
+        @Override
+        public void serveMain() {
+            decided("main");
+        }
+
+        @Override
+        public void serve(Replica chosen) {
+            decided("served");
+            replica = chosen;
+        }
+
+        @Override
+        public void refuse(Visitor same, Refusal why) {
+            decided(why.label());
+        }
+
+        @Override
+        public void await() {
+            decided("waiting");
+        }
+
+        @Override
+        public void cut() {
+            state = "cut";
+        }
+    }
+
+    private Client connect(int port, String clientName) {
+        Client client = new Client(new Visitor(port, "", clientName, false));
+        reception.accepted(client);
+        reception.arrived(client, client.visitor);
+        return client;
+    }
+
+    private Keyspace running(int id, String clientNames) {
+        keyspaces.running.put((long) id, FakeKeyspaces.replica(id, null));
+        return keyspace("k" + id, id, ACTIVE, address(id, "", clientNames));
+    }
+
+    @Test
+    void clientWaitsBrieflyForAKeyspaceThatStarts() {
+        keyspaces.set(Address.NONE, keyspace("k1", 1, CREATING, address(1, "", "")));
+        Client patient = connect(1, "");
+        Client late = connect(1, "");
+        reception.giveUp(late);
+        assertThat(List.of(patient.state, late.state)).containsExactly("waiting", "creating");
+
+        keyspaces.set(Address.NONE, running(1, ""));
+        reception.review();
+        reception.giveUp(patient);
+        assertThat(List.of(patient.state, late.state)).containsExactly("served", "cut");
+
+        keyspaces.running.clear();
+        keyspaces.troubles.put(1L, "damaged");
+        reception.review();
+        assertThat(patient.state).isEqualTo("cut");
+        assertThat(connect(1, "").state).isEqualTo("not-running-here");
+    }
+
+    @Test
+    void greedyClientsLeaveRoomForOthersAndForFiles() {
+        keyspaces.set(Address.NONE, running(1, ""), running(2, ""), running(3, ""));
+        List<Client> all = new ArrayList<>();
+        for (int i = 0; i < 3 * FILES; i++) {
+            all.add(connect(1 + i % 2, ""));
+            Client silent = new Client(new Visitor(0, "", "", false));
+            reception.accepted(silent);
+            all.add(silent);
+        }
+        assertThat(all).extracting(each -> each.state).contains("too-many-connections");
+        assertThat(all.stream().filter(each -> !each.state.equals("cut")).count())
+                .isLessThan(FILES - 3 * Shares.FILES_PER_KEYSPACE);
+        assertThat(connect(3, "").state).isEqualTo("served");
+        assertThat(connect(0, "").state).isEqualTo("main");
+    }
+
+    /** Keyspaces are restored, renamed and deleted, replicas crash, and reviews come late. */
+    @ParameterizedTest
+    @ValueSource(ints = {1, 2, 3})
+    void noConnectionOutlivesItsRight(int seed) {
+        Random random = new Random(seed);
+        List<String> names = List.of("", "a", "b", "c");
+        List<Keyspace.State> states = List.of(ACTIVE, ACTIVE, CREATING, Keyspace.State.DELETED);
+        List<Client> open = new ArrayList<>();
+        int served = 0;
+        for (int step = 0; step < 1500; step++) {
+            switch (random.nextInt(12)) {
+                case 0 ->
+                        keyspaces.set(
+                                address(0, "", "c"),
+                                Stream.of(1, 2, 3)
+                                        .map(port ->
+                                                keyspace(
+                                                        "k" + port,
+                                                        port + 3L * random.nextInt(2),
+                                                        states.get(random.nextInt(4)),
+                                                        address(
+                                                                port,
+                                                                "",
+                                                                names.get(random.nextInt(3)))))
+                                        .toArray(Keyspace[]::new));
+                case 1, 2 -> running(1 + random.nextInt(6), "");
+                case 3 -> keyspaces.running.remove(1L + random.nextInt(6));
+                case 4 -> open.stream().findAny().ifPresent(reception::giveUp);
+                case 5 -> {
+                    reception.review();
+                    open.removeIf(each -> each.state.equals("cut"));
+                    open.forEach(this::checkRight);
+                    served += (int) open.stream().filter(each -> each.replica != null).count();
+                }
+                case 6 -> {
+                    if (!open.isEmpty()) {
+                        reception.left(open.remove(random.nextInt(open.size())));
+                    }
+                }
+                default -> open.add(connect(random.nextInt(4), names.get(random.nextInt(4))));
+            }
+        }
+        assertThat(served).isPositive();
+        open.forEach(reception::left);
+        for (long id = 1; id <= 6; id++) {
+            assertThat(reception.connections(id)).isZero();
+        }
+    }
+
+    private void checkRight(Client client) {
+        Choice choice = new Rules(keyspaces.catalog(), List.of()).choose(client.visitor);
+        if (client.state.equals("main")) {
+            assertThat(choice).isEqualTo(Choice.MAIN);
+        } else if (client.replica != null) {
+            Keyspace keyspace = ((Choice.To) choice).keyspace();
+            assertThat(keyspace.state()).isEqualTo(ACTIVE);
+            assertThat(client.replica).isSameAs(keyspaces.replica(keyspace.clusterId()));
+        }
+    }
+}
