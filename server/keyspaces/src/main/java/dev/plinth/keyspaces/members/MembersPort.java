@@ -7,6 +7,7 @@ import dev.plinth.server.replication.peer.http.PeerExchange;
 import dev.plinth.server.replication.peer.http.PeerHttp;
 import dev.plinth.server.replication.peer.http.PeerUrl;
 import dev.plinth.server.replication.peer.http.RequestBody;
+import dev.plinth.server.shared.agent.Agent;
 import dev.plinth.server.state.cluster.ClusterMember;
 import java.io.IOException;
 import java.util.concurrent.CompletableFuture;
@@ -15,6 +16,7 @@ import java.util.concurrent.ExecutionException;
 import java.util.concurrent.Executor;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
+import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
 
 /** Connects {@link Members} with a server's peer port and a thread, once there are keyspaces. */
@@ -39,8 +41,12 @@ public final class MembersPort {
         return port;
     }
 
-    /** Call this once, as soon as the catalog is not empty. At a start, that is in attach. */
-    public void start(LocalKeyspaces keyspaces) {
+    /**
+     * Call this once, as soon as the catalog is not empty. At a start, that is in attach.
+     *
+     * @param runner runs an agent until after {@link #handOver}, and returns its waker
+     */
+    public void start(LocalKeyspaces keyspaces, Function<Agent, Runnable> runner) {
         Members started =
                 Members.attach(
                         keyspaces,
@@ -48,7 +54,7 @@ public final class MembersPort {
                         member.services().cluster().members(),
                         new HttpPeers(member));
         members = started;
-        started.wakeWith(member.run(started));
+        started.wakeWith(runner.apply(started));
     }
 
     /**

@@ -255,14 +255,19 @@ class KeeperTest {
         assertEquals(Set.of(fresh), two.files.stored());
     }
 
-    private void runOldRelease(FakeMember member, Runnable meanwhile) {
-        member.saveCheckpoint();
-        member.isOld = true;
-        member.restart();
+    private void runOldRelease(List<FakeMember> members, Runnable meanwhile) {
+        for (FakeMember member : members) {
+            member.saveCheckpoint();
+            member.isOld = true;
+            member.restart();
+        }
         meanwhile.run();
         cluster.run(0);
-        member.saveCheckpoint();
-        member.isOld = false;
+        for (FakeMember member : members) {
+            member.saveCheckpoint();
+            member.isOld = false;
+            member.restart();
+        }
     }
 
     @Test
@@ -270,12 +275,12 @@ class KeeperTest {
         long id = create("shop");
         await(one.control().delete(id, 60_000));
         runOldRelease(
-                three,
+                List.of(three),
                 () -> {
                     await(one.control().undelete(id));
                     cluster.run(600);
                 });
-        three.restart();
+
         cluster.run(60);
         assertEquals(cluster.truth().catalog(), three.store().catalog());
         requireVoters(id, 1L, 2L, 3L);
@@ -301,20 +306,8 @@ class KeeperTest {
     void membersAgreeOnTheBestCopyIfTheCompleteOneIsGone() {
         long id = create("shop");
         runOldRelease(
-                two,
-                () ->
-                        runOldRelease(
-                                three,
-                                () ->
-                                        await(
-                                                one.control()
-                                                        .update(
-                                                                "shop",
-                                                                Address.NONE,
-                                                                Address.NONE,
-                                                                5))));
-        two.restart();
-        three.restart();
+                List.of(two, three),
+                () -> await(one.control().update("shop", Address.NONE, Address.NONE, 5)));
         var _ = one.control().update("shop", Address.NONE, Address.NONE, 6);
         one.kill();
         cluster.run(0);

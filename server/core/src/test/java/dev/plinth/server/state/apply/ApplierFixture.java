@@ -30,7 +30,7 @@ final class ApplierFixture implements ClusterState, AutoCloseable {
     boolean isAwaited;
 
     private final Backend backend;
-    private final Applier applier;
+    final Applier applier;
 
     ApplierFixture(Path folder) {
         backend =
