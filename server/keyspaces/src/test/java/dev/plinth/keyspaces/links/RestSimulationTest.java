@@ -2,14 +2,14 @@ package dev.plinth.keyspaces.links;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import dev.plinth.raft.Bytes;
 import dev.plinth.raft.ConfChange;
 import dev.plinth.raft.ConfChangeType;
 import dev.plinth.raft.Message;
-import dev.plinth.server.replication.consensus.MemberChanges;
 import dev.plinth.server.replication.consensus.MessageReceiver;
 import dev.plinth.server.replication.member.Barrier;
 import dev.plinth.server.state.cluster.ClusterMember;
-import dev.plinth.server.state.result.RefusedException;
+import dev.plinth.server.state.cluster.MemberJson;
 import dev.plinth.server.testing.QuietLog;
 import java.util.ArrayList;
 import java.util.Collections;
@@ -258,6 +258,32 @@ class RestSimulationTest {
     }
 
     @Test
+    void soleVoterRestsAndFillsALearnerThatStartsLater() {
+        net = new SimulatedLinks(2, 1);
+        groups.add(net.hosts.stream().map(host -> new SimulatedReplica(net, host, 7)).toList());
+        SimulatedReplica founder = all().getFirst();
+        SimulatedReplica learner = all().getLast();
+        founder.start(net.members.list().subList(0, 1));
+        net.run(SECOND);
+        assertRest(List.of(founder));
+        String added =
+                MemberJson.write(
+                        new ClusterMember(2, "m2", List.of("http://m:2"), List.of(), true));
+        assertDone(
+                founder.change(
+                        new ConfChange(0, ConfChangeType.ADD_LEARNER_NODE, 2, Bytes.utf8(added))),
+                30 * MILLI);
+        net.run(SECOND);
+        assertRest(List.of(founder));
+
+        learner.start(List.of());
+        net.run(200 * MILLI);
+        assertThat(learner.member().appliedIndex()).isEqualTo(founder.member().committedIndex());
+        net.run(SECOND);
+        assertRest(all());
+    }
+
+    @Test
     void waiterTimesOutAtRest() {
         start(3, 1, 1);
         CompletableFuture<Void> waiter = new CompletableFuture<>();
@@ -286,19 +312,9 @@ class RestSimulationTest {
 
         first.stop();
         List<SimulatedReplica> left = without(first.host, all());
-        leader(left)
-                .member()
-                .changeMembers(
-                        ConfChange.of(ConfChangeType.REMOVE_NODE, first.host.id),
-                        new MemberChanges.Waiter() {
-                            @Override
-                            public void applied(List<ClusterMember> members) {}
-
-                            @Override
-                            public void failed(RefusedException reason) {
-                                throw new AssertionError(reason);
-                            }
-                        });
+        assertDone(
+                leader(left).change(ConfChange.of(ConfChangeType.REMOVE_NODE, first.host.id)),
+                SECOND);
         net.run(SECOND);
         first.start();
         assertThat(net.runUntil(() -> first.isRemoved, 2 * SECOND)).isTrue();

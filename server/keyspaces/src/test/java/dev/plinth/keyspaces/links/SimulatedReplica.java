@@ -4,19 +4,23 @@ import com.google.protobuf.ByteString;
 import dev.plinth.api.etcdserverpb.InternalRaftRequest;
 import dev.plinth.api.etcdserverpb.PutRequest;
 import dev.plinth.raft.Bytes;
+import dev.plinth.raft.ConfChange;
 import dev.plinth.raft.Message;
 import dev.plinth.raft.Peer;
 import dev.plinth.server.boot.WholeMember;
 import dev.plinth.server.boot.formation.ClusterPlan;
 import dev.plinth.server.replication.consensus.Consensus;
 import dev.plinth.server.replication.consensus.ConsensusMember;
+import dev.plinth.server.replication.consensus.MemberChanges;
 import dev.plinth.server.replication.consensus.MessageReceiver;
 import dev.plinth.server.replication.consensus.PeerTransport;
 import dev.plinth.server.replication.maintenance.OwnProposals;
 import dev.plinth.server.shared.agent.Agent;
 import dev.plinth.server.shared.lifecycle.StartException;
+import dev.plinth.server.state.cluster.ClusterMember;
 import dev.plinth.server.state.cluster.ClusterView;
 import dev.plinth.server.state.cluster.MemberJson;
+import dev.plinth.server.state.result.RefusedException;
 import dev.plinth.server.state.storage.WalMetadata;
 import dev.plinth.server.testing.QuietLog;
 import dev.plinth.walio.io.sim.SimulatedDisk;
@@ -80,14 +84,22 @@ final class SimulatedReplica {
     }
 
     void start() {
+        start(net.members.list());
+    }
+
+    /** Without files, it is one of the founders, or waits to be added. */
+    void start(List<ClusterMember> founders) {
         List<Peer> peers =
-                net.members.list().stream()
+                founders.stream()
                         .map(each -> new Peer(each.id(), Bytes.utf8(MemberJson.write(each))))
                         .toList();
         ClusterPlan plan =
                 isFounded
                         ? null
-                        : new ClusterPlan(new WalMetadata(host.id, clusterId), peers, List.of());
+                        : new ClusterPlan(
+                                new WalMetadata(host.id, clusterId),
+                                peers,
+                                peers.isEmpty() ? net.members.list() : List.of());
         isFounded = true;
         WholeMember opened;
         try {
@@ -181,6 +193,24 @@ final class SimulatedReplica {
                         InternalRaftRequest.PUT_FIELD_NUMBER,
                         PutRequest.newBuilder().setKey(ByteString.copyFromUtf8("k")).build())
                 .toCompletableFuture();
+    }
+
+    CompletableFuture<Void> change(ConfChange change) {
+        CompletableFuture<Void> done = new CompletableFuture<>();
+        member().changeMembers(
+                        change,
+                        new MemberChanges.Waiter() {
+                            @Override
+                            public void applied(List<ClusterMember> members) {
+                                done.complete(null);
+                            }
+
+                            @Override
+                            public void failed(RefusedException reason) {
+                                done.completeExceptionally(reason);
+                            }
+                        });
+        return done;
     }
 
     CompletableFuture<Void> read() {
