@@ -13,6 +13,7 @@ import dev.plinth.raft.Snapshot;
 import dev.plinth.raft.SnapshotMetadata;
 import dev.plinth.raft.WireForm;
 import dev.plinth.server.boot.WholeMember;
+import dev.plinth.server.clients.listener.SocketLoops;
 import dev.plinth.server.harness.LoopbackPorts;
 import dev.plinth.server.replication.consensus.MessageReceiver;
 import dev.plinth.server.replication.peer.NetworkMetrics;
@@ -39,11 +40,6 @@ import dev.plinth.server.testing.QuietLog;
 import dev.plinth.walio.io.SystemClock;
 import io.netty.buffer.Unpooled;
 import io.netty.channel.Channel;
-import io.netty.channel.EventLoopGroup;
-import io.netty.channel.MultiThreadIoEventLoopGroup;
-import io.netty.channel.nio.NioIoHandler;
-import io.netty.channel.socket.nio.NioServerSocketChannel;
-import io.netty.channel.socket.nio.NioSocketChannel;
 import io.netty.handler.codec.http.HttpHeaderNames;
 import io.netty.handler.codec.http.HttpHeaders;
 import java.io.IOException;
@@ -83,8 +79,7 @@ class SharedNetworkTest {
     private static final Log QUIET = QuietLog.create();
     private static final byte[] DATABASE = new byte[300_000];
 
-    private final EventLoopGroup loops =
-            new MultiThreadIoEventLoopGroup(1, NioIoHandler.newFactory());
+    private final SocketLoops sockets = SocketLoops.open(1);
     private final RunningParts parts = new RunningParts(QUIET);
     private final NavigableMap<Long, ClusterMember> members = new TreeMap<>();
     private final List<Integer> ports = List.of(LoopbackPorts.free(), LoopbackPorts.free());
@@ -94,11 +89,12 @@ class SharedNetworkTest {
     @AfterEach
     void stop() {
         parts.close();
-        var _ = loops.shutdownGracefully(0, 1, TimeUnit.SECONDS);
+        sockets.close();
     }
 
     private PeerDialer dialer() {
-        return new PeerDialer(loops, NioSocketChannel.class, 30_000, security.dialing());
+        return new PeerDialer(
+                sockets.peerLoop(), sockets.socketChannel(), 30_000, security.dialing());
     }
 
     private PeerUrl url(long id) {
@@ -126,8 +122,8 @@ class SharedNetworkTest {
             listener =
                     PeerListener.start(
                             new InetSocketAddress(InetAddress.getLoopbackAddress(), url(id).port()),
-                            loops,
-                            NioServerSocketChannel.class,
+                            sockets.peerLoop(),
+                            sockets.serverChannel(),
                             Map.of(),
                             PeerTimeouts.NANOS_MIN,
                             security.listening(),
