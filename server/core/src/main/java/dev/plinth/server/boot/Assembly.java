@@ -45,6 +45,7 @@ import dev.plinth.server.state.auth.PasswordFile;
 import dev.plinth.server.state.cluster.MemberIds;
 import dev.plinth.walio.io.Clock;
 import io.grpc.MethodDescriptor;
+import io.netty.util.concurrent.EventExecutor;
 import java.nio.file.Path;
 import java.security.SecureRandom;
 import java.time.Instant;
@@ -150,6 +151,7 @@ final class Assembly {
                         transport,
                         peerPort,
                         clients,
+                        sockets.group(),
                         member.loops(),
                         lifecycle);
         extensions.attach(running);
@@ -291,6 +293,7 @@ final class Assembly {
             PeerTransport transport,
             PeerPort peerPort,
             ClientPort clients,
+            Iterable<EventExecutor> sockets,
             Loops loops,
             Lifecycle lifecycle)
             implements RunningMember {

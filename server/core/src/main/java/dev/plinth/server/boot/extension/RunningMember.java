@@ -10,6 +10,8 @@ import dev.plinth.server.replication.peer.endpoints.PeerRouter;
 import dev.plinth.server.replication.peer.http.PeerHttp;
 import dev.plinth.server.shared.agent.Agent;
 import io.grpc.MethodDescriptor;
+import io.netty.util.concurrent.EventExecutor;
+import java.util.List;
 
 /** A member with its services and its connections to the others. */
 public interface RunningMember {
@@ -20,6 +22,11 @@ public interface RunningMember {
     PeerTransport transport();
 
     ClientPorts clients();
+
+    /** The event loops of its sockets, if it has its own. The first one has the peers. */
+    default Iterable<EventExecutor> sockets() {
+        return List.of();
+    }
 
     /** Sends requests to the peer ports of other members. */
     PeerHttp http();
@@ -33,7 +40,8 @@ public interface RunningMember {
             UnaryHandler.Method<StringValue> handler);
 
     /**
-     * Runs an agent on a thread of its own until the member stops. If it throws, the process ends.
+     * Runs an agent until the member stops. If it throws, the process ends, or only the replica if
+     * this is one of a keyspace.
      *
      * @return wakes the agent
      */

@@ -201,9 +201,7 @@ public final class Lifecycle {
      * here.
      */
     public void agentFailed(String agent, Throwable cause) {
-        // Raft's text when the leader counts on entries that this member does not have.
-        if (cause instanceof RaftFatalError
-                && String.valueOf(cause.getMessage()).startsWith("tocommit(")) {
+        if (hasLostEntries(cause)) {
             log.fatal(
                     "this member has lost entries that it had acknowledged",
                     "remedy",
@@ -219,5 +217,11 @@ public final class Lifecycle {
                 "error",
                 String.valueOf(cause.getMessage()));
         halt.run();
+    }
+
+    /** Whether raft has failed because the leader counts on entries that this member lacks. */
+    public static boolean hasLostEntries(Throwable cause) {
+        return cause instanceof RaftFatalError
+                && String.valueOf(cause.getMessage()).startsWith("tocommit(");
     }
 }

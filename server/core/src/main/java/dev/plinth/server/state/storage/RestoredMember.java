@@ -127,7 +127,7 @@ public final class RestoredMember {
                             ClusterVersionSetRequest.newBuilder()
                                     .setVer(version.clusterVersion())
                                     .build(),
-                            RequestHeader.getDefaultInstance());
+                            RequestHeader.newBuilder().setID(1).build());
             first.add(Entry.of(TERM, first.size() + 1L, EntryType.NORMAL, Bytes.wrap(request)));
             WalEntryLog entries = new WalEntryLog(wal, form);
             entries.append(first);

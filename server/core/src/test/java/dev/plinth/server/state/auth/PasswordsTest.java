@@ -6,6 +6,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import java.security.SecureRandom;
 import java.util.Base64;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
@@ -30,5 +31,15 @@ final class PasswordsTest {
             })
     void nothingMatchesAnInvalidHash(String hash) {
         assertThat(passwords.matches("secret", hash.getBytes(US_ASCII))).isFalse();
+    }
+
+    @Test
+    @Timeout(value = 30, threadMode = Timeout.ThreadMode.SEPARATE_THREAD)
+    void keyspaceDoesNotCheckAHashThatWouldTakeDays() throws Exception {
+        Passwords shared = Passwords.onSharedThreads(4, new SecureRandom(), Runnable::run);
+        String hash = new String(Base64.getDecoder().decode(shared.hash("secret")), US_ASCII);
+        assertThat(shared.matches("secret", hash.getBytes(US_ASCII))).isTrue();
+        assertThat(shared.matches("secret", hash.replace("$04$", "$31$").getBytes(US_ASCII)))
+                .isFalse();
     }
 }

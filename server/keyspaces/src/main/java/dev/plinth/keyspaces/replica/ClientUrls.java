@@ -1,0 +1,47 @@
+package dev.plinth.keyspaces.replica;
+
+import dev.plinth.keyspaces.catalog.Address;
+import dev.plinth.server.shared.config.ListenUrl;
+import java.util.List;
+import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * The URLs that a replica publishes. Clients that follow the member list switch to them, so none
+ * may lead to the main store.
+ */
+final class ClientUrls {
+    private ClientUrls() {}
+
+    /**
+     * @param advertised the member's own client URLs
+     */
+    static List<String> of(Address address, List<ListenUrl> advertised) {
+        return advertised.stream()
+                .flatMap(url -> url.served().stream())
+                .filter(url -> !url.isUnix())
+                .flatMap(url -> Stream.ofNullable(of(address, url)))
+                .distinct()
+                .toList();
+    }
+
+    private static @Nullable String of(Address address, ListenUrl url) {
+        if (!url.isSecure() && !address.clientNames().isEmpty()) {
+            return null;
+        }
+        if (address.port() != 0) {
+            return text(url, url.host(), address.port());
+        }
+        if (!url.isSecure()) {
+            return null;
+        }
+        if (!address.serverNames().isEmpty()) {
+            return text(url, address.serverNames().getFirst(), url.port());
+        }
+        return address.clientNames().isEmpty() ? null : url.text();
+    }
+
+    private static String text(ListenUrl url, String host, int port) {
+        return url.scheme() + "://" + new ListenUrl(url.scheme(), host, port, "", null).address();
+    }
+}

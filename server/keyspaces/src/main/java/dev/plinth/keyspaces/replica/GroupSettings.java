@@ -1,0 +1,177 @@
+package dev.plinth.keyspaces.replica;
+
+import dev.plinth.api.etcdserverpb.InternalRaftRequest;
+import dev.plinth.api.membershippb.Attributes;
+import dev.plinth.api.membershippb.ClusterMemberAttrSetRequest;
+import dev.plinth.api.membershippb.ClusterVersionSetRequest;
+import dev.plinth.server.boot.engine.Surroundings;
+import dev.plinth.server.replication.maintenance.OwnProposals;
+import dev.plinth.server.replication.member.LocalMember;
+import dev.plinth.server.shared.agent.Agent;
+import dev.plinth.server.shared.config.CompatVersion;
+import dev.plinth.server.shared.observe.Log;
+import dev.plinth.server.state.auth.Names;
+import dev.plinth.server.state.cluster.ClusterMember;
+import dev.plinth.server.state.result.RefusedException;
+import dev.plinth.walio.io.Clock;
+import java.util.List;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionStage;
+import java.util.function.Supplier;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Keeps the replica's name and client URLs published, and as the leader gives the group the main
+ * store's cluster version. It compares what is with what should be, so a restart that changes
+ * nothing writes nothing. It has no timer unless a step has failed; events must wake it.
+ */
+final class GroupSettings implements Agent {
+    private static final long PAUSE_NANOS_MIN = 50_000_000L;
+    private static final long PAUSE_NANOS_MAX = 5_000_000_000L;
+
+    private final LocalMember member;
+    private final OwnProposals proposals;
+    private final String name;
+    private final Supplier<@Nullable CompatVersion> mainVersion;
+    private final Runnable announced;
+    private final Clock clock;
+    private final Log log;
+
+    private volatile Runnable waker = () -> {};
+    private volatile List<String> clientUrls = List.of();
+    private volatile boolean isUpToDate;
+    private boolean isAnnounced;
+    private @Nullable CompletableFuture<Void> step;
+    private long pauseNanos;
+    private long resumeNanos;
+
+    /**
+     * @param mainVersion null while the main store has none
+     * @param announced runs once, when the group knows the replica and it has caught up
+     */
+    GroupSettings(
+            LocalMember member,
+            Surroundings around,
+            Supplier<@Nullable CompatVersion> mainVersion,
+            Runnable announced) {
+        this.member = member;
+        this.proposals = new OwnProposals(member);
+        this.name = Names.readable(around.config().identity().name());
+        this.mainVersion = mainVersion;
+        this.announced = announced;
+        this.clock = around.clock();
+        this.log = around.log();
+        this.resumeNanos = clock.monotonicNanos();
+    }
+
+    void wakeWith(Runnable newWaker) {
+        waker = newWaker;
+    }
+
+    /** Any thread. */
+    void publish(List<String> urls) {
+        clientUrls = urls;
+        wake();
+    }
+
+    /** Call this when the leader, the members or the main store's version have changed. */
+    void wake() {
+        waker.run();
+    }
+
+    @Override
+    public String name() {
+        return "group-settings";
+    }
+
+    @Override
+    public int doWork() {
+        ClusterMember self = self();
+        // A replica that cannot write can still serve reads.
+        if (!isAnnounced
+                && ((isUpToDate && self != null && isPublished(self)) || member.damage() != null)) {
+            isAnnounced = true;
+            announced.run();
+        }
+        if (step != null) {
+            return step.isDone() ? ended(step) : 0;
+        }
+        if (member.leaderId() == 0 || member.damage() != null) {
+            pauseNanos = 0;
+            return 0;
+        }
+        if (pauseNanos > 0 && clock.monotonicNanos() - resumeNanos < 0) {
+            return 0;
+        }
+        CompletionStage<Void> next = next();
+        if (next == null) {
+            pauseNanos = 0;
+            return 0;
+        }
+        step = next.toCompletableFuture();
+        var _ = step.whenComplete((_, _) -> wake());
+        return 1;
+    }
+
+    @Override
+    public long idleNanosMax() {
+        return step == null && pauseNanos > 0
+                ? resumeNanos - clock.monotonicNanos()
+                : Long.MAX_VALUE;
+    }
+
+    private int ended(CompletableFuture<Void> done) {
+        step = null;
+        if (done.isCompletedExceptionally()) {
+            pauseNanos = Math.clamp(2 * pauseNanos, PAUSE_NANOS_MIN, PAUSE_NANOS_MAX);
+            resumeNanos = clock.monotonicNanos() + pauseNanos;
+            if (pauseNanos == PAUSE_NANOS_MAX) {
+                log.warn(
+                        "failed to publish the replica's settings; trying again",
+                        "error",
+                        RefusedException.of(done.exceptionNow()).getMessage());
+            }
+        } else {
+            pauseNanos = 0;
+        }
+        return 1;
+    }
+
+    private @Nullable CompletionStage<Void> next() {
+        if (!isUpToDate) {
+            return proposals.afterBarrier().thenRun(() -> isUpToDate = true);
+        }
+        ClusterMember self = self();
+        if (self != null && !isPublished(self)) {
+            return proposals.executed(
+                    InternalRaftRequest.CLUSTER_MEMBER_ATTR_SET_FIELD_NUMBER,
+                    ClusterMemberAttrSetRequest.newBuilder()
+                            .setMemberID(self.id())
+                            .setMemberAttributes(
+                                    Attributes.newBuilder()
+                                            .setName(name)
+                                            .addAllClientUrls(clientUrls))
+                            .build());
+        }
+        CompatVersion version = mainVersion.get();
+        if (version == null
+                || member.leaderId() != member.memberId()
+                || version.clusterVersion().equals(member.clusterVersion())) {
+            return null;
+        }
+        return proposals.executed(
+                InternalRaftRequest.CLUSTER_VERSION_SET_FIELD_NUMBER,
+                ClusterVersionSetRequest.newBuilder().setVer(version.clusterVersion()).build());
+    }
+
+    private @Nullable ClusterMember self() {
+        return member.members().stream()
+                .filter(each -> each.id() == member.memberId())
+                .findAny()
+                .orElse(null);
+    }
+
+    private boolean isPublished(ClusterMember self) {
+        return self.name().equals(name) && self.clientUrls().equals(clientUrls);
+    }
+}

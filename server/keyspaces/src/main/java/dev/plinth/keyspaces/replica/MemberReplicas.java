@@ -1,0 +1,336 @@
+package dev.plinth.keyspaces.replica;
+
+import dev.plinth.keyspaces.catalog.Keyspace;
+import dev.plinth.keyspaces.catalog.ReplicaIds;
+import dev.plinth.keyspaces.memory.KeyspaceEngines;
+import dev.plinth.keyspaces.threads.SharedThreads;
+import dev.plinth.pagestore.error.DatabaseException;
+import dev.plinth.server.boot.engine.Engine;
+import dev.plinth.server.boot.engine.EngineOpener;
+import dev.plinth.server.boot.engine.Surroundings;
+import dev.plinth.server.boot.extension.OpenedMember;
+import dev.plinth.server.boot.extension.RunningMember;
+import dev.plinth.server.insight.InsightProvider;
+import dev.plinth.server.shared.config.CompatVersion;
+import dev.plinth.server.shared.config.ListenUrl;
+import dev.plinth.server.shared.config.ServerConfig;
+import dev.plinth.server.shared.lifecycle.RunningParts;
+import dev.plinth.server.shared.lifecycle.StartException;
+import dev.plinth.server.shared.observe.Log;
+import dev.plinth.server.shared.observe.LogLevel;
+import dev.plinth.server.shared.observe.LogMetrics;
+import dev.plinth.server.shared.observe.Metrics;
+import dev.plinth.server.state.cluster.ClusterMember;
+import dev.plinth.server.state.cluster.MemberIds;
+import dev.plinth.server.state.storage.DamageException;
+import dev.plinth.server.state.storage.DataDir;
+import dev.plinth.server.state.storage.FoundLog;
+import dev.plinth.server.state.storage.WalFiles;
+import dev.plinth.server.state.storage.WalMetadata;
+import dev.plinth.walio.WalObserver;
+import java.io.IOException;
+import java.nio.file.Path;
+import java.security.SecureRandom;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.OptionalLong;
+import java.util.Set;
+import java.util.concurrent.ConcurrentHashMap;
+import org.jspecify.annotations.Nullable;
+
+/** The replicas of one member. */
+public final class MemberReplicas implements Replicas, AutoCloseable {
+    private final ReplicaSurroundings shared;
+    private final Surroundings main;
+    private final Runnable stopThreads;
+    private final ReplicaFolders folders;
+
+    /** The keyspaces whose files a replica has open, or that a method is changing. */
+    private final Set<Long> inUse = ConcurrentHashMap.newKeySet();
+
+    private final Map<Long, RunningReplica> running = new ConcurrentHashMap<>();
+    private volatile @Nullable CompatVersion version;
+
+    /**
+     * For a server. It starts no thread before a replica needs one.
+     *
+     * @param member its services must exist
+     */
+    public static MemberReplicas of(RunningMember member, ReplicaNetwork network)
+            throws StartException {
+        OpenedMember main = member.opened();
+        SharedThreads threads =
+                new SharedThreads(
+                        member.sockets(),
+                        Runtime.getRuntime().availableProcessors(),
+                        main.around().clock());
+        MemberReplicas replicas =
+                new MemberReplicas(
+                        new ReplicaSurroundings(
+                                main.around(),
+                                main.membership()::view,
+                                network,
+                                threads,
+                                new KeyspaceEngines(main, member.services().memory().share()),
+                                new SecureRandom(),
+                                List.of(new InsightProvider())),
+                        threads::close);
+        main.membership().onChange(replicas::mainChanged);
+        return replicas;
+    }
+
+    /**
+     * If the member has made itself the only one, so will each replica that has files now.
+     *
+     * @param stopThreads runs when this is closed
+     */
+    public MemberReplicas(ReplicaSurroundings shared, Runnable stopThreads) throws StartException {
+        this.shared = shared;
+        this.main = shared.main();
+        this.stopThreads = stopThreads;
+        this.folders = new ReplicaFolders(main);
+        this.version = shared.version();
+        if (main.config().cluster().forceNewCluster()) {
+            try {
+                folders.markAllForced();
+            } catch (IOException e) {
+                throw new StartException(
+                        "cannot force new clusters for the keyspaces: " + e.getMessage(), e);
+            }
+        }
+    }
+
+    /** Call this when the main store's cluster version may have changed. One thread. */
+    public void mainChanged() {
+        CompatVersion now = shared.version();
+        if (now != version) {
+            version = now;
+            running.values().forEach(RunningReplica::mainVersionChanged);
+        }
+    }
+
+    @Override
+    public void found(Keyspace keyspace, long replicaId, @Nullable Path snapshot)
+            throws StartException {
+        FirstFiles files = firstFiles(keyspace, replicaId);
+        ClusterMember founder =
+                new ClusterMember(
+                        replicaId,
+                        main.config().identity().name(),
+                        peerUrls(replicaId),
+                        ClientUrls.of(
+                                keyspace.address(), main.config().cluster().advertiseClient()),
+                        false);
+        create(
+                keyspace,
+                replicaId,
+                dir -> {
+                    if (snapshot == null) {
+                        files.empty(dir, founder);
+                    } else {
+                        files.fromSnapshot(dir, founder, snapshot);
+                    }
+                });
+    }
+
+    /** An operator may have changed them in the cluster, and not in the flags. */
+    private List<String> peerUrls(long replicaId) {
+        return shared.members().get().list().stream()
+                .filter(member -> ReplicaIds.isOn(replicaId, member.id()))
+                .map(ClusterMember::peerUrls)
+                .findAny()
+                .orElse(ListenUrl.texts(main.config().cluster().advertisePeer()));
+    }
+
+    @Override
+    public void prepare(Keyspace keyspace, long replicaId) throws StartException {
+        create(keyspace, replicaId, firstFiles(keyspace, replicaId)::joining);
+    }
+
+    private FirstFiles firstFiles(Keyspace keyspace, long replicaId) {
+        return new FirstFiles(
+                main.disk(),
+                main.clock(),
+                shared.engines().options().wal(),
+                new WalMetadata(replicaId, keyspace.clusterId()),
+                Objects.requireNonNullElse(shared.version(), main.config().compat()));
+    }
+
+    private void create(Keyspace keyspace, long replicaId, ReplicaFolders.Content content)
+            throws StartException {
+        take(keyspace);
+        try {
+            folders.create(keyspace, replicaId, content);
+        } catch (IOException | DatabaseException e) {
+            throw new StartException(
+                    "cannot make the files of keyspace " + keyspace.name() + ": " + e.getMessage(),
+                    e);
+        } finally {
+            inUse.remove(keyspace.clusterId());
+        }
+    }
+
+    private void take(Keyspace keyspace) throws StartException {
+        if (!inUse.add(keyspace.clusterId())) {
+            throw new StartException(directory(keyspace) + " is in use");
+        }
+    }
+
+    @Override
+    public OptionalLong storedId(Keyspace keyspace) throws StartException {
+        try {
+            return folders.storedId(keyspace);
+        } catch (IOException e) {
+            throw new StartException(
+                    "cannot read " + directory(keyspace) + ": " + e.getMessage(), e);
+        }
+    }
+
+    @Override
+    public Replica open(Keyspace keyspace, Runnable onChange) throws StartException {
+        long clusterId = keyspace.clusterId();
+        ReplicaLife life = new ReplicaLife(keyspace.name(), main, onChange);
+        RunningParts parts = new RunningParts(life.log());
+        take(keyspace);
+        parts.onClose(
+                "directory",
+                () -> {
+                    running.remove(clusterId);
+                    inUse.remove(clusterId);
+                });
+        parts.onClose("files", life.disk());
+        boolean hasStarted = false;
+        try {
+            RunningReplica replica = start(keyspace, life, parts);
+            running.put(clusterId, replica);
+            // In case that has happened during the start.
+            replica.mainVersionChanged();
+            hasStarted = true;
+            return replica;
+        } catch (IOException | RuntimeException e) {
+            throw DamageException.of(
+                    "cannot open " + directory(keyspace) + ": " + e.getMessage(), e);
+        } finally {
+            if (!hasStarted) {
+                life.closing();
+                parts.close();
+            }
+        }
+    }
+
+    private RunningReplica start(Keyspace keyspace, ReplicaLife life, RunningParts parts)
+            throws IOException, StartException {
+        Path data = directory(keyspace);
+        long id =
+                storedId(keyspace).orElseThrow(() -> new StartException(data + " does not exist"));
+        Path separateLog = folders.separateLog(keyspace, id);
+        DataDir dir = new DataDir(life.disk(), data, separateLog, life.log());
+        if (!dir.hasWal()) {
+            throw new DamageException("there is no log in " + dir.wal());
+        }
+        dir.prepare();
+        ServerConfig.Identity place =
+                new ServerConfig.Identity(
+                        main.config().identity().name(),
+                        data,
+                        separateLog,
+                        false,
+                        keyspace.clusterId());
+        boolean isMarked = folders.isMarkedForced(keyspace);
+        // A replica that has never heard from its group must not become an empty keyspace.
+        boolean isForced = isMarked && hasEntries(dir);
+        ServerConfig config = main.config().forKeyspace(place, keyspace.quotaBytes(), isForced);
+        Surroundings around =
+                new Surroundings(config, dir, life.disk(), main.clock(), new Metrics(), life.log());
+        Engine engine =
+                new EngineOpener(
+                                config,
+                                shared.engines().options(),
+                                around.disk(),
+                                around.clock(),
+                                new LogMetrics(around.metrics()),
+                                around.log())
+                        .open(dir, null, parts);
+        WalMetadata owner = engine.found().metadata();
+        if (!owner.equals(new WalMetadata(id, keyspace.clusterId()))) {
+            throw new DamageException(
+                    "the log in %s belongs to member %s of cluster %s"
+                            .formatted(
+                                    dir.wal(),
+                                    MemberIds.text(owner.memberId()),
+                                    MemberIds.text(owner.clusterId())));
+        }
+        if (isMarked) {
+            folders.unmarkForced(keyspace);
+            life.log()
+                    .warn(
+                            isForced
+                                    ? "made this replica the only member of its group"
+                                    : "this replica has no data, so it cannot go on without the other members");
+        }
+        shared.engines().join(engine, parts);
+        return new RunningReplica(shared, keyspace, around, engine, life, parts);
+    }
+
+    private boolean hasEntries(DataDir dir) throws IOException, StartException {
+        Log quiet = main.log().scoped("data-dir", dir.root().toString(), LogLevel.INFO::equals);
+        FoundLog found =
+                new WalFiles(
+                                main.disk(),
+                                main.clock(),
+                                dir,
+                                main.config(),
+                                WalFiles.form(main.config().compat()),
+                                shared.engines().options().wal(),
+                                WalObserver.NONE,
+                                quiet)
+                        .open(0);
+        found.log().close();
+        return found.snapshotIndex() > 0 || !found.entries().isEmpty();
+    }
+
+    @Override
+    public Set<Long> stored() throws IOException {
+        return folders.stored();
+    }
+
+    @Override
+    public Path directory(Keyspace keyspace) {
+        return folders.directory(keyspace);
+    }
+
+    @Override
+    public void setAside(long clusterId) throws IOException {
+        takeClosed(clusterId);
+        try {
+            folders.setAside(clusterId);
+        } finally {
+            inUse.remove(clusterId);
+        }
+    }
+
+    @Override
+    public void delete(long clusterId) throws IOException {
+        takeClosed(clusterId);
+        try {
+            folders.delete(clusterId);
+        } finally {
+            inUse.remove(clusterId);
+        }
+    }
+
+    private void takeClosed(long clusterId) throws IOException {
+        if (!inUse.add(clusterId)) {
+            throw new IOException(
+                    "the files of keyspace " + MemberIds.text(clusterId) + " are in use");
+        }
+    }
+
+    /** Closes the replicas that are still open, one after the other, and ends the threads. */
+    @Override
+    public void close() {
+        running.values().forEach(Replica::close);
+        stopThreads.run();
+    }
+}

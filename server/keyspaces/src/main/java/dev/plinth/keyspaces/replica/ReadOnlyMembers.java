@@ -1,0 +1,57 @@
+package dev.plinth.keyspaces.replica;
+
+import dev.plinth.server.replication.member.ClusterCalls;
+import dev.plinth.server.state.cluster.ClusterMember;
+import dev.plinth.server.state.result.RefusedException;
+import java.util.List;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionStage;
+
+/** What a keyspace's clients can do to its group: they can only move its leader. */
+record ReadOnlyMembers(ClusterCalls real) implements ClusterCalls {
+    private static <T> CompletionStage<T> refused() {
+        return CompletableFuture.failedStage(
+                RefusedException.unmapped(
+                        "plinth: a keyspace has the members of its cluster; change them in the main store"));
+    }
+
+    @Override
+    public CompletionStage<Added> add(List<String> peerUrls, boolean isLearner) {
+        return refused();
+    }
+
+    @Override
+    public CompletionStage<Added> addLearner(long id, List<String> peerUrls) {
+        return refused();
+    }
+
+    @Override
+    public CompletionStage<List<ClusterMember>> remove(long id) {
+        return refused();
+    }
+
+    @Override
+    public CompletionStage<List<ClusterMember>> update(long id, List<String> peerUrls) {
+        return refused();
+    }
+
+    @Override
+    public CompletionStage<List<ClusterMember>> promote(long id, String token) {
+        return refused();
+    }
+
+    @Override
+    public CompletionStage<List<ClusterMember>> promoteAsLeader(long id) {
+        return refused();
+    }
+
+    @Override
+    public CompletionStage<List<ClusterMember>> promoteSelf() {
+        return refused();
+    }
+
+    @Override
+    public CompletionStage<Void> transferLeadership(long target) {
+        return real.transferLeadership(target);
+    }
+}

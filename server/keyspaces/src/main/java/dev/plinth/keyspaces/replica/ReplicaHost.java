@@ -1,0 +1,74 @@
+package dev.plinth.keyspaces.replica;
+
+import com.google.protobuf.StringValue;
+import dev.plinth.server.boot.ConnectedMember;
+import dev.plinth.server.boot.extension.ClientPorts;
+import dev.plinth.server.boot.extension.OpenedMember;
+import dev.plinth.server.boot.extension.RunningMember;
+import dev.plinth.server.clients.call.UnaryHandler;
+import dev.plinth.server.clients.context.ServiceContext;
+import dev.plinth.server.replication.consensus.PeerTransport;
+import dev.plinth.server.replication.peer.endpoints.PeerRoute;
+import dev.plinth.server.replication.peer.endpoints.PeerRouter;
+import dev.plinth.server.replication.peer.http.PeerHttp;
+import dev.plinth.server.shared.agent.Agent;
+import io.grpc.MethodDescriptor;
+import java.util.Map;
+
+/** A replica as its extensions see it. */
+record ReplicaHost(
+        OpenedMember opened,
+        ConnectedMember member,
+        ReplicaNetwork.Attachment network,
+        Map<MethodDescriptor<StringValue, StringValue>, UnaryHandler.Method<StringValue>> calls,
+        ReplicaLife life)
+        implements RunningMember {
+    @Override
+    public ServiceContext services() {
+        return member.services();
+    }
+
+    @Override
+    public PeerTransport transport() {
+        return network.transport();
+    }
+
+    @Override
+    public ClientPorts clients() {
+        throw new UnsupportedOperationException("the client ports belong to the member");
+    }
+
+    @Override
+    public PeerHttp http() {
+        return new PeerHttp(network.dialer());
+    }
+
+    @Override
+    public void serve(PeerRoute route, PeerRouter.Endpoint endpoint) {
+        network.serve(route, endpoint);
+    }
+
+    @Override
+    public void serve(
+            MethodDescriptor<StringValue, StringValue> method,
+            UnaryHandler.Method<StringValue> handler) {
+        calls.put(method, handler);
+    }
+
+    @Override
+    public Runnable run(Agent agent) {
+        return member.loops().startOne(agent);
+    }
+
+    @Override
+    public void startAgain(boolean isRepair) {
+        life.end(
+                isRepair ? Replica.End.Kind.DAMAGED : Replica.End.Kind.FAILED,
+                isRepair ? "its files need a repair" : "it has asked for a new start");
+    }
+
+    @Override
+    public void fail(Throwable cause) {
+        life.end(Replica.End.Kind.FAILED, String.valueOf(cause.getMessage()));
+    }
+}

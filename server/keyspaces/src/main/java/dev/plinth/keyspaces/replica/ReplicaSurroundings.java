@@ -1,0 +1,34 @@
+package dev.plinth.keyspaces.replica;
+
+import dev.plinth.keyspaces.memory.KeyspaceEngines;
+import dev.plinth.keyspaces.threads.ReplicaThreads;
+import dev.plinth.server.boot.engine.Surroundings;
+import dev.plinth.server.boot.extension.ExtensionProvider;
+import dev.plinth.server.shared.config.CompatVersion;
+import dev.plinth.server.state.cluster.ClusterView;
+import java.security.SecureRandom;
+import java.util.List;
+import java.util.function.Supplier;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * What all replicas of a member share. None of it has to have sockets or threads.
+ *
+ * @param main the member's own settings, directories, disk, clock and log
+ * @param members the main store's members and version
+ * @param extensions are asked for each replica, with its settings, which turn off the backup and
+ *     the steward. The agents of their extensions run on the shared threads
+ */
+public record ReplicaSurroundings(
+        Surroundings main,
+        Supplier<ClusterView> members,
+        ReplicaNetwork network,
+        ReplicaThreads threads,
+        KeyspaceEngines engines,
+        SecureRandom random,
+        List<ExtensionProvider> extensions) {
+    /** The main store's cluster version; null until its members have agreed on one. */
+    @Nullable CompatVersion version() {
+        return CompatVersion.ofCluster(members.get().version());
+    }
+}

@@ -1,0 +1,267 @@
+package dev.plinth.keyspaces.replica;
+
+import com.google.protobuf.StringValue;
+import dev.plinth.keyspaces.catalog.Keyspace;
+import dev.plinth.server.boot.ConnectedMember;
+import dev.plinth.server.boot.MemberAssembly;
+import dev.plinth.server.boot.engine.Engine;
+import dev.plinth.server.boot.engine.MemberThreads;
+import dev.plinth.server.boot.engine.Surroundings;
+import dev.plinth.server.boot.extension.ExtensionProvider;
+import dev.plinth.server.boot.extension.MemberExtension;
+import dev.plinth.server.boot.extension.OpenedMember;
+import dev.plinth.server.clients.call.UnaryHandler;
+import dev.plinth.server.clients.context.ServiceContext;
+import dev.plinth.server.clients.status.DiskWatchdog;
+import dev.plinth.server.replication.consensus.Consensus;
+import dev.plinth.server.replication.member.ClusterCalls;
+import dev.plinth.server.replication.peer.endpoints.LeaseEndpoint;
+import dev.plinth.server.replication.peer.endpoints.PeerRoute;
+import dev.plinth.server.shared.agent.AgentRunner;
+import dev.plinth.server.shared.agent.Timers;
+import dev.plinth.server.shared.config.ConfigException;
+import dev.plinth.server.shared.config.ListenUrl;
+import dev.plinth.server.shared.lifecycle.RunningParts;
+import dev.plinth.server.shared.lifecycle.StartException;
+import dev.plinth.server.state.storage.BackendSlot;
+import dev.plinth.server.state.storage.FillerAgent;
+import dev.plinth.walio.WriteAheadLog;
+import dev.plinth.walio.io.Clock;
+import io.grpc.MethodDescriptor;
+import java.util.ArrayList;
+import java.util.Collections;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.TimeUnit;
+import org.jspecify.annotations.Nullable;
+
+/** Gives a {@link MemberAssembly} the shared threads and links, and adds what only replicas do. */
+final class RunningReplica implements Replica {
+    private static final long DAMAGE_CHECK_NANOS = TimeUnit.MILLISECONDS.toNanos(200);
+
+    private final ReplicaLife life;
+    private final RunningParts parts;
+    private final List<ListenUrl> advertised;
+    private final List<MemberExtension> extensions;
+    private final OpenedMember opened;
+    private final GroupSettings settings;
+    private final ConnectedMember member;
+    private final DiskWatchdog watchdog;
+    private final Map<MethodDescriptor<StringValue, StringValue>, UnaryHandler.Method<StringValue>>
+            addedCalls = new LinkedHashMap<>();
+
+    /**
+     * Starts the replica.
+     *
+     * @param parts already closes the engine. The caller closes it if this fails
+     */
+    RunningReplica(
+            ReplicaSurroundings shared,
+            Keyspace keyspace,
+            Surroundings around,
+            Engine engine,
+            ReplicaLife life,
+            RunningParts parts)
+            throws StartException {
+        this.life = life;
+        this.parts = parts;
+        advertised = shared.main().config().cluster().advertiseClient();
+        extensions = extensions(shared.extensions(), around);
+        MemberThreads threads = shared.threads().open(parts, life::agentFailed, around.log());
+        BackendSlot backend = engine.backend();
+        // Stops before the tasks, because an interrupt does not end this one.
+        parts.onClose("defragmentation", () -> backend.get().stopDefragmentation());
+        MemberAssembly wired =
+                new MemberAssembly(
+                        around,
+                        engine,
+                        threads,
+                        shared.random(),
+                        parts,
+                        () -> life.end(End.Kind.REMOVED, "its group has removed it"));
+        opened = wired.files();
+        watchdog = wired.watchdog();
+        Consensus consensus = opened.consensus();
+        life.refuseRequestsWith(consensus::close);
+        for (MemberExtension each : extensions) {
+            each.opened(opened);
+        }
+
+        settings = new GroupSettings(consensus.member(), around, shared::version, this::announced);
+        AgentRunner.Driver publisher = threads.agents().drive(settings, AgentRunner.Work.UPKEEP);
+        settings.wakeWith(publisher::wake);
+        settings.publish(ClientUrls.of(keyspace.address(), advertised));
+        consensus.onStatus(this::changed);
+        opened.membership().onChange(this::changed);
+        startFiller(threads.agents());
+
+        ReplicaNetwork.Attachment network =
+                shared.network().attach(around, wired.engine(), wired.core(), parts);
+        member =
+                wired.connect(
+                        new ConnectedMember.Peers(
+                                network.transport(),
+                                network.dialer(),
+                                () -> CompletableFuture.completedStage(Set.of())),
+                        ReadOnlyMembers::new,
+                        () ->
+                                life.end(
+                                        End.Kind.DAMAGED,
+                                        "a damaged page keeps it from installing its leader's snapshot"));
+        ReplicaHost host = new ReplicaHost(opened, member, network, addedCalls, life);
+        for (MemberExtension each : extensions) {
+            each.attach(host);
+        }
+        servePeers(network);
+        startTimers(threads.agents());
+        parts.onClose("proposals", consensus);
+        for (MemberExtension each : extensions) {
+            each.start(host);
+        }
+        consensus.begin();
+        publisher.start();
+        parts.onClose(settings.name(), publisher);
+        for (MemberExtension each : extensions) {
+            parts.onClose("extension", () -> each.stopping(/* isSignalled= */ false));
+        }
+    }
+
+    private static List<MemberExtension> extensions(
+            List<ExtensionProvider> providers, Surroundings around) throws StartException {
+        List<MemberExtension> made = new ArrayList<>();
+        for (ExtensionProvider provider : providers) {
+            try {
+                MemberExtension extension =
+                        provider.create(around.config(), null, around.clock(), around.log());
+                if (extension != null) {
+                    made.add(extension);
+                }
+            } catch (ConfigException e) {
+                throw new StartException(String.valueOf(e.getMessage()), e);
+            }
+        }
+        return made;
+    }
+
+    private void startFiller(AgentRunner agents) {
+        WriteAheadLog wal = opened.wal();
+        if (wal != null) {
+            FillerAgent filler = new FillerAgent(wal);
+            AgentRunner.Driver driver = agents.drive(filler, AgentRunner.Work.COMMIT);
+            filler.onWork(driver::wake);
+            driver.start();
+            parts.onClose(filler.name(), driver);
+        }
+    }
+
+    /** Only the leader promotes a replica, so nobody may ask it to. */
+    private void servePeers(ReplicaNetwork.Attachment network) {
+        LeaseEndpoint leases = new LeaseEndpoint(opened.consensus().member(), member.ownLeases());
+        network.serve(PeerRoute.LEASES, leases);
+        network.serve(PeerRoute.LEASES_INTERNAL, leases);
+        network.serve(PeerRoute.HASH, member.hashEndpoint());
+    }
+
+    private void startTimers(AgentRunner agents) {
+        Timers timers = member.timers();
+        Clock clock = opened.around().clock();
+        timers.every(
+                TimeUnit.SECONDS.toNanos(1),
+                () -> opened.consensus().expire(clock.monotonicNanos()));
+        timers.every(DAMAGE_CHECK_NANOS, this::checkDamage);
+        AgentRunner.Driver driver = agents.drive(timers, AgentRunner.Work.UPKEEP);
+        timers.restWhenIdle(driver::wake);
+        driver.start();
+        parts.onClose(timers.name(), driver);
+    }
+
+    /** The only copy has nothing to be replaced from, so it serves what it can, like a member. */
+    private void checkDamage() {
+        String stall = opened.consensus().member().damage();
+        if (stall == null && opened.pageDamage().pages() == 0) {
+            return;
+        }
+        long self = id();
+        if (opened.membership().view().confState().voters().stream()
+                .anyMatch(voter -> voter != self)) {
+            life.end(End.Kind.DAMAGED, stall != null ? stall : "a page of its database is damaged");
+        } else {
+            settings.wake();
+        }
+    }
+
+    private void changed() {
+        settings.wake();
+        life.changed();
+    }
+
+    private void announced() {
+        extensions.forEach(MemberExtension::announced);
+        life.announced();
+    }
+
+    void mainVersionChanged() {
+        settings.wake();
+    }
+
+    @Override
+    public long clusterId() {
+        return opened.membership().clusterId();
+    }
+
+    @Override
+    public long id() {
+        return opened.membership().localId();
+    }
+
+    @Override
+    public OpenedMember opened() {
+        return opened;
+    }
+
+    @Override
+    public ServiceContext services() {
+        return member.services();
+    }
+
+    @Override
+    public ClusterCalls members() {
+        return member.members();
+    }
+
+    @Override
+    public Map<MethodDescriptor<StringValue, StringValue>, UnaryHandler.Method<StringValue>>
+            addedCalls() {
+        return Collections.unmodifiableMap(addedCalls);
+    }
+
+    @Override
+    public DiskWatchdog watchdog() {
+        return watchdog;
+    }
+
+    @Override
+    public boolean isAnnounced() {
+        return life.isAnnounced();
+    }
+
+    @Override
+    public @Nullable End end() {
+        return life.end();
+    }
+
+    @Override
+    public void update(Keyspace keyspace) {
+        opened.quota().limitTo(keyspace.quotaBytes());
+        settings.publish(ClientUrls.of(keyspace.address(), advertised));
+    }
+
+    @Override
+    public void close() {
+        life.closing();
+        parts.close();
+    }
+}

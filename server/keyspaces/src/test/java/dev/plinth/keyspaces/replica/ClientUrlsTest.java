@@ -1,0 +1,25 @@
+package dev.plinth.keyspaces.replica;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import dev.plinth.keyspaces.catalog.Address;
+import dev.plinth.server.shared.config.ListenUrl;
+import java.util.List;
+import org.junit.jupiter.api.Test;
+
+class ClientUrlsTest {
+    private static List<String> urls(int port, List<String> serverNames, List<String> clientNames) {
+        return ClientUrls.of(
+                new Address(port, serverNames, clientNames),
+                ListenUrl.parseList("http://a:1,https://[::1]:2,unix://socket"));
+    }
+
+    @Test
+    void noUrlLeadsToTheMainStore() {
+        assertThat(urls(9, List.of(), List.of())).containsExactly("http://a:9", "https://[::1]:9");
+        assertThat(urls(9, List.of(), List.of("c"))).containsExactly("https://[::1]:9");
+        assertThat(urls(0, List.of("shop.db"), List.of())).containsExactly("https://shop.db:2");
+        assertThat(urls(0, List.of(), List.of("c"))).containsExactly("https://[::1]:2");
+        assertThat(urls(0, List.of(), List.of())).isEmpty();
+    }
+}

@@ -1,0 +1,255 @@
+package dev.plinth.keyspaces.replica;
+
+import com.google.protobuf.ByteString;
+import com.google.protobuf.MessageLite;
+import dev.plinth.api.etcdserverpb.InternalRaftRequest;
+import dev.plinth.api.etcdserverpb.PutRequest;
+import dev.plinth.keyspaces.catalog.Address;
+import dev.plinth.keyspaces.catalog.Keyspace;
+import dev.plinth.keyspaces.memory.KeyspaceEngines;
+import dev.plinth.keyspaces.threads.SharedThreads;
+import dev.plinth.raft.Message;
+import dev.plinth.raft.Snapshot;
+import dev.plinth.server.boot.engine.Engine;
+import dev.plinth.server.boot.engine.MemberCore;
+import dev.plinth.server.boot.engine.Surroundings;
+import dev.plinth.server.insight.InsightProvider;
+import dev.plinth.server.replication.consensus.PeerTransport;
+import dev.plinth.server.replication.maintenance.OwnProposals;
+import dev.plinth.server.replication.member.LocalMember;
+import dev.plinth.server.replication.peer.endpoints.PeerRoute;
+import dev.plinth.server.replication.peer.endpoints.PeerRouter;
+import dev.plinth.server.replication.peer.http.PeerDialer;
+import dev.plinth.server.shared.config.ConfigRules;
+import dev.plinth.server.shared.config.FlagParser;
+import dev.plinth.server.shared.config.FlagTable;
+import dev.plinth.server.shared.config.ServerConfig;
+import dev.plinth.server.shared.lifecycle.RunningParts;
+import dev.plinth.server.shared.lifecycle.StartException;
+import dev.plinth.server.shared.memory.MemoryShare;
+import dev.plinth.server.shared.observe.Log;
+import dev.plinth.server.shared.observe.Metrics;
+import dev.plinth.server.state.cluster.ClusterView;
+import dev.plinth.server.state.snapshot.SnapshotSink;
+import dev.plinth.server.state.snapshot.SnapshotSource;
+import dev.plinth.server.state.storage.DataDir;
+import dev.plinth.server.testing.CapturedLog;
+import dev.plinth.walio.WritePath;
+import dev.plinth.walio.io.Disk;
+import dev.plinth.walio.io.SystemClock;
+import io.netty.channel.EventLoopGroup;
+import io.netty.channel.MultiThreadIoEventLoopGroup;
+import io.netty.channel.nio.NioIoHandler;
+import io.netty.channel.socket.nio.NioSocketChannel;
+import java.io.ByteArrayOutputStream;
+import java.io.IOException;
+import java.io.UncheckedIOException;
+import java.nio.ByteBuffer;
+import java.nio.channels.Channels;
+import java.nio.file.Path;
+import java.security.SecureRandom;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.OptionalLong;
+import java.util.Set;
+import java.util.TreeMap;
+import java.util.concurrent.ExecutorService;
+import java.util.concurrent.Executors;
+import java.util.concurrent.Semaphore;
+import java.util.function.Predicate;
+import org.jspecify.annotations.Nullable;
+
+/** A member without sockets that has only replicas. Its peers are the others in the same map. */
+final class TestHost implements ReplicaNetwork, AutoCloseable {
+    private static final EventLoopGroup UNUSED_LOOPS =
+            new MultiThreadIoEventLoopGroup(1, NioIoHandler.newFactory());
+
+    final CapturedLog lines = new CapturedLog();
+    final MemberReplicas replicas;
+    private final Map<List<Long>, MemberCore> network;
+    private volatile String version = "3.7.0";
+
+    /**
+     * @param network the replicas by cluster ID and replica ID
+     */
+    TestHost(Disk disk, Path folder, Map<List<Long>, MemberCore> network, String... flags)
+            throws Exception {
+        this.network = network;
+        Surroundings main = surroundings(disk, folder, lines.log(), flags);
+        SharedThreads threads = new SharedThreads(List.of(), 2, main.clock());
+        replicas =
+                new MemberReplicas(
+                        new ReplicaSurroundings(
+                                main,
+                                () -> new ClusterView(new TreeMap<>(), Set.of(), version, null),
+                                this,
+                                threads,
+                                new KeyspaceEngines(main, WritePath.BUFFERED_DSYNC, mainMemory()),
+                                new SecureRandom(),
+                                List.of(new InsightProvider())),
+                        threads::close);
+    }
+
+    private static MemoryShare mainMemory() {
+        MemoryShare share = new MemoryShare();
+        for (MemoryShare.Kind kind : MemoryShare.Kind.values()) {
+            share.of(kind).outOf(() -> 64 << 20);
+        }
+        return share;
+    }
+
+    static Surroundings surroundings(Disk disk, Path folder, Log log, String... flags)
+            throws Exception {
+        List<String> all =
+                new ArrayList<>(
+                        List.of(
+                                "--data-dir=" + folder,
+                                "--heartbeat-interval=10",
+                                "--election-timeout=100"));
+        all.addAll(List.of(flags));
+        ServerConfig config =
+                ConfigRules.conclude(new FlagParser(FlagTable.standard()).parse(all).values());
+        DataDir dir = new DataDir(disk, folder, config.identity().walDir(), log);
+        dir.prepare();
+        return new Surroundings(config, dir, disk, new SystemClock(), new Metrics(), log);
+    }
+
+    static Keyspace keyspace(String name, long clusterId, int port, long quotaBytes) {
+        return new Keyspace(
+                name,
+                clusterId,
+                Keyspace.State.ACTIVE,
+                new Address(port, List.of(), List.of()),
+                quotaBytes,
+                1,
+                Map.of(),
+                0);
+    }
+
+    void setVersion(String newVersion) {
+        version = newVersion;
+        replicas.mainChanged();
+    }
+
+    Watched open(Keyspace keyspace) throws StartException {
+        Semaphore changes = new Semaphore(0);
+        return new Watched(replicas.open(keyspace, changes::release), changes);
+    }
+
+    /** A replica, and a permit for each change that it has reported. */
+    record Watched(Replica replica, Semaphore changes) {
+        /** Looks again only after a report, so a change that is not reported fails the test. */
+        Watched await(Predicate<Replica> condition) throws InterruptedException {
+            while (!condition.test(replica)) {
+                changes.acquire();
+            }
+            return this;
+        }
+
+        Watched announced() throws InterruptedException {
+            return await(Replica::isAnnounced);
+        }
+
+        LocalMember member() {
+            return replica.opened().consensus().member();
+        }
+
+        void put(String key, String value) {
+            PutRequest put =
+                    PutRequest.newBuilder()
+                            .setKey(ByteString.copyFromUtf8(key))
+                            .setValue(ByteString.copyFromUtf8(value))
+                            .build();
+            execute(InternalRaftRequest.PUT_FIELD_NUMBER, put);
+        }
+
+        void execute(int field, MessageLite request) {
+            new OwnProposals(member()).executed(field, request).toCompletableFuture().join();
+        }
+
+        long revision() {
+            new OwnProposals(member()).afterBarrier().toCompletableFuture().join();
+            return replica.opened().store().currentRevision();
+        }
+    }
+
+    @Override
+    public Attachment attach(
+            Surroundings around, Engine engine, MemberCore core, RunningParts parts) {
+        long clusterId = engine.membership().clusterId();
+        List<Long> self = List.of(clusterId, engine.membership().localId());
+        ExecutorService sender = Executors.newSingleThreadExecutor();
+        network.put(self, core);
+        parts.onClose(
+                "network",
+                () -> {
+                    network.remove(self);
+                    sender.close();
+                });
+        PeerTransport transport =
+                new PeerTransport() {
+                    @Override
+                    public void send(List<Message> messages) {
+                        for (Message message : messages) {
+                            sender.execute(() ->
+                                    deliver(
+                                            core,
+                                            message,
+                                            network.get(List.of(clusterId, message.to()))));
+                        }
+                    }
+
+                    @Override
+                    public void setMembers(ClusterView view) {}
+
+                    @Override
+                    public OptionalLong connectedSinceNanos(long memberId) {
+                        return OptionalLong.of(around.clock().monotonicNanos());
+                    }
+                };
+        return new Attachment() {
+            @Override
+            public PeerTransport transport() {
+                return transport;
+            }
+
+            @Override
+            public PeerDialer dialer() {
+                return new PeerDialer(UNUSED_LOOPS, NioSocketChannel.class, 1, null);
+            }
+
+            @Override
+            public void serve(PeerRoute route, PeerRouter.Endpoint endpoint) {}
+        };
+    }
+
+    private static void deliver(MemberCore from, Message message, @Nullable MemberCore to) {
+        if (message.snapshot() == null) {
+            if (to != null) {
+                var _ = to.consensus().receiver().receive(List.of(message), () -> {});
+            }
+            return;
+        }
+        if (to != null) {
+            try (SnapshotSource.PinnedSnapshot pinned = from.states().pin(message)) {
+                ByteArrayOutputStream bytes = new ByteArrayOutputStream();
+                pinned.writeTo(Channels.newChannel(bytes), 0);
+                Snapshot snapshot = Objects.requireNonNull(pinned.message().snapshot());
+                SnapshotSink.IncomingDatabase database = to.received().begin(snapshot.metadata());
+                database.write(ByteBuffer.wrap(bytes.toByteArray()));
+                var _ = database.keep(snapshot);
+                var _ = to.consensus().receiver().receive(List.of(pinned.message()), () -> {});
+            } catch (IOException e) {
+                throw new UncheckedIOException(e);
+            }
+        }
+        from.consensus().receiver().snapshotSent(message.to(), to != null);
+    }
+
+    @Override
+    public void close() {
+        replicas.close();
+    }
+}
