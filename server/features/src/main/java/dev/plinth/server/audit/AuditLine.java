@@ -68,11 +68,17 @@ final class AuditLine {
         if (status.isOk() && isReading(request)) {
             return null;
         }
+        KeyspaceSubject keyspace = KeyspaceSubject.of(call.method(), request);
+        if (status.isOk() && keyspace != null && keyspace.isPiece()) {
+            return null;
+        }
         Origin origin = call.origin();
         AuditFields line = begin(!status.isOk()).text("call", method);
         line.text("user", user(call, request));
         line.text("certificate", origin.certificate()).text("from", origin.address());
-        if (request != null) {
+        if (keyspace != null) {
+            keyspace.describe(line);
+        } else if (request != null) {
             AuditSubject.describe(request, call.result().response(), line);
         }
         line.text("result", status.getCode().name().toLowerCase(Locale.ROOT));

@@ -9,7 +9,7 @@ import java.util.List;
 import java.util.regex.Pattern;
 
 /** The rules for names and addresses. */
-final class Names {
+public final class Names {
     /** Keeps a copy of the whole catalog small enough for one entry. */
     private static final int ADDRESS_BYTES_MAX = 1024;
 
@@ -23,7 +23,7 @@ final class Names {
 
     private Names() {}
 
-    static void checkName(String name) throws RefusedException {
+    public static void checkName(String name) throws RefusedException {
         if (name.equals(Catalog.MAIN)) {
             throw refused("the name \"main\" stands for the cluster's own store");
         }
@@ -35,7 +35,7 @@ final class Names {
         }
     }
 
-    static void checkAddress(Address address) throws RefusedException {
+    public static void checkAddress(Address address) throws RefusedException {
         if (address.port() < 0 || address.port() > PORT_MAX) {
             throw refused("port " + address.port() + " is not between 1 and " + PORT_MAX);
         }
@@ -84,7 +84,8 @@ final class Names {
     }
 
     /** Refuses an address if a connection could mean both it and the other one. */
-    static void checkApart(Address wanted, Address other, String owner) throws RefusedException {
+    public static void checkApart(Address wanted, Address other, String owner)
+            throws RefusedException {
         if (wanted.port() != 0 && wanted.port() == other.port()) {
             throw refused("port " + wanted.port() + " belongs to " + quoted(owner));
         }

@@ -33,7 +33,10 @@ record BackupCommand(CtlContext context) implements Command.Action {
     }
 
     private Command subcommand(String name, String shortText) {
-        return new Command(name, shortText).arguments(ArgumentCount.exactly(0)).does(this);
+        return new Command(name, shortText)
+                .flags(KeyspaceCommand.CHOICE)
+                .arguments(ArgumentCount.exactly(0))
+                .does(this);
     }
 
     @Override

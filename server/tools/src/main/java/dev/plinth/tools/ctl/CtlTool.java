@@ -90,6 +90,7 @@ public final class CtlTool {
                 new AuthCommand(context).command().inGroup(AUTHENTICATION),
                 new UserCommand(context).command().inGroup(AUTHENTICATION),
                 new RoleCommand(context).command().inGroup(AUTHENTICATION),
+                new KeyspaceCommand(context).command().inGroup(INSIGHT),
                 insight.du().inGroup(INSIGHT),
                 insight.top().inGroup(INSIGHT),
                 insight.doctor().inGroup(INSIGHT),

@@ -36,6 +36,7 @@ record InsightCommands(CtlContext context) implements Command.Action {
                         """)
                 .arguments(PREFIX)
                 .flags(
+                        KeyspaceCommand.CHOICE,
                         DEPTH,
                         Flag.count(
                                 "limit",
@@ -64,6 +65,7 @@ record InsightCommands(CtlContext context) implements Command.Action {
                                 "sort",
                                 "share",
                                 "calls, in, out, time, bytes (in and out), watchers, or share: the largest share of the first four"),
+                        KeyspaceCommand.CHOICE,
                         ClusterEndpoints.CLUSTER);
     }
 
@@ -71,10 +73,11 @@ record InsightCommands(CtlContext context) implements Command.Action {
         return command("doctor", "Examines all members, and names a remedy for each finding")
                 .describe(
                         """
-                        Examines members, leader, alarms, disks, slow calls, quota, compaction, peers, clocks, certificates, versions and backup.
+                        Examines members, leader, alarms, disks, slow calls, quota, compaction, peers, clocks, certificates, versions, backup and keyspaces.
                         The exit code is 0 if all is well, 1 for warnings, 2 for errors, and 3 if no member could be examined.
                         """)
                 .flags(
+                        KeyspaceCommand.CHOICE,
                         Flag.bool(
                                 "slow-calls",
                                 "print only the causes of each member's slowest 1 % of reads and writes"),

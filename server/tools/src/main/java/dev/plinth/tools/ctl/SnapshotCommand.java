@@ -9,26 +9,19 @@ import dev.plinth.tools.cli.ParsedFlags;
 import dev.plinth.tools.cli.ToolFailure;
 import dev.plinth.tools.client.CallFailure;
 import dev.plinth.tools.client.EtcdClient;
-import dev.plinth.tools.text.FileErrors;
+import dev.plinth.tools.text.SnapshotFile;
 import dev.plinth.tools.text.WorkProgress;
 import io.grpc.Deadline;
 import java.io.IOException;
 import java.nio.channels.Channels;
 import java.nio.channels.FileChannel;
-import java.nio.file.Files;
-import java.nio.file.Path;
-import java.nio.file.StandardCopyOption;
-import java.nio.file.StandardOpenOption;
-import java.nio.file.attribute.PosixFilePermissions;
-import java.util.EnumSet;
 import java.util.List;
 import java.util.concurrent.atomic.AtomicReference;
 import org.jspecify.annotations.Nullable;
 
 /**
  * {@code plinth ctl snapshot save}: copies a member's database to a file, followed by its SHA-256
- * checksum. The data goes to {@code NAME.part}. The file gets its name once it is complete and on
- * stable storage.
+ * checksum.
  */
 record SnapshotCommand(CtlContext context) {
     /** The size of every page, and so of every database, is a multiple of this. */
@@ -111,53 +104,14 @@ record SnapshotCommand(CtlContext context) {
     /** Returns the version of the server; empty if the server does not send it. */
     private String save(CtlSession session, String name, @Nullable Deadline deadline)
             throws CallFailure, IOException {
-        Path part = context.directory().resolve(name + ".part");
-        try (FileChannel file = create(part, name)) {
-            String version = receive(session, file, deadline);
-            if (file.size() % PAGE_GRAIN_BYTES != CHECKSUM_BYTES) {
-                throw new IOException("sha256 checksum not found [bytes: " + file.size() + "]");
+        try (SnapshotFile file = new SnapshotFile(context.directory(), name)) {
+            String version = receive(session, file.channel(), deadline);
+            long bytes = file.channel().size();
+            if (bytes % PAGE_GRAIN_BYTES != CHECKSUM_BYTES) {
+                throw new IOException("sha256 checksum not found [bytes: " + bytes + "]");
             }
-            file.force(true);
-            Path whole = context.directory().resolve(name);
-            try {
-                Files.move(part, whole, StandardCopyOption.ATOMIC_MOVE);
-            } catch (IOException e) {
-                throw new IOException(
-                        "could not rename %s to %s (%s)"
-                                .formatted(
-                                        name + ".part", name, FileErrors.text("rename", part, e)),
-                        e);
-            }
-            syncFolder(whole);
+            file.finish();
             return version;
-        } finally {
-            Files.deleteIfExists(part);
-        }
-    }
-
-    private static FileChannel create(Path part, String name) throws IOException {
-        try {
-            return FileChannel.open(
-                    part,
-                    EnumSet.of(
-                            StandardOpenOption.CREATE,
-                            StandardOpenOption.WRITE,
-                            StandardOpenOption.TRUNCATE_EXISTING),
-                    PosixFilePermissions.asFileAttribute(
-                            PosixFilePermissions.fromString("rw-------")));
-        } catch (IOException e) {
-            throw new IOException(
-                    "could not open %s.part (%s)".formatted(name, FileErrors.text("open", part, e)),
-                    e);
-        }
-    }
-
-    private static void syncFolder(Path file) throws IOException {
-        Path folder = file.toAbsolutePath().getParent();
-        if (folder != null) {
-            try (FileChannel channel = FileChannel.open(folder, StandardOpenOption.READ)) {
-                channel.force(true);
-            }
         }
     }
 

@@ -70,8 +70,9 @@ public final class AutopilotControl {
             throws ToolFailure {
         try (EtcdClient client = EtcdClient.connect(settings)) {
             AutopilotStatus status =
-                    Questions.ask(
+                    Questions.askStore(
                             client,
+                            flags,
                             method,
                             Map.of(),
                             Questions.deadline(flags, 0),

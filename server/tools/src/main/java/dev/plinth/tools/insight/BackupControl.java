@@ -5,9 +5,14 @@ import dev.plinth.api.etcdserverpb.ClusterGrpc;
 import dev.plinth.api.etcdserverpb.Member;
 import dev.plinth.api.etcdserverpb.MemberListRequest;
 import dev.plinth.api.etcdserverpb.StatusResponse;
+import dev.plinth.keyspaces.admin.KeyspaceCalls;
+import dev.plinth.keyspaces.admin.Lookup;
+import dev.plinth.keyspaces.admin.MemberReport;
 import dev.plinth.server.backup.BackupReport;
 import dev.plinth.server.backup.BackupStatus;
 import dev.plinth.server.clients.api.InsightCalls;
+import dev.plinth.server.state.cluster.MemberIds;
+import dev.plinth.server.state.result.RefusedException;
 import dev.plinth.tools.cli.ParsedFlags;
 import dev.plinth.tools.cli.ToolFailure;
 import dev.plinth.tools.client.CallFailure;
@@ -197,8 +202,13 @@ public final class BackupControl {
             EtcdClient leader, MethodDescriptor<StringValue, StringValue> method, Object request)
             throws CallFailure, ToolFailure {
         BackupReport report =
-                Questions.ask(
-                        leader, method, request, Questions.deadline(flags, 0), BackupReport.class);
+                Questions.askStore(
+                        leader,
+                        flags,
+                        method,
+                        request,
+                        Questions.deadline(flags, 0),
+                        BackupReport.class);
         if (report == null) {
             throw ToolFailure.error(
                     "the leader is etcd, an older Plinth or behind a proxy, and has no backup command");
@@ -218,10 +228,11 @@ public final class BackupControl {
             ClientSettings one = settings.withEndpoints(List.of(endpoints.get(i)));
             try (EtcdClient client = EtcdClient.connect(one)) {
                 StatusResponse status = Questions.status(client, flags);
-                if (status.getLeader() == status.getHeader().getMemberId()) {
+                long leader = leaderId(client, status);
+                if (leader == status.getHeader().getMemberId()) {
                     return EtcdClient.connect(one);
                 }
-                urls(client, status.getLeader()).stream()
+                urls(client, leader).stream()
                         .filter(url -> !endpoints.contains(url))
                         .toList()
                         .forEach(endpoints::add);
@@ -230,6 +241,35 @@ public final class BackupControl {
             }
         }
         throw failure;
+    }
+
+    /** The member that leads the store; 0 if none is known. */
+    private long leaderId(EtcdClient client, StatusResponse status) throws CallFailure {
+        String keyspace = Questions.keyspace(flags);
+        if (keyspace.isEmpty()) {
+            return status.getLeader();
+        }
+        MemberReport report =
+                Questions.askKeyspaces(
+                        client,
+                        KeyspaceCalls.REPORT,
+                        new MemberReport.Request(keyspace, MemberReport.Detail.REPLICAS),
+                        Questions.deadline(flags, 0),
+                        MemberReport.class);
+        try {
+            String id = Lookup.live(report.keyspaces(), keyspace, "").id();
+            return report.replicas().stream()
+                    .filter(replica ->
+                            replica.keyspaceId().equals(id) && !replica.leader().isEmpty())
+                    .mapToLong(replica -> MemberIds.parse(replica.leader()))
+                    .findFirst()
+                    .orElseThrow(() ->
+                            CallFailure.of(
+                                    Status.UNAVAILABLE.withDescription(
+                                            "keyspace " + keyspace + " has no leader")));
+        } catch (RefusedException e) {
+            throw CallFailure.local(String.valueOf(e.getMessage()));
+        }
     }
 
     private List<String> urls(EtcdClient client, long memberId) throws CallFailure {

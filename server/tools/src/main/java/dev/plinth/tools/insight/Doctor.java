@@ -146,13 +146,16 @@ public final class Doctor {
         return findings;
     }
 
-    private static Diagnosis failed(String member, Visit visit) {
+    private Diagnosis failed(String member, Visit visit) {
+        String keyspace = Questions.keyspace(flags);
         return Diagnosis.of(
                 Severity.WARNING,
                 "members",
                 "cannot examine " + member + SafeText.of(visit.endpoint() + ": " + visit.failure()),
                 visit.isRefused()
                         ? "Log in as root, and name a URL of the member itself in --endpoints."
-                        : "Start it. If it runs, name a URL that this machine can reach in --endpoints.");
+                        : !keyspace.isEmpty()
+                                ? "See plinth ctl keyspace status " + keyspace + "."
+                                : "Start it. If it runs, name a URL that this machine can reach in --endpoints.");
     }
 }

@@ -43,6 +43,9 @@ public final class Du {
         this.console = console;
         this.layout = Layout.of(flags);
         this.request = Questions.request(flags, 0);
+        if (flags.isGiven("file") && flags.isGiven("keyspace")) {
+            throw new CommandFailure("give either --file or --keyspace");
+        }
     }
 
     /**
@@ -67,8 +70,9 @@ public final class Du {
             // The scan has no time limit, so this finds out first whether anybody is there.
             var _ = Questions.status(client, flags);
             SpaceReport report =
-                    Questions.ask(
+                    Questions.askStore(
                             client,
+                            flags,
                             InsightCalls.DU,
                             request,
                             flags.isSet("command-timeout") ? Questions.deadline(flags, 0) : null,

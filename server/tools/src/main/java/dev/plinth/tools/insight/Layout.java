@@ -10,12 +10,12 @@ import java.util.List;
 import java.util.stream.Stream;
 
 /** How results are printed, as {@code --write-out} says. */
-enum Layout {
+public enum Layout {
     SIMPLE,
     TABLE,
     JSON;
 
-    static Layout of(ParsedFlags flags) throws ToolFailure {
+    public static Layout of(ParsedFlags flags) throws ToolFailure {
         String format = flags.text("write-out");
         return switch (format) {
             case "simple" -> SIMPLE;
@@ -29,12 +29,12 @@ enum Layout {
         };
     }
 
-    static String json(Object document) {
+    public static String json(Object document) {
         return InsightCalls.encode(document).getValue();
     }
 
     /** Escapes what is not printable. A text that a member has escaped already stays as it is. */
-    static String safe(String text) {
+    public static String safe(String text) {
         return SafeText.of(SafeText.bytes(text));
     }
 

@@ -5,6 +5,8 @@ import com.google.protobuf.StringValue;
 import dev.plinth.api.etcdserverpb.MaintenanceGrpc;
 import dev.plinth.api.etcdserverpb.StatusRequest;
 import dev.plinth.api.etcdserverpb.StatusResponse;
+import dev.plinth.keyspaces.admin.KeyspaceCalls;
+import dev.plinth.keyspaces.catalog.Catalog;
 import dev.plinth.mvcc.usage.PrefixLevels;
 import dev.plinth.server.clients.api.InsightCalls;
 import dev.plinth.server.insight.InsightRequest;
@@ -18,6 +20,7 @@ import io.grpc.Deadline;
 import io.grpc.MethodDescriptor;
 import io.grpc.Status;
 import java.util.List;
+import java.util.Locale;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
@@ -26,7 +29,7 @@ import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
 
 /** What the commands have in common when they ask a member. */
-final class Questions {
+public final class Questions {
     private Questions() {}
 
     /** The request from the command's prefix, {@code --depth} and {@code --limit}. */
@@ -48,7 +51,7 @@ final class Questions {
     }
 
     /** The end of {@code --command-timeout} and this much more time. */
-    static Deadline deadline(ParsedFlags flags, long moreMillis) {
+    public static Deadline deadline(ParsedFlags flags, long moreMillis) {
         return Deadline.after(flags.nanos("command-timeout"), TimeUnit.NANOSECONDS)
                 .offset(moreMillis, TimeUnit.MILLISECONDS);
     }
@@ -67,8 +70,67 @@ final class Questions {
                 deadline(flags, 0));
     }
 
+    /** The value of {@code --keyspace}; empty for the main store. */
+    static String keyspace(ParsedFlags flags) {
+        String name = keyspaceName(flags.text("keyspace"));
+        return name.equals(Catalog.MAIN) ? "" : name;
+    }
+
+    /** Like host names, the names of keyspaces have no case. */
+    public static String keyspaceName(String typed) {
+        return typed.strip().toLowerCase(Locale.ROOT);
+    }
+
     /**
-     * Calls one of the {@link InsightCalls}.
+     * Calls one of the {@link InsightCalls} of the store that {@code --keyspace} names.
+     *
+     * @return null as for {@link #ask}, but only for the main store
+     */
+    static <T> @Nullable T askStore(
+            EtcdClient client,
+            ParsedFlags flags,
+            MethodDescriptor<StringValue, StringValue> method,
+            Object request,
+            @Nullable Deadline deadline,
+            Class<T> type)
+            throws CallFailure {
+        String keyspace = keyspace(flags);
+        if (keyspace.isEmpty()) {
+            return ask(client, method, request, deadline, type);
+        }
+        KeyspaceCalls.Forwarded forwarded =
+                new KeyspaceCalls.Forwarded(
+                        keyspace, String.valueOf(method.getBareMethodName()), Layout.json(request));
+        return askKeyspaces(client, KeyspaceCalls.FORWARD, forwarded, deadline, type);
+    }
+
+    /** Calls one of the {@link KeyspaceCalls}. A refusal has the status {@code UNKNOWN}. */
+    public static <T> T askKeyspaces(
+            EtcdClient client,
+            MethodDescriptor<StringValue, StringValue> method,
+            Object request,
+            @Nullable Deadline deadline,
+            Class<T> type)
+            throws CallFailure {
+        T response;
+        try {
+            response = ask(client, method, request, deadline, type);
+        } catch (CallFailure e) {
+            String reason = e.status().getDescription();
+            throw e.status().getCode() == Status.Code.UNKNOWN && reason != null
+                    ? CallFailure.local(reason)
+                    : e;
+        }
+        if (response == null) {
+            throw CallFailure.local(
+                    "this endpoint does not manage keyspaces: it is etcd, an older Plinth, a proxy,"
+                            + " or a keyspace itself. Use a client URL of the main store");
+        }
+        return response;
+    }
+
+    /**
+     * Calls a method that takes and returns JSON documents.
      *
      * @return null if the server does not have it: etcd, an older Plinth, or a gRPC proxy
      */
@@ -93,7 +155,7 @@ final class Questions {
     }
 
     /** Runs a task for each item, all at the same time. Returns the results in the items' order. */
-    static <I, R> List<R> inParallel(List<I> items, Function<I, R> task) {
+    public static <I, R> List<R> inParallel(List<I> items, Function<I, R> task) {
         try (ExecutorService threads = Executors.newVirtualThreadPerTaskExecutor()) {
             List<CompletableFuture<R>> results =
                     items.stream()

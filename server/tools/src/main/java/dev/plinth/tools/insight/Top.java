@@ -112,7 +112,13 @@ public final class Top {
             long patience = flags.isSet("command-timeout") ? 0 : OVERLOAD_MILLIS;
             Deadline deadline = Questions.deadline(flags, request.millis() + patience);
             TrafficReport report =
-                    Questions.ask(client, InsightCalls.TOP, request, deadline, TrafficReport.class);
+                    Questions.askStore(
+                            client,
+                            flags,
+                            InsightCalls.TOP,
+                            request,
+                            deadline,
+                            TrafficReport.class);
             return new Outcome(
                     report,
                     endpoint

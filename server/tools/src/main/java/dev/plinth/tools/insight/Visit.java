@@ -6,8 +6,11 @@ import dev.plinth.api.etcdserverpb.ClusterGrpc;
 import dev.plinth.api.etcdserverpb.Member;
 import dev.plinth.api.etcdserverpb.MemberListRequest;
 import dev.plinth.api.etcdserverpb.StatusResponse;
+import dev.plinth.keyspaces.admin.KeyspaceCalls;
+import dev.plinth.keyspaces.admin.MemberReport;
 import dev.plinth.server.clients.api.InsightCalls;
 import dev.plinth.server.insight.Checkup;
+import dev.plinth.server.insight.Diagnosis;
 import dev.plinth.server.insight.Examination;
 import dev.plinth.server.insight.InsightRequest;
 import dev.plinth.server.insight.MetricsPage;
@@ -21,6 +24,7 @@ import dev.plinth.tools.client.PageConnection;
 import io.grpc.Status;
 import java.io.IOException;
 import java.time.Instant;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.regex.Pattern;
 import java.util.stream.Collectors;
@@ -55,8 +59,9 @@ record Visit(
                 members = members(client, flags);
             }
             Checkup checkup =
-                    Questions.ask(
+                    Questions.askStore(
                             client,
+                            flags,
                             InsightCalls.DOCTOR,
                             request,
                             Questions.deadline(flags, 0),
@@ -66,8 +71,11 @@ record Visit(
                         PageConnection.read(
                                 endpoint, "/metrics", settings, Questions.timeoutMillis(flags));
                 checkup = fromOutside(status, members, new String(page, UTF_8));
-            } else if (checkup.isReplica()) {
-                members = members(client, flags);
+            } else {
+                if (checkup.isReplica()) {
+                    members = members(client, flags);
+                }
+                checkup = withKeyspaces(checkup, status, client, flags);
             }
             return new Visit(endpoint, checkup, "", false, members);
         } catch (CallFailure e) {
@@ -80,6 +88,30 @@ record Visit(
         } catch (IOException e) {
             return new Visit(endpoint, null, String.valueOf(e.getMessage()), true, members);
         }
+    }
+
+    /** Adds the findings about the main store's keyspaces. */
+    private static Checkup withKeyspaces(
+            Checkup checkup, StatusResponse status, EtcdClient client, ParsedFlags flags)
+            throws CallFailure {
+        List<Diagnosis> findings = new ArrayList<>(checkup.findings());
+        if (Questions.keyspace(flags).isEmpty() && !flags.isOn("slow-calls")) {
+            MemberReport report =
+                    Questions.ask(
+                            client,
+                            KeyspaceCalls.REPORT,
+                            new MemberReport.Request("", MemberReport.Detail.FINDINGS),
+                            Questions.deadline(flags, 0),
+                            MemberReport.class);
+            findings.addAll(report == null ? List.of() : report.findings());
+        }
+        // A keyspace's replica may have another ID than its member.
+        return new Checkup(
+                MemberIds.text(status.getHeader().getMemberId()),
+                checkup.version(),
+                findings,
+                checkup.isReplica(),
+                checkup.slowCalls());
     }
 
     private static List<Member> members(EtcdClient client, ParsedFlags flags) throws CallFailure {

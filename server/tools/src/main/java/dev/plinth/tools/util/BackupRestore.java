@@ -73,12 +73,25 @@ record BackupRestore(UtilContext context) {
     }
 
     /** Returns the revision. */
-    private long build(BackupSource source, Path database) throws IOException, ToolFailure {
+    long build(BackupSource source, Path database) throws IOException, ToolFailure {
         try (DatabaseBuilder builder = new DatabaseBuilder(context.disk(), database)) {
             Moment reached = source.replay(builder);
             builder.finish(reached);
             return reached.revision();
         }
+    }
+
+    /** Turns a database file into a snapshot file. */
+    void seal(Path database) throws IOException {
+        long bytes;
+        try (Database built =
+                Database.open(
+                        context.disk(),
+                        database,
+                        Options.etcd().withReadOnly(true).withPopulate(false))) {
+            bytes = built.view(ReadTransaction::sizeBytes);
+        }
+        SnapshotCopy.appendChecksum(database, bytes);
     }
 
     private void writeSnapshot(BackupSource source, Path output) throws IOException, ToolFailure {
@@ -96,15 +109,7 @@ record BackupRestore(UtilContext context) {
         database.toFile().deleteOnExit();
         try {
             build(source, database);
-            long bytes;
-            try (Database built =
-                    Database.open(
-                            context.disk(),
-                            database,
-                            Options.etcd().withReadOnly(true).withPopulate(false))) {
-                bytes = built.view(ReadTransaction::sizeBytes);
-            }
-            SnapshotCopy.appendChecksum(database, bytes);
+            seal(database);
             Files.move(database, output);
             context.disk().syncDirectory(folder);
         } finally {

@@ -71,15 +71,22 @@ final class BackupSource implements Replay.Observer {
     static void use(
             UtilContext context, Map<String, String> environment, ParsedFlags flags, Work work)
             throws ToolFailure {
+        use(context, environment, flags, flags.text("from"), work);
+    }
+
+    /** The same for a URL that is derived from {@code --from}. */
+    static void use(
+            UtilContext context,
+            Map<String, String> environment,
+            ParsedFlags flags,
+            String url,
+            Work work)
+            throws ToolFailure {
         String blamed = "--from: ";
         try {
             Libraries libraries = Libraries.load();
             try (Target target =
-                            BackupUrl.open(
-                                    flags.text("from"),
-                                    environment,
-                                    libraries,
-                                    FileTarget.Reserve.NONE);
+                            BackupUrl.open(url, environment, libraries, FileTarget.Reserve.NONE);
                     WorkProgress progress = WorkProgress.counting(context.console(), "objects")) {
                 blamed = "--key-file: ";
                 String keyFile = flags.text("key-file");

@@ -12,6 +12,7 @@ import java.io.OutputStream;
 import java.io.PushbackInputStream;
 import java.nio.channels.Channels;
 import java.nio.channels.FileChannel;
+import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.StandardOpenOption;
 import java.nio.file.attribute.PosixFilePermissions;
@@ -75,6 +76,16 @@ final class SnapshotCopy {
                             + Objects.requireNonNullElse(e.getMessage(), "it ends too early"));
         } catch (IOException e) {
             throw ToolFailure.of(e);
+        }
+    }
+
+    /** Whether a file is a database and its checksum, as {@code snapshot save} writes it. */
+    static boolean isPlain(Path snapshot) throws IOException {
+        if (!Files.isRegularFile(snapshot) || !SavedSnapshot.hasChecksum(Files.size(snapshot))) {
+            return false;
+        }
+        try (InputStream in = Files.newInputStream(snapshot)) {
+            return packer(HexFormat.of().formatHex(in.readNBytes(MAGIC_BYTES))).isEmpty();
         }
     }
 

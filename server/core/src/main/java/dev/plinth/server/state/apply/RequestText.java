@@ -5,6 +5,7 @@ import com.google.protobuf.CodedInputStream;
 import com.google.protobuf.InvalidProtocolBufferException;
 import com.google.protobuf.Message;
 import com.google.protobuf.MessageOrBuilder;
+import com.google.protobuf.StringValue;
 import com.google.protobuf.TextFormat;
 import dev.plinth.api.etcdserverpb.AuthUserAddRequest;
 import dev.plinth.api.etcdserverpb.AuthUserChangePasswordRequest;
@@ -95,6 +96,9 @@ public final class RequestText {
             case AuthenticateRequest login -> "name:" + login.getName();
             case AuthUserAddRequest add -> "name:" + add.getName();
             case AuthUserChangePasswordRequest change -> "name:" + change.getName();
+            // A piece of a snapshot, in a JSON document.
+            case StringValue document when document.getValue().contains("\"data\"") ->
+                    "value_size:" + document.getValue().length();
             case MessageOrBuilder other ->
                     TextFormat.printer()
                             .emittingSingleLine(true)

@@ -35,6 +35,11 @@ public final class SavedSnapshot {
         this.expected = expected;
     }
 
+    /** Whether a snapshot file of this size has a database and a checksum. */
+    public static boolean hasChecksum(long fileBytes) {
+        return fileBytes > GRAIN_BYTES && fileBytes % GRAIN_BYTES == CHECKSUM_BYTES;
+    }
+
     /** Copies the database out of the file. The caller compares the checksums. */
     public static SavedSnapshot copy(InputStream file, OutputStream database, Progress progress)
             throws IOException {

@@ -1,0 +1,61 @@
+package dev.plinth.server.audit;
+
+import com.google.gson.JsonParseException;
+import com.google.protobuf.MessageLite;
+import com.google.protobuf.StringValue;
+import dev.plinth.server.clients.api.InsightCalls;
+import java.util.List;
+import java.util.Objects;
+import org.jspecify.annotations.Nullable;
+
+/** The fields that the log takes from a request to the service {@code plinth.Keyspaces}. */
+record KeyspaceSubject(
+        @Nullable String action,
+        @Nullable String keyspace,
+        @Nullable Settings settings,
+        boolean force) {
+    record Settings(@Nullable Address address, long quotaBytes) {}
+
+    record Address(
+            int port, @Nullable List<String> serverNames, @Nullable List<String> clientNames) {}
+
+    /** Null for other services, and for a malformed request. */
+    static @Nullable KeyspaceSubject of(String method, @Nullable MessageLite request) {
+        if (!(request instanceof StringValue document && method.startsWith("plinth.Keyspaces/"))) {
+            return null;
+        }
+        try {
+            KeyspaceSubject subject = InsightCalls.decode(document, KeyspaceSubject.class);
+            // Other methods ignore an action that they do not know, so it must not hide them.
+            return subject.isPiece() && !method.endsWith("/Transfer")
+                    ? new KeyspaceSubject(null, subject.keyspace, subject.settings, subject.force)
+                    : subject;
+        } catch (JsonParseException | IllegalArgumentException _) {
+            return null;
+        }
+    }
+
+    /** A snapshot has thousands of pieces. The log has the beginning of its transfer. */
+    boolean isPiece() {
+        return "WRITE_PIECE".equals(action) || "READ_PIECE".equals(action);
+    }
+
+    void describe(AuditFields line) {
+        line.text("action", Objects.requireNonNullElse(action, ""))
+                .text("keyspace", Objects.requireNonNullElse(keyspace, ""));
+        Address address = settings == null ? null : settings.address();
+        if (settings != null && address != null) {
+            line.number("port", address.port())
+                    .text("server_names", joined(address.serverNames()))
+                    .text("client_names", joined(address.clientNames()))
+                    .number("quota", settings.quotaBytes());
+        }
+        if (force) {
+            line.flag("force", true);
+        }
+    }
+
+    private static String joined(@Nullable List<String> names) {
+        return names == null ? "" : String.join(",", names);
+    }
+}

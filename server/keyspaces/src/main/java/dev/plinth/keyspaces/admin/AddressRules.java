@@ -1,0 +1,118 @@
+package dev.plinth.keyspaces.admin;
+
+import dev.plinth.keyspaces.catalog.Address;
+import dev.plinth.keyspaces.catalog.Catalog;
+import dev.plinth.keyspaces.catalog.Keyspace;
+import dev.plinth.keyspaces.catalog.Names;
+import dev.plinth.server.shared.observe.SafeText;
+import dev.plinth.server.state.result.RefusedException;
+import dev.plinth.server.x509.CertificateNames;
+import java.util.List;
+import java.util.Set;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Refuses an address that cannot work on this member. What an address has had before passes, so
+ * that an old fault does not block other changes.
+ *
+ * @param memberHosts the server names that always lead to the main store
+ * @param certificate that of the client ports; null if clients do not verify it
+ */
+record AddressRules(
+        Catalog catalog,
+        Set<String> memberHosts,
+        Doors doors,
+        @Nullable CertificateNames certificate) {
+
+    /** Whether a client name is all that leads to this address. */
+    static boolean selects(String clientName, Address address) {
+        return address.port() == 0
+                && address.serverNames().isEmpty()
+                && address.clientNames().contains(clientName);
+    }
+
+    void checkKeyspace(String keyspace, Address before, Address after) throws RefusedException {
+        checkWithOthers(keyspace, after);
+        require(
+                !after.equals(Address.NONE),
+                "clients could not reach this keyspace: it needs --port, --server-name or --client-name");
+        if (after.port() != 0 && after.port() != before.port()) {
+            String obstacle = doors.portObstacle(after.port());
+            require(obstacle == null, "--port " + after.port() + ": " + obstacle);
+        }
+        checkTls(before, after);
+        for (String name : added(before.serverNames(), after.serverNames())) {
+            String flag = "--server-name " + SafeText.of(name) + ": ";
+            require(
+                    !memberHosts.contains(name),
+                    flag + "this is the host of a member, and always leads to the main store");
+            if (certificate != null) {
+                require(
+                        certificate.isOf(name),
+                        flag
+                                + "clients would reject the certificate of --cert-file, which is only valid for "
+                                + SafeText.of(String.join(", ", certificate.alternatives()))
+                                + ". Add the name or a wildcard to it on all members");
+            }
+        }
+        for (String name : catalog.main().clientNames()) {
+            require(
+                    !selects(name, after) || selects(name, before),
+                    "--client-name "
+                            + SafeText.of(name)
+                            + ": this name leads to the main store. Remove it there, or give the"
+                            + " keyspace a --port or a --server-name too");
+        }
+        Names.checkApart(after, catalog.main(), Catalog.MAIN);
+    }
+
+    void checkMain(Address after) throws RefusedException {
+        require(after.port() == 0, "the main store has the ports of --listen-client-urls");
+        checkTls(catalog.main(), after);
+        for (String name : added(catalog.main().clientNames(), after.clientNames())) {
+            for (Keyspace keyspace : catalog.keyspaces()) {
+                require(
+                        keyspace.state() == Keyspace.State.DELETED
+                                || !selects(name, keyspace.address()),
+                        "the client name "
+                                + SafeText.of(name)
+                                + " leads to keyspace "
+                                + keyspace.name()
+                                + ", whose clients would get the main store instead");
+            }
+        }
+        checkWithOthers(Catalog.MAIN, after);
+    }
+
+    /** The catalog would refuse this too, but only after the upload of a snapshot. */
+    private void checkWithOthers(String keyspace, Address address) throws RefusedException {
+        Names.checkAddress(address);
+        for (Keyspace other : catalog.keyspaces()) {
+            if (other.state() != Keyspace.State.DELETED && !other.name().equals(keyspace)) {
+                Names.checkApart(address, other.address(), other.name());
+            }
+        }
+    }
+
+    private void checkTls(Address before, Address after) throws RefusedException {
+        require(
+                doors.hasTls() || added(before.serverNames(), after.serverNames()).isEmpty(),
+                "server names need TLS, but the member has no https:// URL in --listen-client-urls."
+                        + " Without TLS, use --port");
+        require(
+                doors.verifiesCertificates()
+                        || added(before.clientNames(), after.clientNames()).isEmpty(),
+                "client names need client certificates, but the member does not ask for any. It needs"
+                        + " an https:// URL, --trusted-ca-file and --client-cert-auth");
+    }
+
+    private static List<String> added(List<String> before, List<String> after) {
+        return after.stream().filter(name -> !before.contains(name)).toList();
+    }
+
+    private static void require(boolean isMet, String complaint) throws RefusedException {
+        if (!isMet) {
+            throw RefusedException.unmapped(complaint);
+        }
+    }
+}

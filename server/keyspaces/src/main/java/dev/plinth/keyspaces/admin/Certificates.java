@@ -1,0 +1,113 @@
+package dev.plinth.keyspaces.admin;
+
+import dev.plinth.server.insight.Diagnosis;
+import dev.plinth.server.insight.Diagnosis.Severity;
+import dev.plinth.server.pem.PemException;
+import dev.plinth.server.pem.PemKeys;
+import dev.plinth.server.shared.config.ListenUrl;
+import dev.plinth.server.shared.config.ServerConfig;
+import dev.plinth.server.shared.config.TlsSettings;
+import dev.plinth.server.shared.observe.SafeText;
+import dev.plinth.server.x509.CertificateNames;
+import dev.plinth.server.x509.RefusedCertificate;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.security.GeneralSecurityException;
+import java.security.cert.X509Certificate;
+import java.util.List;
+import org.jspecify.annotations.Nullable;
+
+/** Reads this member's certificates. It does so each time, because they may have been renewed. */
+record Certificates(ServerConfig config) {
+    private static final String STAKE = ", so a tenant could read and change all keyspaces there";
+
+    /** The names of the client ports' certificate; null if the operator has not given one. */
+    @Nullable CertificateNames ofClientPort() throws IOException {
+        Path file = config.clients().tls().certificate();
+        try {
+            return file == null ? null : CertificateNames.of(read(file).getFirst());
+        } catch (RefusedCertificate e) {
+            throw new IOException(file + ": " + e.getMessage(), e);
+        }
+    }
+
+    /** Whether the peer port, which asks for no user, keeps tenants out. */
+    List<Diagnosis> ofPeerPort(List<KeyspaceEntry> keyspaces) {
+        TlsSettings peers = config.peers().tls();
+        TlsSettings clients = config.clients().tls();
+        if (!peers.demandsCertificate()
+                || !config.listeners().peer().stream()
+                        .flatMap(url -> url.served().stream())
+                        .allMatch(ListenUrl::isSecure)) {
+            return finding(
+                    clients.demandsCertificate() ? Severity.WARNING : Severity.NOTE,
+                    "the peer port asks for no certificate" + STAKE,
+                    "Keep tenants off its network, or use https:// with --peer-trusted-ca-file.");
+        }
+        try {
+            boolean namesTenant =
+                    keyspaces.stream()
+                            .flatMap(keyspace -> keyspace.address().clientNames().stream())
+                            .anyMatch(peers.allowedNames()::contains);
+            boolean isOpen =
+                    peers.allowedNames().isEmpty() ? peers.allowedHosts().isEmpty() : namesTenant;
+            return clients.demandsCertificate()
+                            && isOpen
+                            && overlap(peers.authorities(), clients.authorities())
+                    ? finding(
+                            Severity.WARNING,
+                            "the peer port accepts the certificates of clients" + STAKE,
+                            "Give the members a CA of their own, or name only them in --peer-cert-allowed-cn.")
+                    : List.of();
+        } catch (IOException e) {
+            return finding(
+                    Severity.WARNING,
+                    "cannot tell whom the peer port accepts: "
+                            + SafeText.of(String.valueOf(e.getMessage())),
+                    "Make the file readable again.");
+        }
+    }
+
+    /** Whether peers trust one of the clients' CAs, or its issuer. Null stands for the system's. */
+    private static boolean overlap(@Nullable Path peers, @Nullable Path clients)
+            throws IOException {
+        if (peers == null || clients == null) {
+            return peers == null && clients == null;
+        }
+        List<X509Certificate> ofClients = read(clients);
+        for (X509Certificate peer : read(peers)) {
+            for (X509Certificate client : ofClients) {
+                if (peer.getPublicKey().equals(client.getPublicKey()) || hasIssued(peer, client)) {
+                    return true;
+                }
+            }
+        }
+        return false;
+    }
+
+    private static boolean hasIssued(X509Certificate issuer, X509Certificate certificate) {
+        try {
+            certificate.verify(issuer.getPublicKey());
+            return true;
+        } catch (GeneralSecurityException _) {
+            return false;
+        }
+    }
+
+    private static List<X509Certificate> read(Path file) throws IOException {
+        try {
+            List<X509Certificate> found = PemKeys.certificates(Files.readAllBytes(file));
+            if (found.isEmpty()) {
+                throw new IOException("it has no certificate");
+            }
+            return found;
+        } catch (IOException | PemException e) {
+            throw new IOException("cannot read " + file + ": " + e.getMessage(), e);
+        }
+    }
+
+    private static List<Diagnosis> finding(Severity level, String text, String remedy) {
+        return List.of(Diagnosis.of(level, KeyspaceFindings.TOPIC, text, remedy));
+    }
+}

@@ -1,0 +1,108 @@
+package dev.plinth.keyspaces.admin;
+
+import com.google.protobuf.StringValue;
+import dev.plinth.keyspaces.local.KeyspaceControl;
+import dev.plinth.keyspaces.local.LocalKeyspaces;
+import dev.plinth.keyspaces.replica.Replicas;
+import dev.plinth.server.clients.call.UnaryCall;
+import dev.plinth.server.clients.call.UnaryHandler;
+import dev.plinth.server.clients.context.ServiceContext;
+import dev.plinth.server.shared.config.ServerConfig;
+import dev.plinth.server.state.result.RefusedException;
+import dev.plinth.walio.io.Disk;
+import io.grpc.MethodDescriptor;
+import java.io.IOException;
+import java.nio.file.Path;
+import java.util.List;
+import java.util.function.BiConsumer;
+import java.util.function.Supplier;
+import org.jspecify.annotations.Nullable;
+
+/** Gives the main store the {@link KeyspaceCalls}. Their code is loaded by the first call. */
+public final class KeyspaceAdmin implements AutoCloseable {
+    static final String KEYSPACES = "keyspaces";
+
+    /**
+     * What the service works with. The doctor calls it in every cluster, so getting these should
+     * start no thread.
+     *
+     * @param files is only asked for if keyspaces have files
+     */
+    public record Parts(
+            KeyspaceControl control, LocalKeyspaces local, Supplier<Replicas> files, Doors doors) {}
+
+    private final ServerConfig config;
+    private final Disk disk;
+    private final ServiceContext main;
+    private final Supplier<Parts> parts;
+    private @Nullable KeyspaceService service;
+
+    /**
+     * @param main the main store's services
+     * @param parts is asked once, by the first call
+     */
+    public KeyspaceAdmin(
+            ServerConfig config, Disk disk, ServiceContext main, Supplier<Parts> parts) {
+        this.config = config;
+        this.disk = disk;
+        this.main = main;
+        this.parts = parts;
+    }
+
+    static Path uploads(Path dataDir) {
+        return dataDir.resolve(KEYSPACES).resolve(".uploads");
+    }
+
+    /**
+     * Removes the uploads of an earlier run, and adds the methods.
+     *
+     * @param serve the main store's {@code RunningMember::serve}, which admits only root
+     */
+    public void attach(
+            BiConsumer<MethodDescriptor<StringValue, StringValue>, UnaryHandler.Method<StringValue>>
+                    serve) {
+        removeUploads();
+        for (var method :
+                List.of(
+                        KeyspaceCalls.REPORT,
+                        KeyspaceCalls.CHECK,
+                        KeyspaceCalls.CHANGE,
+                        KeyspaceCalls.TRANSFER,
+                        KeyspaceCalls.FORWARD)) {
+            serve.accept(method, (request, call) -> serve(method, request, call));
+        }
+    }
+
+    private void removeUploads() {
+        Path folder = uploads(config.identity().dataDir());
+        try {
+            if (disk.exists(folder)) {
+                for (String name : disk.list(folder)) {
+                    disk.unlink(folder.resolve(name));
+                }
+            }
+        } catch (IOException e) {
+            main.measurements().log().error("failed to remove an uploaded snapshot", e);
+        }
+    }
+
+    private void serve(MethodDescriptor<?, ?> method, StringValue request, UnaryCall call)
+            throws RefusedException {
+        service().serve(method, request, call);
+    }
+
+    private synchronized KeyspaceService service() {
+        if (service == null) {
+            service = new KeyspaceService(config, disk, main, parts.get());
+        }
+        return service;
+    }
+
+    /** Ends the transfers of snapshots. */
+    @Override
+    public synchronized void close() {
+        if (service != null) {
+            service.close();
+        }
+    }
+}

@@ -1,0 +1,46 @@
+package dev.plinth.keyspaces.admin;
+
+import com.google.protobuf.StringValue;
+import dev.plinth.server.clients.api.InsightCalls;
+import io.grpc.MethodDescriptor;
+
+/**
+ * The methods of the service {@code plinth.Keyspaces}. They take and return JSON documents, like
+ * the {@link InsightCalls}. Only the main store serves them, and only to its root.
+ *
+ * <p>They are few, because each method adds twenty series to the metrics of every cluster.
+ */
+public final class KeyspaceCalls {
+    public static final String SERVICE = "plinth.Keyspaces";
+
+    /** Takes a {@link MemberReport.Request}, and returns a {@link MemberReport}. */
+    public static final MethodDescriptor<StringValue, StringValue> REPORT = method("Report");
+
+    /** Takes a {@link Change}, and returns the {@link Outcome} that it would have here. */
+    public static final MethodDescriptor<StringValue, StringValue> CHECK = method("Check");
+
+    /** Takes a {@link Change}, and returns its {@link Outcome} when it is complete. */
+    public static final MethodDescriptor<StringValue, StringValue> CHANGE = method("Change");
+
+    /** Takes a {@link Transfer}, and returns a {@link Transfer.Progress}. */
+    public static final MethodDescriptor<StringValue, StringValue> TRANSFER = method("Transfer");
+
+    /** Takes a {@link Forwarded} call, and returns its response. */
+    public static final MethodDescriptor<StringValue, StringValue> FORWARD = method("Forward");
+
+    /**
+     * One of the {@link InsightCalls}, for this member's replica of a keyspace.
+     *
+     * @param action the method's name, without the service
+     * @param request its document
+     */
+    public record Forwarded(String keyspace, String action, String request) {}
+
+    private KeyspaceCalls() {}
+
+    private static MethodDescriptor<StringValue, StringValue> method(String name) {
+        return InsightCalls.DU.toBuilder()
+                .setFullMethodName(MethodDescriptor.generateFullMethodName(SERVICE, name))
+                .build();
+    }
+}

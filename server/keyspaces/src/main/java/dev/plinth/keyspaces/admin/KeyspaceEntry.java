@@ -1,0 +1,40 @@
+package dev.plinth.keyspaces.admin;
+
+import dev.plinth.keyspaces.catalog.Address;
+import dev.plinth.keyspaces.catalog.Keyspace;
+import dev.plinth.server.state.cluster.MemberIds;
+import java.time.Instant;
+import java.time.temporal.ChronoUnit;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * A keyspace of the catalog, as operators see it.
+ *
+ * @param id its cluster ID, in hexadecimal
+ * @param keptUntil when a deleted keyspace loses its files, in UTC; otherwise null
+ */
+public record KeyspaceEntry(
+        String name,
+        String id,
+        Keyspace.State state,
+        Address address,
+        long quotaBytes,
+        @Nullable String keptUntil) {
+    static KeyspaceEntry of(Keyspace keyspace) {
+        return new KeyspaceEntry(
+                keyspace.name(),
+                MemberIds.text(keyspace.clusterId()),
+                keyspace.state(),
+                keyspace.address(),
+                keyspace.quotaBytes(),
+                keyspace.state() == Keyspace.State.DELETED
+                        ? Instant.ofEpochMilli(keyspace.keepUntilMillis())
+                                .truncatedTo(ChronoUnit.SECONDS)
+                                .toString()
+                        : null);
+    }
+
+    public boolean isDeleted() {
+        return state == Keyspace.State.DELETED;
+    }
+}

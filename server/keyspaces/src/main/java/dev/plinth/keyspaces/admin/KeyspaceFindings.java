@@ -1,0 +1,146 @@
+package dev.plinth.keyspaces.admin;
+
+import dev.plinth.keyspaces.admin.ReplicaReport.Role;
+import dev.plinth.keyspaces.catalog.Keyspace;
+import dev.plinth.server.insight.Amounts;
+import dev.plinth.server.insight.Diagnosis;
+import dev.plinth.server.insight.Diagnosis.Severity;
+import dev.plinth.server.shared.observe.SafeText;
+import java.io.IOException;
+import java.util.ArrayList;
+import java.util.EnumMap;
+import java.util.List;
+import java.util.Map;
+import java.util.stream.Collectors;
+
+/**
+ * The doctor's findings about this member's keyspaces. Each kind has one line, however many
+ * keyspaces have it.
+ */
+record KeyspaceFindings(KeyspaceFindings.StrayFiles strayFiles, Certificates certificates) {
+    static final String TOPIC = "keyspaces";
+
+    private static final int NAMES_MAX = 8;
+    private static final double FULL_SHARE = 0.95;
+    private static final double NEARLY_FULL_SHARE = 0.8;
+    private static final String STATUS = "See plinth ctl keyspace status NAME.";
+    private static final String MAKE_ROOM =
+            "See plinth ctl du --keyspace NAME. Compact and defragment it, or raise its quota with"
+                    + " plinth ctl keyspace update NAME --quota.";
+
+    /** Finds the cluster IDs that have files here, but are not in the catalog. */
+    interface StrayFiles {
+        List<String> ids() throws IOException;
+    }
+
+    private enum Kind {
+        TROUBLE(Severity.ERROR, "in trouble", STATUS),
+        LEADERLESS(Severity.ERROR, "without a leader", STATUS),
+        ALARMED(
+                Severity.ERROR,
+                "with an alarm",
+                "See plinth ctl doctor --keyspace NAME. A client of the keyspace disarms the alarm."),
+        FULL(Severity.ERROR, "at 95 % of the quota", MAKE_ROOM),
+        NEARLY_FULL(Severity.WARNING, "at 80 % of the quota", MAKE_ROOM),
+        STARTING(Severity.WARNING, "not serving yet", STATUS);
+
+        private final Severity level;
+        private final String text;
+        private final String remedy;
+
+        Kind(Severity level, String text, String remedy) {
+            this.level = level;
+            this.text = text;
+            this.remedy = remedy;
+        }
+    }
+
+    /**
+     * @param replicas one for each entry, in the same order
+     */
+    List<Diagnosis> of(List<KeyspaceEntry> entries, List<ReplicaReport> replicas) {
+        Map<Kind, List<String>> names = new EnumMap<>(Kind.class);
+        for (int i = 0; i < entries.size(); i++) {
+            ReplicaReport replica = replicas.get(i);
+            for (Kind kind : kinds(entries.get(i), replica)) {
+                String detail =
+                        switch (kind) {
+                            case TROUBLE -> " (" + replica.problems().getFirst() + ")";
+                            case ALARMED -> " (" + String.join(", ", replica.alarms()) + ")";
+                            default -> "";
+                        };
+                names.computeIfAbsent(kind, _ -> new ArrayList<>())
+                        .add(entries.get(i).name() + detail);
+            }
+        }
+        List<Diagnosis> findings = new ArrayList<>();
+        names.forEach((kind, all) ->
+                findings.add(
+                        Diagnosis.of(
+                                kind.level, TOPIC, kind.text + ": " + some(all), kind.remedy)));
+        addFiles(findings);
+        if (!entries.isEmpty()) {
+            findings.addAll(certificates.ofPeerPort(entries));
+            if (names.isEmpty()) {
+                findings.add(
+                        Diagnosis.fine(
+                                TOPIC,
+                                Amounts.count(entries.size()) + " running, each with a leader",
+                                0));
+            }
+        }
+        return findings;
+    }
+
+    private static List<Kind> kinds(KeyspaceEntry entry, ReplicaReport replica) {
+        List<Kind> kinds = new ArrayList<>();
+        if (!replica.problems().isEmpty()) {
+            kinds.add(Kind.TROUBLE);
+        } else if (entry.state() == Keyspace.State.CREATING || !replica.isRunning()) {
+            kinds.add(Kind.STARTING);
+        } else if (replica.leader().isEmpty()) {
+            kinds.add(Kind.LEADERLESS);
+        } else if (replica.role() == Role.STARTING) {
+            kinds.add(Kind.STARTING);
+        }
+        if (!replica.alarms().isEmpty()) {
+            kinds.add(Kind.ALARMED);
+        }
+        double share =
+                replica.quotaBytes() > 0 ? (double) replica.sizeBytes() / replica.quotaBytes() : 0;
+        if (share >= NEARLY_FULL_SHARE) {
+            kinds.add(share >= FULL_SHARE ? Kind.FULL : Kind.NEARLY_FULL);
+        }
+        return kinds;
+    }
+
+    private void addFiles(List<Diagnosis> findings) {
+        try {
+            List<String> stray = strayFiles.ids();
+            if (!stray.isEmpty()) {
+                findings.add(
+                        Diagnosis.of(
+                                Severity.WARNING,
+                                TOPIC,
+                                "the catalog does not know the files of these IDs: " + some(stray),
+                                "They are in DATA-DIR/keyspaces/NAME.ID, and nothing deletes them. To use"
+                                        + " them: plinth ctl keyspace create NAME --skip-hash-check --from"
+                                        + " FOLDER/member/snap/db. Then delete the folder."));
+            }
+        } catch (IOException e) {
+            findings.add(
+                    Diagnosis.of(
+                            Severity.ERROR,
+                            TOPIC,
+                            "cannot list their files: "
+                                    + SafeText.of(String.valueOf(e.getMessage())),
+                            "Check the disk, and the permissions of the data directory."));
+        }
+    }
+
+    private static String some(List<String> all) {
+        int more = all.size() - NAMES_MAX;
+        return all.stream().limit(NAMES_MAX).map(SafeText::of).collect(Collectors.joining(", "))
+                + (more > 0 ? " and " + more + " more" : "");
+    }
+}

@@ -1,0 +1,187 @@
+package dev.plinth.keyspaces.admin;
+
+import com.google.protobuf.StringValue;
+import dev.plinth.keyspaces.catalog.Catalog;
+import dev.plinth.keyspaces.replica.Replica;
+import dev.plinth.server.clients.api.InsightCalls;
+import dev.plinth.server.clients.call.Client;
+import dev.plinth.server.clients.call.UnaryCall;
+import dev.plinth.server.clients.context.ServiceContext;
+import dev.plinth.server.error.EtcdError;
+import dev.plinth.server.shared.config.ServerConfig;
+import dev.plinth.server.shared.observe.SafeText;
+import dev.plinth.server.state.cluster.MemberIds;
+import dev.plinth.server.state.result.RefusedException;
+import dev.plinth.walio.io.Disk;
+import io.grpc.MethodDescriptor;
+import io.grpc.Status;
+import java.io.IOException;
+import java.nio.file.Path;
+import java.util.List;
+import java.util.Objects;
+import java.util.Set;
+import java.util.concurrent.TimeUnit;
+
+/** Serves the {@link KeyspaceCalls}. The core has checked the user, and lets the methods block. */
+final class KeyspaceService implements AutoCloseable {
+    private static final long QUORUM_NANOS = TimeUnit.SECONDS.toNanos(3);
+
+    private final ServiceContext main;
+    private final KeyspaceAdmin.Parts parts;
+    private final Disk disk;
+    private final Path dataDir;
+    private final Certificates certificates;
+    private final Transfers transfers;
+    private final Reports reports;
+
+    KeyspaceService(
+            ServerConfig config, Disk disk, ServiceContext main, KeyspaceAdmin.Parts parts) {
+        this.main = main;
+        this.parts = parts;
+        this.disk = disk;
+        this.dataDir = config.identity().dataDir().toAbsolutePath();
+        this.certificates = new Certificates(config);
+        this.transfers =
+                new Transfers(
+                        disk,
+                        dataDir,
+                        main.measurements().clock(),
+                        main.random(),
+                        this::later,
+                        main.measurements().log());
+        this.reports =
+                new Reports(
+                        parts.local(),
+                        parts.doors(),
+                        main.state().member(),
+                        new KeyspaceFindings(this::strayFiles, certificates));
+    }
+
+    private void later(Runnable task) {
+        var _ =
+                main.threads()
+                        .timer()
+                        .schedule(
+                                () -> main.threads().background().execute(task),
+                                Transfers.IDLE_NANOS / 4,
+                                TimeUnit.NANOSECONDS);
+    }
+
+    void serve(MethodDescriptor<?, ?> method, StringValue request, UnaryCall call)
+            throws RefusedException {
+        try {
+            if (method.equals(KeyspaceCalls.FORWARD)) {
+                forward(decode(request, KeyspaceCalls.Forwarded.class), call);
+            } else {
+                InsightCalls.respond(call, run(method, request, call));
+            }
+        } catch (IOException e) {
+            throw RefusedException.unmapped(String.valueOf(e.getMessage()));
+        } catch (InterruptedException _) {
+            Thread.currentThread().interrupt();
+            throw RefusedException.of(EtcdError.STOPPED);
+        }
+    }
+
+    private Object run(MethodDescriptor<?, ?> method, StringValue request, UnaryCall call)
+            throws RefusedException, IOException, InterruptedException {
+        if (method.equals(KeyspaceCalls.REPORT)) {
+            return reports.of(decode(request, MemberReport.Request.class), call.nanosLeft());
+        }
+        if (method.equals(KeyspaceCalls.TRANSFER)) {
+            return transfer(decode(request, Transfer.class));
+        }
+        Change change = decode(request, Change.class);
+        if (method.equals(KeyspaceCalls.CHECK)) {
+            return changes(change, call).check();
+        }
+        Change.Content content = change.content();
+        Upload upload = content == null ? null : transfers.take(content.upload());
+        try {
+            return changes(change, call).make(upload == null ? null : upload.path());
+        } finally {
+            transfers.discard(upload);
+        }
+    }
+
+    private static <T> T decode(StringValue request, Class<T> type) {
+        try {
+            return InsightCalls.decode(request, type);
+        } catch (RuntimeException e) {
+            // For a record that rejects its fields, Gson's own message quotes all of them.
+            Throwable cause = Objects.requireNonNullElse(e.getCause(), e);
+            String reason = Objects.requireNonNullElse(cause.getMessage(), "a field is missing");
+            throw Status.INVALID_ARGUMENT
+                    .withDescription(
+                            "malformed request: "
+                                    + SafeText.of(reason.lines().findFirst().orElse("")))
+                    .asRuntimeException();
+        }
+    }
+
+    /** The rules need the current catalog. */
+    private Changes changes(Change change, UnaryCall call) throws InterruptedException {
+        if (!Reports.await(Reports.read(main.state().member()), QUORUM_NANOS)) {
+            throw Status.UNAVAILABLE
+                    .withDescription("the main store has no quorum, so no keyspace can be changed")
+                    .asRuntimeException();
+        }
+        return new Changes(parts, certificates, transfers, change, Client.of(call.call()).origin());
+    }
+
+    private Transfer.Progress transfer(Transfer step) throws RefusedException, IOException {
+        return switch (step.action()) {
+            case UPLOAD -> transfers.beginUpload(step.bytes());
+            case DOWNLOAD -> download(Lookup.replica(parts.local(), step.keyspace()));
+            case WRITE_PIECE -> transfers.write(step.id(), step.bytes(), step.data());
+            case READ_PIECE -> transfers.read(step.id(), step.bytes());
+            case CANCEL -> {
+                transfers.end(step.id());
+                yield new Transfer.Progress(step.id(), 0, 0, "");
+            }
+        };
+    }
+
+    private Transfer.Progress download(Replica replica) throws RefusedException, IOException {
+        return transfers.beginDownload(
+                () -> replica.services().state().backend().get().snapshot(),
+                () -> replica.equals(parts.local().replica(replica.clusterId())),
+                main.threads().background());
+    }
+
+    private void forward(KeyspaceCalls.Forwarded forwarded, UnaryCall call)
+            throws RefusedException {
+        String name = Objects.requireNonNullElse(forwarded.keyspace(), "");
+        String action = Objects.requireNonNullElse(forwarded.action(), "");
+        for (var added : Lookup.replica(parts.local(), name).addedCalls().entrySet()) {
+            if (action.equals(added.getKey().getBareMethodName())) {
+                added.getValue()
+                        .start(
+                                StringValue.of(Objects.requireNonNullElse(forwarded.request(), "")),
+                                call);
+                return;
+            }
+        }
+        throw RefusedException.unmapped(
+                "keyspace " + name + " does not serve the call " + SafeText.of(action));
+    }
+
+    private List<String> strayFiles() throws IOException {
+        if (!disk.exists(dataDir.resolve(KeyspaceAdmin.KEYSPACES))) {
+            return List.of();
+        }
+        // In this order, because a new keyspace has its files before it is in the catalog.
+        Set<Long> stored = parts.files().get().stored();
+        Catalog catalog = parts.local().catalog();
+        return stored.stream()
+                .filter(id -> catalog.byClusterId(id) == null)
+                .map(MemberIds::text)
+                .sorted()
+                .toList();
+    }
+
+    @Override
+    public void close() {
+        transfers.close();
+    }
+}

@@ -1,0 +1,116 @@
+package dev.plinth.keyspaces.admin;
+
+import dev.plinth.keyspaces.catalog.Catalog;
+import dev.plinth.keyspaces.catalog.Keyspace;
+import dev.plinth.keyspaces.local.LocalKeyspaces;
+import dev.plinth.keyspaces.replica.Replica;
+import dev.plinth.server.shared.observe.SafeText;
+import dev.plinth.server.state.cluster.MemberIds;
+import dev.plinth.server.state.result.RefusedException;
+import java.util.Comparator;
+import java.util.List;
+import java.util.Objects;
+
+/** Finds the keyspace that an operator means. Deletions and restores leave several of one name. */
+public final class Lookup {
+    private Lookup() {}
+
+    /**
+     * The keyspace that has this name now. During a restore, that is the old one.
+     *
+     * @param id chooses among those of this name; may be empty
+     */
+    public static KeyspaceEntry live(List<KeyspaceEntry> all, String name, String id)
+            throws RefusedException {
+        return named(all, name, id).stream()
+                .filter(entry -> !entry.isDeleted())
+                .min(Comparator.comparing(entry -> entry.state() != Keyspace.State.ACTIVE))
+                .orElseThrow(() ->
+                        RefusedException.unmapped(
+                                "keyspace %s is deleted; plinth ctl keyspace undelete %s brings it back"
+                                        .formatted(name, name)));
+    }
+
+    /** With an ID, this may be a deleted keyspace, whose files are to stay for another time. */
+    public static KeyspaceEntry toDelete(List<KeyspaceEntry> all, String name, String id)
+            throws RefusedException {
+        List<KeyspaceEntry> found = named(all, name, id);
+        if (!id.isEmpty()) {
+            return found.getFirst();
+        }
+        List<KeyspaceEntry> live = found.stream().filter(entry -> !entry.isDeleted()).toList();
+        if (live.size() > 1) {
+            throw choose("keyspace " + name + " is being restored", live);
+        }
+        return live(all, name, id);
+    }
+
+    private static RefusedException choose(String why, List<KeyspaceEntry> entries) {
+        StringBuilder text = new StringBuilder(why).append("; choose one:");
+        for (KeyspaceEntry entry : entries) {
+            text.append("\n  --id ").append(entry.id()).append("  ");
+            text.append(
+                    switch (entry.state()) {
+                        case CREATING -> "the new one";
+                        case ACTIVE -> "the one that serves";
+                        case DELETED -> "kept until " + entry.keptUntil();
+                    });
+        }
+        return RefusedException.unmapped(text.toString());
+    }
+
+    /** The deleted keyspace of this name. It needs an ID if there are several. */
+    static KeyspaceEntry deleted(List<KeyspaceEntry> all, String name, String id)
+            throws RefusedException {
+        List<KeyspaceEntry> found =
+                named(all, name, id).stream().filter(KeyspaceEntry::isDeleted).toList();
+        if (found.isEmpty()) {
+            throw RefusedException.unmapped("keyspace " + name + " is not deleted");
+        }
+        if (found.size() > 1) {
+            throw choose("several deleted keyspaces have this name", found);
+        }
+        return found.getFirst();
+    }
+
+    private static List<KeyspaceEntry> named(List<KeyspaceEntry> all, String name, String id)
+            throws RefusedException {
+        List<KeyspaceEntry> found =
+                all.stream()
+                        .filter(entry -> entry.name().equals(name))
+                        .filter(entry -> id.isEmpty() || entry.id().equals(id))
+                        .toList();
+        if (found.isEmpty()) {
+            throw RefusedException.unmapped(
+                    "there is no keyspace "
+                            + SafeText.of(id.isEmpty() ? name : name + " with the ID " + id)
+                            + "; see plinth ctl keyspace list");
+        }
+        return found;
+    }
+
+    /** The entries with this name; all of them if it is empty. */
+    static List<KeyspaceEntry> entries(Catalog catalog, String name) {
+        return catalog.keyspaces().stream()
+                .filter(keyspace -> !keyspace.isExpired())
+                .filter(keyspace -> name.isEmpty() || keyspace.name().equals(name))
+                .sorted(Comparator.comparing(Keyspace::name).thenComparing(Keyspace::state))
+                .map(KeyspaceEntry::of)
+                .toList();
+    }
+
+    /** This member's replica of the keyspace that has this name now. */
+    static Replica replica(LocalKeyspaces local, String name) throws RefusedException {
+        long id = MemberIds.parse(live(entries(local.catalog(), name), name, "").id());
+        Replica replica = local.replica(id);
+        if (replica == null) {
+            throw RefusedException.unmapped(
+                    "keyspace %s does not run on this member: %s"
+                            .formatted(
+                                    name,
+                                    Objects.requireNonNullElse(
+                                            local.trouble(id), "it is starting")));
+        }
+        return replica;
+    }
+}

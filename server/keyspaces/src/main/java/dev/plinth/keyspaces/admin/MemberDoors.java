@@ -1,0 +1,57 @@
+package dev.plinth.keyspaces.admin;
+
+import dev.plinth.keyspaces.catalog.Catalog;
+import dev.plinth.keyspaces.entrance.Entrance;
+import dev.plinth.keyspaces.local.LocalKeyspaces;
+import dev.plinth.server.boot.extension.RunningMember;
+import java.util.Comparator;
+import java.util.List;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionStage;
+import java.util.function.Supplier;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * The client ports of a real member.
+ *
+ * @param entrance returns null until the cluster has had a keyspace
+ */
+public record MemberDoors(
+        RunningMember member, LocalKeyspaces local, Supplier<@Nullable Entrance> entrance)
+        implements Doors {
+    @Override
+    public boolean hasTls() {
+        return member.clients().hasTls();
+    }
+
+    @Override
+    public boolean verifiesCertificates() {
+        return member.clients().verifiesCertificates();
+    }
+
+    @Override
+    public @Nullable String portObstacle(int port) {
+        return member.clients().portObstacle(port);
+    }
+
+    @Override
+    public @Nullable String portTrouble(int port) {
+        Entrance open = entrance.get();
+        return open == null ? "the member does not serve keyspaces yet" : open.portTrouble(port);
+    }
+
+    @Override
+    public List<Names> lockedOut(Catalog next) {
+        return Entrance.lockedOut(member, local, next).stream()
+                .map(visitor -> new Names(visitor.serverName(), visitor.clientName()))
+                .distinct()
+                .sorted(Comparator.comparing(Names::clientName).thenComparing(Names::serverName))
+                .toList();
+    }
+
+    @Override
+    public CompletionStage<Void> settled() {
+        Entrance open = entrance.get();
+        return open == null ? CompletableFuture.completedStage(null) : open.settled();
+    }
+}

@@ -1,0 +1,48 @@
+package dev.plinth.keyspaces.admin;
+
+import dev.plinth.keyspaces.catalog.Address;
+import dev.plinth.server.insight.Diagnosis;
+import java.util.List;
+import java.util.Objects;
+
+/**
+ * What one member knows about keyspaces. IDs are hexadecimal.
+ *
+ * @param isCurrent whether a quorum of the main store has confirmed this copy of the catalog
+ * @param main the names that lead to the main store
+ * @param keyspaces by name, with the deleted ones
+ */
+public record MemberReport(
+        String member,
+        boolean isCurrent,
+        List<Member> members,
+        Address main,
+        List<KeyspaceEntry> keyspaces,
+        List<ReplicaReport> replicas,
+        List<Diagnosis> findings) {
+    /** A member of the cluster. Its name and URLs are empty if it has never started. */
+    public record Member(String id, String name, List<String> clientUrls, boolean isLearner) {}
+
+    /** How much a report contains. */
+    public enum Detail {
+        CATALOG,
+        /** Also this member's replicas. */
+        REPLICAS,
+        /** The same, after each replica has tried a linearizable read. That wakes idle groups. */
+        PROOF,
+        /** Only the doctor's findings. */
+        FINDINGS
+    }
+
+    /**
+     * What to report.
+     *
+     * @param keyspace a name; empty for all keyspaces
+     */
+    public record Request(String keyspace, Detail detail) {
+        public Request {
+            keyspace = Objects.requireNonNullElse(keyspace, "");
+            detail = Objects.requireNonNullElse(detail, Detail.CATALOG);
+        }
+    }
+}

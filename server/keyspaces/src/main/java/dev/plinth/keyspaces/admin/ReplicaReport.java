@@ -1,0 +1,37 @@
+package dev.plinth.keyspaces.admin;
+
+import java.util.List;
+
+/**
+ * A keyspace on one member. IDs are hexadecimal. The figures are 0 unless the replica runs.
+ *
+ * @param keyspaceId the keyspace's cluster ID
+ * @param id the replica's raft ID; empty unless it runs
+ * @param leader the member whose replica leads; empty if this one knows none
+ * @param isProved whether it has just completed a linearizable read
+ * @param problems what is wrong on this member, such as a port that is not open
+ */
+public record ReplicaReport(
+        String keyspaceId,
+        String id,
+        Role role,
+        String leader,
+        long revision,
+        long sizeBytes,
+        long quotaBytes,
+        boolean isProved,
+        List<String> alarms,
+        List<String> problems) {
+    /** What a replica does. */
+    public enum Role {
+        LEADER,
+        FOLLOWER,
+        LEARNER,
+        STARTING,
+        STOPPED
+    }
+
+    public boolean isRunning() {
+        return !id.isEmpty();
+    }
+}

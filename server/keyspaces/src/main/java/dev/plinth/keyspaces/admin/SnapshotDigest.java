@@ -1,0 +1,43 @@
+package dev.plinth.keyspaces.admin;
+
+import dev.plinth.server.state.snapshot.SavedSnapshot;
+import java.security.MessageDigest;
+
+/** Follows the pieces of a snapshot file, and checks the SHA-256 at its end. */
+public final class SnapshotDigest {
+    public static final int CHECKSUM_BYTES = 32;
+
+    private final MessageDigest digest = SavedSnapshot.sha256();
+    private final byte[] checksum = new byte[CHECKSUM_BYTES];
+    private final long totalBytes;
+    private long seenBytes;
+
+    public SnapshotDigest(long totalBytes) {
+        this.totalBytes = totalBytes;
+    }
+
+    /** Takes the next piece, which must not be longer than {@link #missingBytes}. */
+    public void add(byte[] piece) {
+        long bodyBytes = totalBytes - CHECKSUM_BYTES;
+        int body = Math.clamp(bodyBytes - seenBytes, 0, piece.length);
+        digest.update(piece, 0, body);
+        if (body < piece.length) {
+            int offset = (int) (seenBytes + body - bodyBytes);
+            System.arraycopy(piece, body, checksum, offset, piece.length - body);
+        }
+        seenBytes += piece.length;
+    }
+
+    public long seenBytes() {
+        return seenBytes;
+    }
+
+    public long missingBytes() {
+        return totalBytes - seenBytes;
+    }
+
+    /** Call this once, after the last piece. */
+    public boolean matches() {
+        return missingBytes() == 0 && MessageDigest.isEqual(digest.digest(), checksum);
+    }
+}

@@ -1,0 +1,37 @@
+package dev.plinth.keyspaces.admin;
+
+import java.util.Objects;
+
+/**
+ * A step in the transfer of a snapshot file, which ends with the SHA-256 of the rest. All steps go
+ * to one member, one after the other.
+ *
+ * @param id the transfer, as its first step has returned it
+ * @param bytes for {@code UPLOAD}, the size of the file; for a piece, its offset
+ * @param data the piece to write, in Base64
+ */
+public record Transfer(Action action, String keyspace, String id, long bytes, String data) {
+    /** The first two begin a transfer. */
+    public enum Action {
+        UPLOAD,
+        DOWNLOAD,
+        WRITE_PIECE,
+        READ_PIECE,
+        CANCEL
+    }
+
+    /**
+     * The response to a step.
+     *
+     * @param pieceBytes the size of the largest piece
+     * @param data the piece that was read, in Base64
+     */
+    public record Progress(String id, long totalBytes, int pieceBytes, String data) {}
+
+    public Transfer {
+        Objects.requireNonNull(action, "the action is missing or unknown");
+        keyspace = Objects.requireNonNullElse(keyspace, "");
+        id = Objects.requireNonNullElse(id, "");
+        data = Objects.requireNonNullElse(data, "");
+    }
+}

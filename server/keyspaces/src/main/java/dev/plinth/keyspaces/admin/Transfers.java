@@ -1,0 +1,224 @@
+package dev.plinth.keyspaces.admin;
+
+import dev.plinth.mvcc.backend.BackendSnapshot;
+import dev.plinth.server.insight.Amounts;
+import dev.plinth.server.shared.observe.Log;
+import dev.plinth.server.state.result.RefusedException;
+import dev.plinth.server.state.snapshot.SavedSnapshot;
+import dev.plinth.walio.io.Clock;
+import dev.plinth.walio.io.Disk;
+import java.io.IOException;
+import java.nio.file.Path;
+import java.util.Base64;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.concurrent.Executor;
+import java.util.concurrent.TimeUnit;
+import java.util.function.BooleanSupplier;
+import java.util.function.Supplier;
+import java.util.random.RandomGenerator;
+import org.jspecify.annotations.Nullable;
+
+/** This member's uploads and downloads. One that fails or is idle ends. Thread-safe; it blocks. */
+final class Transfers implements AutoCloseable {
+    static final int OPEN_MAX = 8;
+    static final long IDLE_NANOS = TimeUnit.MINUTES.toNanos(1);
+
+    /** What stays free for the logs and databases of the other keyspaces. */
+    static final long RESERVE_BYTES = 256L << 20;
+
+    /** In Base64, this fits into a message whatever {@code --max-request-bytes} says. */
+    static final int PIECE_BYTES = 256 << 10;
+
+    private static final int FOLDER_MODE = 0700;
+
+    /** An upload or a download. */
+    interface Open extends AutoCloseable {
+        long totalBytes();
+
+        @Override
+        void close() throws IOException;
+    }
+
+    private record Used(Open transfer, long nanos) {}
+
+    private final Disk disk;
+    private final Path dataDir;
+    private final Clock clock;
+    private final RandomGenerator random;
+    private final Executor later;
+    private final Log log;
+    private final Map<String, Used> open = new HashMap<>();
+    private boolean isWatched;
+
+    /**
+     * @param later runs a task after a part of {@link #IDLE_NANOS}
+     */
+    Transfers(
+            Disk disk, Path dataDir, Clock clock, RandomGenerator random, Executor later, Log log) {
+        this.disk = disk;
+        this.dataDir = dataDir;
+        this.clock = clock;
+        this.random = random;
+        this.later = later;
+        this.log = log;
+    }
+
+    /** Fails unless the disk has room for this much, beside the uploads that have begun. */
+    synchronized void requireRoom(long bytes) throws IOException, RefusedException {
+        long promised = 0;
+        for (Used used : open.values()) {
+            if (used.transfer() instanceof Upload upload) {
+                promised += upload.missingBytes() + upload.totalBytes();
+            }
+        }
+        Path keyspaces = dataDir.resolve(KeyspaceAdmin.KEYSPACES);
+        Path place = disk.exists(keyspaces) ? keyspaces : dataDir;
+        long free = Math.max(0, disk.fileSystem(place).availableBytes() - promised);
+        if (free - RESERVE_BYTES < bytes) {
+            throw RefusedException.unmapped(
+                    "the snapshot needs %s in %s, and %s must stay free, but only %s are"
+                            .formatted(
+                                    Amounts.bytes((double) bytes),
+                                    place,
+                                    Amounts.bytes((double) RESERVE_BYTES),
+                                    Amounts.bytes((double) free)));
+        }
+    }
+
+    synchronized Transfer.Progress beginUpload(long bytes) throws IOException, RefusedException {
+        if (!SavedSnapshot.hasChecksum(bytes) || bytes > Long.MAX_VALUE / 2) {
+            throw RefusedException.unmapped("no snapshot with a checksum has " + bytes + " bytes");
+        }
+        requireTurn();
+        // The new replica's database is a second copy.
+        requireRoom(2 * bytes);
+        Path folder = KeyspaceAdmin.uploads(dataDir);
+        for (Path each : List.of(dataDir.resolve(KeyspaceAdmin.KEYSPACES), folder)) {
+            if (!disk.exists(each)) {
+                disk.createDirectory(each, FOLDER_MODE);
+                // A replica's files may later rely on the upper one.
+                disk.syncDirectory(Objects.requireNonNull(each.getParent()));
+            }
+        }
+        String id = newId();
+        return add(id, new Upload(disk, folder.resolve(id), bytes));
+    }
+
+    /** See {@link Download#start}. */
+    synchronized Transfer.Progress beginDownload(
+            Supplier<BackendSnapshot> source, BooleanSupplier isRunning, Executor threads)
+            throws IOException, RefusedException {
+        requireTurn();
+        return add(newId(), Download.start(source, isRunning, PIECE_BYTES, threads));
+    }
+
+    private void requireTurn() throws RefusedException {
+        if (open.size() >= OPEN_MAX) {
+            throw RefusedException.unmapped(
+                    "this member already transfers " + OPEN_MAX + " snapshots; try again later");
+        }
+    }
+
+    private String newId() {
+        return Long.toHexString(random.nextLong());
+    }
+
+    private Transfer.Progress add(String id, Open transfer) {
+        open.put(id, new Used(transfer, clock.monotonicNanos()));
+        if (!isWatched) {
+            isWatched = true;
+            later.execute(this::expire);
+        }
+        return new Transfer.Progress(id, transfer.totalBytes(), PIECE_BYTES, "");
+    }
+
+    Transfer.Progress write(String id, long offset, String data)
+            throws IOException, RefusedException {
+        Upload upload = use(id, Upload.class);
+        try {
+            upload.write(offset, Base64.getDecoder().decode(data));
+        } catch (IOException | IllegalArgumentException e) {
+            end(id);
+            throw new IOException(e.getMessage(), e);
+        }
+        return new Transfer.Progress(id, upload.totalBytes(), PIECE_BYTES, "");
+    }
+
+    Transfer.Progress read(String id, long offset) throws IOException, RefusedException {
+        Download download = use(id, Download.class);
+        boolean continues = false;
+        try {
+            byte[] piece = download.read(offset);
+            continues = offset + piece.length < download.totalBytes();
+            return new Transfer.Progress(
+                    id,
+                    download.totalBytes(),
+                    PIECE_BYTES,
+                    Base64.getEncoder().encodeToString(piece));
+        } finally {
+            if (!continues) {
+                end(id);
+            }
+        }
+    }
+
+    /** Hands over a complete upload. It no longer expires, and the caller must close it. */
+    synchronized Upload take(String id) throws RefusedException {
+        Upload upload = use(id, Upload.class);
+        if (!upload.isVerified()) {
+            end(id);
+            throw RefusedException.unmapped("the upload is not complete");
+        }
+        open.remove(id);
+        return upload;
+    }
+
+    private synchronized <T extends Open> T use(String id, Class<T> kind) throws RefusedException {
+        Used used = open.get(id);
+        if (used == null || !kind.isInstance(used.transfer())) {
+            throw RefusedException.unmapped(
+                    "this member does not know the transfer. It was idle for a minute, the member has"
+                            + " restarted, or a load balancer has chosen another member");
+        }
+        open.put(id, new Used(used.transfer(), clock.monotonicNanos()));
+        return kind.cast(used.transfer());
+    }
+
+    /** Does nothing if the transfer has ended. */
+    synchronized void end(String id) {
+        Used used = open.remove(id);
+        discard(used == null ? null : used.transfer());
+    }
+
+    void discard(@Nullable Open transfer) {
+        try {
+            if (transfer != null) {
+                transfer.close();
+            }
+        } catch (IOException e) {
+            log.error("failed to remove an uploaded snapshot", e);
+        }
+    }
+
+    private synchronized void expire() {
+        long now = clock.monotonicNanos();
+        Map.copyOf(open)
+                .forEach((id, used) -> {
+                    if (now - used.nanos() >= IDLE_NANOS) {
+                        end(id);
+                    }
+                });
+        isWatched = !open.isEmpty();
+        if (isWatched) {
+            later.execute(this::expire);
+        }
+    }
+
+    @Override
+    public synchronized void close() {
+        List.copyOf(open.keySet()).forEach(this::end);
+    }
+}

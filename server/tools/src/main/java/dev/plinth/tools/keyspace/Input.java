@@ -1,0 +1,136 @@
+package dev.plinth.tools.keyspace;
+
+import dev.plinth.keyspaces.catalog.Address;
+import dev.plinth.server.shared.config.GoDuration;
+import dev.plinth.tools.cli.CommandFailure;
+import dev.plinth.tools.cli.ParsedFlags;
+import dev.plinth.tools.insight.Layout;
+import java.math.BigDecimal;
+import java.net.IDN;
+import java.util.ArrayList;
+import java.util.LinkedHashSet;
+import java.util.List;
+import java.util.Locale;
+import java.util.Set;
+import java.util.concurrent.TimeUnit;
+import java.util.regex.Matcher;
+import java.util.regex.Pattern;
+
+/** Reads sizes, times and names from the flags, in the forms that people write. */
+record Input(ParsedFlags flags) {
+    private static final Pattern SIZE =
+            Pattern.compile("(?i)(\\d{1,19}(?:\\.\\d{1,9})?) *(?:([kmgt])(i)?)?b?");
+    private static final Pattern DAYS = Pattern.compile("(\\d{1,5})d(\\d.*)?");
+    private static final long QUOTA_BYTES_MIN = 1_000_000;
+    private static final long BUMP_MAX = Long.MAX_VALUE / 1024;
+    private static final int PORT_MAX = 65_535;
+
+    /** As in Kubernetes, G and GB are decimal, and Gi and GiB are binary. */
+    long quotaBytes() throws CommandFailure {
+        Matcher size = SIZE.matcher(flags.text("quota").strip());
+        if (!size.matches()) {
+            throw invalid("quota", "expected a size such as 500MB or 4GiB");
+        }
+        String unit = size.group(2);
+        int power = unit == null ? 0 : "kmgt".indexOf(unit.toLowerCase(Locale.ROOT)) + 1;
+        BigDecimal bytes =
+                new BigDecimal(size.group(1))
+                        .multiply(
+                                BigDecimal.valueOf(size.group(3) == null ? 1000 : 1024).pow(power));
+        if (bytes.compareTo(BigDecimal.valueOf(Long.MAX_VALUE)) > 0) {
+            throw invalid("quota", "it is too large");
+        }
+        if (bytes.longValue() < QUOTA_BYTES_MIN) {
+            throw invalid("quota", "expected at least 1MB; a number without a unit counts bytes");
+        }
+        return bytes.longValue();
+    }
+
+    long keepMillis() throws CommandFailure {
+        String text = flags.text("keep").strip();
+        Matcher days = DAYS.matcher(text);
+        try {
+            long millis =
+                    days.matches()
+                            ? TimeUnit.DAYS.toMillis(Long.parseLong(days.group(1)))
+                                    + (days.group(2) == null ? 0 : millis(days.group(2)))
+                            : millis(text);
+            if (millis < 0) {
+                throw invalid("keep", "it is negative");
+            }
+            return millis;
+        } catch (IllegalArgumentException _) {
+            throw invalid("keep", "expected a time such as 0, 30m, 24h or 7d");
+        }
+    }
+
+    private static long millis(String duration) {
+        return TimeUnit.NANOSECONDS.toMillis(GoDuration.parseNanos(duration));
+    }
+
+    long bump(long min) throws CommandFailure {
+        long bump = flags.number("bump-revision");
+        if (bump < min || bump > BUMP_MAX) {
+            throw invalid("bump-revision", "expected " + min + " to " + BUMP_MAX);
+        }
+        return bump;
+    }
+
+    /** An ID as the members write it; empty if the command has none. */
+    String id() {
+        return flags.command().takes("id") ? plainId(flags.text("id")) : "";
+    }
+
+    static String plainId(String typed) {
+        return typed.strip().toLowerCase(Locale.ROOT).replaceFirst("^(0x)?0*(?=.)", "");
+    }
+
+    /** The address after the flags have changed this one. */
+    Address address(Address before) throws CommandFailure {
+        return new Address(
+                flags.isGiven("port") ? flags.count("port", 0, PORT_MAX) : before.port(),
+                edited("server-name", before.serverNames()),
+                edited("client-name", before.clientNames()));
+    }
+
+    private List<String> edited(String flag, List<String> before) throws CommandFailure {
+        Set<String> names = new LinkedHashSet<>(flags.isGiven(flag) ? names(flag) : before);
+        names.addAll(names("add-" + flag));
+        for (String name : names("remove-" + flag)) {
+            if (!names.remove(name)) {
+                throw invalid("remove-" + flag, "the list has no " + Layout.safe(name));
+            }
+        }
+        return List.copyOf(names);
+    }
+
+    private List<String> names(String flag) throws CommandFailure {
+        List<String> names = new ArrayList<>();
+        for (String typed : flags.isGiven(flag) ? flags.texts(flag) : List.<String>of()) {
+            if (flag.endsWith("client-name")) {
+                if (typed.matches("(?is)/?CN *=.*")) {
+                    throw invalid(flag, "give only the common name, without CN=");
+                }
+                names.add(typed);
+            } else if (typed.contains("/")) {
+                throw invalid(flag, "give only the host name, not a URL");
+            } else {
+                try {
+                    names.add(serverName(IDN.toASCII(typed)));
+                } catch (IllegalArgumentException _) {
+                    throw invalid(flag, "expected a host name");
+                }
+            }
+        }
+        return names;
+    }
+
+    static String serverName(String host) {
+        return host.toLowerCase(Locale.ROOT).replaceFirst("\\.$", "");
+    }
+
+    private CommandFailure invalid(String flag, String reason) {
+        return new CommandFailure(
+                "--%s \"%s\": %s".formatted(flag, Layout.safe(flags.text(flag)), reason));
+    }
+}

@@ -1,0 +1,88 @@
+package dev.plinth.tools.keyspace;
+
+import dev.plinth.server.state.result.RefusedException;
+import dev.plinth.tools.cli.CommandFailure;
+import dev.plinth.tools.cli.ParsedFlags;
+import dev.plinth.tools.cli.ToolFailure;
+import dev.plinth.tools.client.CallFailure;
+import dev.plinth.tools.client.ClientSettings;
+import dev.plinth.tools.insight.Layout;
+import dev.plinth.tools.insight.Questions;
+import dev.plinth.tools.text.Console;
+import dev.plinth.tools.text.InputLines;
+import java.io.IOException;
+import java.nio.file.Path;
+import java.util.Map;
+import java.util.stream.Collectors;
+
+/**
+ * One run of {@code plinth ctl keyspace}.
+ *
+ * @param directory base of relative paths
+ */
+public record Invocation(
+        ParsedFlags flags,
+        Console console,
+        ClientSettings settings,
+        Map<String, String> environment,
+        Path directory) {
+
+    /** Runs the subcommand that the flags belong to. */
+    public void run() throws ToolFailure, CommandFailure {
+        Layout layout = Layout.of(flags);
+        if (!flags.arguments().isEmpty() && name().isEmpty()) {
+            throw new CommandFailure("the name of the keyspace is empty");
+        }
+        try (Members members = new Members(flags, settings)) {
+            Editor editor = new Editor(this, members, new Announcements(console, layout));
+            switch (flags.command().name()) {
+                case "list" -> new Overview(this, members, layout).list();
+                case "status" -> new Overview(this, members, layout).status();
+                case "snapshot" -> new SnapshotSaver(this, members, layout).save();
+                case "create" -> editor.create();
+                case "update" -> editor.update();
+                case "delete" -> editor.delete();
+                case "undelete" -> editor.undelete();
+                case "repair" -> editor.repair();
+                default -> editor.restore();
+            }
+        } catch (CallFailure | RefusedException | IOException e) {
+            throw ToolFailure.error(safeLines(String.valueOf(e.getMessage())));
+        }
+    }
+
+    /** A member's message may have several lines. */
+    private static String safeLines(String text) {
+        return text.lines().map(Layout::safe).collect(Collectors.joining("\n"));
+    }
+
+    /** The keyspace that the command names; empty if there is none. */
+    String name() {
+        return flags.arguments().isEmpty()
+                ? ""
+                : Questions.keyspaceName(flags.arguments().getFirst());
+    }
+
+    void warn(String text) {
+        console.error("Warning: " + safeLines(text));
+    }
+
+    /** Fails unless the user gives the name again. */
+    void confirm(String consequence) throws ToolFailure, IOException {
+        String answer = flags.text("confirm");
+        if (!flags.isGiven("confirm")) {
+            console.errorText(consequence + "\nType its name to go on: ");
+            answer = new InputLines(console.in()).next();
+            if (answer == null) {
+                console.error("");
+                throw ToolFailure.error(
+                        "nothing was changed; in a script, give --confirm " + name());
+            }
+        }
+        if (!Questions.keyspaceName(answer).equals(name())) {
+            throw ToolFailure.error(
+                    "nothing was changed, because \"%s\" is not %s"
+                            .formatted(Layout.safe(answer), name()));
+        }
+    }
+}

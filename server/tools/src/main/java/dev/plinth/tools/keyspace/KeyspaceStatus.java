@@ -1,0 +1,87 @@
+package dev.plinth.tools.keyspace;
+
+import dev.plinth.keyspaces.admin.KeyspaceEntry;
+import dev.plinth.keyspaces.admin.MemberReport;
+import dev.plinth.keyspaces.admin.ReplicaReport;
+import dev.plinth.keyspaces.catalog.Keyspace;
+import java.util.ArrayList;
+import java.util.LinkedHashSet;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.Set;
+import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * A keyspace on all members.
+ *
+ * @param problems why it is not healthy
+ */
+record KeyspaceStatus(
+        KeyspaceEntry keyspace, Health health, List<String> problems, List<OnMember> members) {
+    enum Health {
+        /** Each member has proved that it serves, and nothing is wrong. */
+        HEALTHY,
+        /** Some member has proved that it serves. */
+        DEGRADED,
+        UNAVAILABLE,
+        CREATING
+    }
+
+    /**
+     * @param replica null if the member has not reported one
+     */
+    record OnMember(String id, String name, @Nullable ReplicaReport replica) {}
+
+    /**
+     * @param reported its replicas, by the members' IDs
+     */
+    static KeyspaceStatus of(
+            KeyspaceEntry keyspace, Members.Survey<?> survey, Map<String, ReplicaReport> reported) {
+        Set<String> problems = new LinkedHashSet<>();
+        List<OnMember> members = new ArrayList<>();
+        for (MemberReport.Member member : survey.members()) {
+            String name = Members.name(member);
+            ReplicaReport replica = reported.get(member.id());
+            members.add(new OnMember(member.id(), name, replica));
+            String failure = survey.failures().get(member.id());
+            if (replica == null) {
+                problems.add(
+                        name
+                                + (failure == null
+                                        ? " does not know the keyspace"
+                                        : " could not be asked: " + failure));
+            } else {
+                replica.alarms().forEach(alarm -> problems.add("alarm " + alarm));
+                problems(replica, member).forEach(problem -> problems.add(name + ": " + problem));
+            }
+        }
+        Health health =
+                keyspace.state() == Keyspace.State.CREATING
+                        ? Health.CREATING
+                        : reported.values().stream().noneMatch(ReplicaReport::isProved)
+                                ? Health.UNAVAILABLE
+                                : problems.isEmpty() ? Health.HEALTHY : Health.DEGRADED;
+        return new KeyspaceStatus(keyspace, health, List.copyOf(problems), members);
+    }
+
+    private static List<String> problems(ReplicaReport replica, MemberReport.Member member) {
+        List<String> problems = new ArrayList<>(replica.problems());
+        if (replica.role() == ReplicaReport.Role.STARTING) {
+            problems.add("its replica is starting");
+        } else if (replica.role() == ReplicaReport.Role.LEARNER && !member.isLearner()) {
+            problems.add("its replica does not vote yet");
+        } else if (replica.isRunning() && !replica.isProved()) {
+            problems.add(
+                    replica.leader().isEmpty()
+                            ? "its replica has no leader"
+                            : "its replica has not completed a linearizable read in time");
+        }
+        return problems;
+    }
+
+    Stream<ReplicaReport> replicas() {
+        return members.stream().map(OnMember::replica).filter(Objects::nonNull);
+    }
+}

@@ -1,0 +1,124 @@
+package dev.plinth.tools.keyspace;
+
+import dev.plinth.keyspaces.admin.Change;
+import dev.plinth.keyspaces.admin.KeyspaceCalls;
+import dev.plinth.keyspaces.admin.KeyspaceEntry;
+import dev.plinth.keyspaces.admin.MainAccess;
+import dev.plinth.keyspaces.admin.MemberReport;
+import dev.plinth.keyspaces.admin.Outcome;
+import dev.plinth.tools.cli.ParsedFlags;
+import dev.plinth.tools.cli.ToolFailure;
+import dev.plinth.tools.client.CallFailure;
+import dev.plinth.tools.insight.Questions;
+import io.grpc.Deadline;
+import io.grpc.Status;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.List;
+import java.util.concurrent.TimeUnit;
+
+/**
+ * Lets all members check a change, and one of them make it.
+ *
+ * @param maker the member that makes it
+ */
+record Proposal(Invocation run, Members members, Members.Response<MemberReport> maker) {
+    /** A member takes longer than a usual call to tell that the cluster has not agreed. */
+    private static final long PATIENCE_MILLIS = 10_000;
+
+    /** Each member has its own ports, certificate, disk and clients. */
+    void check(Change change) throws CallFailure {
+        List<MemberReport.Member> all = maker.document().members();
+        Members.Survey<Outcome> survey =
+                members.askAll(
+                        KeyspaceCalls.CHECK, change, Outcome.class, Outcome::member, _ -> all);
+        if (!survey.refusals().isEmpty()) {
+            throw CallFailure.local(survey.refusals().getFirst());
+        }
+        MainAccess access =
+                survey.responses().values().stream()
+                        .map(response -> response.document().access())
+                        .reduce(MainAccess.UNCHANGED, MainAccess::and);
+        if (!access.shutOut().isEmpty()) {
+            if (!change.force()) {
+                throw CallFailure.local(access.complaint());
+            }
+            if (change.content() == null) {
+                run.warn("this shuts these clients out of the main store:\n" + access.clients());
+            }
+        }
+        for (MemberReport.Member member : all) {
+            String failure = survey.failures().get(member.id());
+            if (failure == null || member.clientUrls().isEmpty()) {
+                continue;
+            }
+            String text = "cannot ask member " + Members.name(member) + " (" + failure + ")";
+            if (access.narrows() && !change.force()) {
+                throw CallFailure.local(
+                        text
+                                + " whether this would shut its clients out of the main store. Name a URL"
+                                + " of it in --endpoints, or repeat this command with --force");
+            }
+            if (change.content() == null) {
+                run.warn(text + " whether this works there");
+            }
+        }
+    }
+
+    Outcome make(Change change) throws CallFailure, ToolFailure {
+        try {
+            return members.call(
+                    maker.endpoint(),
+                    KeyspaceCalls.CHANGE,
+                    change,
+                    Outcome.class,
+                    end(run.flags()));
+        } catch (CallFailure e) {
+            if (e.status().getCode() == Status.Code.DEADLINE_EXCEEDED) {
+                throw late(change.keyspace());
+            }
+            throw e;
+        }
+    }
+
+    /**
+     * Makes a change that needs a snapshot file.
+     *
+     * @param revision that of the snapshot, for a restore
+     */
+    Outcome make(Change change, Path snapshot, long revision)
+            throws CallFailure, ToolFailure, IOException {
+        long bytes = Files.size(snapshot);
+        check(change.with(new Change.Content("", bytes, revision)));
+        try (SnapshotTransfer transfer = new SnapshotTransfer(run, members, maker.endpoint())) {
+            String upload = transfer.upload(snapshot, bytes);
+            run.console().error("the members take in the snapshot");
+            return make(change.with(new Change.Content(upload, bytes, revision)));
+        }
+    }
+
+    /** Another program may have the port, which a member only learns when it tries to open it. */
+    void warnOfClosedPort(Outcome outcome) {
+        KeyspaceEntry keyspace = outcome.keyspace();
+        if (keyspace == null || outcome.portTrouble() == null) {
+            return;
+        }
+        run.warn(
+                "port %s is not open on this member, which keeps trying: %s"
+                        .formatted(keyspace.address().port(), outcome.portTrouble()));
+    }
+
+    /** When to stop waiting for a change. */
+    static Deadline end(ParsedFlags flags) {
+        return flags.command().takes("timeout")
+                ? Deadline.after(flags.nanos("timeout"), TimeUnit.NANOSECONDS)
+                : Questions.deadline(flags, PATIENCE_MILLIS);
+    }
+
+    static ToolFailure late(String keyspace) {
+        return ToolFailure.error(
+                "the change has not finished in time, but may still take effect; see plinth ctl keyspace list, and status "
+                        + keyspace);
+    }
+}

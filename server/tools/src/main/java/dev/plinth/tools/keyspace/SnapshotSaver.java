@@ -1,0 +1,73 @@
+package dev.plinth.tools.keyspace;
+
+import dev.plinth.keyspaces.admin.Lookup;
+import dev.plinth.keyspaces.admin.MemberReport;
+import dev.plinth.keyspaces.admin.ReplicaReport;
+import dev.plinth.keyspaces.catalog.Catalog;
+import dev.plinth.server.insight.Amounts;
+import dev.plinth.server.state.result.RefusedException;
+import dev.plinth.tools.cli.ToolFailure;
+import dev.plinth.tools.client.CallFailure;
+import dev.plinth.tools.insight.Layout;
+import dev.plinth.tools.text.SnapshotFile;
+import java.io.IOException;
+import java.nio.channels.Channels;
+import java.util.Comparator;
+
+/** {@code keyspace snapshot}. */
+record SnapshotSaver(Invocation run, Members members, Layout layout) {
+    private record Saved(String keyspace, String file, long bytes) {}
+
+    void save() throws CallFailure, RefusedException, IOException, ToolFailure {
+        String name = run.name();
+        if (name.equals(Catalog.MAIN)) {
+            throw ToolFailure.error("for the main store, use plinth ctl snapshot save");
+        }
+        String file = run.flags().arguments().getLast();
+        long bytes;
+        try (SnapshotFile out = new SnapshotFile(run.directory(), file);
+                SnapshotTransfer transfer = new SnapshotTransfer(run, members, source(name))) {
+            bytes = transfer.download(Channels.newOutputStream(out.channel()));
+            out.finish();
+        }
+        run.console()
+                .println(
+                        layout == Layout.JSON
+                                ? Layout.json(new Saved(name, file, bytes))
+                                : "Saved keyspace %s at %s (%s)"
+                                        .formatted(name, file, Amounts.bytes((double) bytes)));
+    }
+
+    /** An endpoint whose replica has all acknowledged writes, or else the one that has the most. */
+    private String source(String name) throws CallFailure, RefusedException {
+        MemberReport.Request request = new MemberReport.Request(name, MemberReport.Detail.PROOF);
+        Members.Response<MemberReport> first = members.first(request);
+        String id = Lookup.live(first.document().keyspaces(), name, "").id();
+        if (isProved(first.document(), id)) {
+            return first.endpoint();
+        }
+        Members.Response<MemberReport> best =
+                members.reports(request).responses().values().stream()
+                        .max(
+                                Comparator.comparing((Members.Response<MemberReport> one) ->
+                                                isProved(one.document(), id))
+                                        .thenComparingLong(one -> revision(one.document(), id)))
+                        .orElse(first);
+        if (!isProved(best.document(), id) && revision(best.document(), id) > 0) {
+            run.warn("the keyspace has no quorum, so the snapshot may lack the last writes");
+        }
+        return best.endpoint();
+    }
+
+    private static boolean isProved(MemberReport report, String id) {
+        return report.replicas().stream()
+                .anyMatch(one -> one.keyspaceId().equals(id) && one.isProved());
+    }
+
+    private static long revision(MemberReport report, String id) {
+        return report.replicas().stream()
+                .filter(one -> one.keyspaceId().equals(id))
+                .mapToLong(ReplicaReport::revision)
+                .sum();
+    }
+}

@@ -1,0 +1,114 @@
+package dev.plinth.tools.keyspace;
+
+import dev.plinth.keyspaces.admin.KeyspaceCalls;
+import dev.plinth.keyspaces.admin.SnapshotDigest;
+import dev.plinth.keyspaces.admin.Transfer;
+import dev.plinth.keyspaces.admin.Transfer.Action;
+import dev.plinth.tools.client.CallFailure;
+import dev.plinth.tools.insight.Questions;
+import dev.plinth.tools.text.WorkProgress;
+import io.grpc.Status;
+import java.io.IOException;
+import java.io.InputStream;
+import java.io.OutputStream;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.Base64;
+
+/**
+ * Moves one snapshot to or from a member, in pieces. Closing it ends a transfer that has not ended.
+ */
+final class SnapshotTransfer implements AutoCloseable {
+    /** One slow piece must not undo the transfer of gigabytes. */
+    private static final long PATIENCE_MILLIS = 45_000;
+
+    private final Invocation run;
+    private final Members members;
+    private final String endpoint;
+    private String id = "";
+    private boolean isLeftOver;
+
+    SnapshotTransfer(Invocation run, Members members, String endpoint) {
+        this.run = run;
+        this.members = members;
+        this.endpoint = endpoint;
+    }
+
+    /** Returns the ID of the upload. The member has checked its checksum. */
+    String upload(Path file, long bytes) throws CallFailure, IOException {
+        try (InputStream in = Files.newInputStream(file);
+                WorkProgress progress = WorkProgress.ofBytes(run.console(), "upload")) {
+            int pieceBytes = begin(Action.UPLOAD, bytes).pieceBytes();
+            for (long sent = 0; sent < bytes; ) {
+                byte[] piece = in.readNBytes((int) Math.min(pieceBytes, bytes - sent));
+                if (piece.length == 0) {
+                    throw new IOException(file + " has become shorter during the upload");
+                }
+                var _ = step(Action.WRITE_PIECE, sent, Base64.getEncoder().encodeToString(piece));
+                sent += piece.length;
+                progress.update(sent, bytes);
+            }
+        }
+        // The change that takes it also removes it.
+        isLeftOver = false;
+        return id;
+    }
+
+    /** Returns the size, after it has checked the checksum. */
+    long download(OutputStream out) throws CallFailure, IOException {
+        long bytes = begin(Action.DOWNLOAD, 0).totalBytes();
+        SnapshotDigest digest = new SnapshotDigest(bytes);
+        try (WorkProgress progress = WorkProgress.ofBytes(run.console(), "snapshot")) {
+            while (digest.missingBytes() > 0) {
+                byte[] piece =
+                        Base64.getDecoder()
+                                .decode(step(Action.READ_PIECE, digest.seenBytes(), "").data());
+                if (piece.length == 0 || piece.length > digest.missingBytes()) {
+                    throw new IOException(
+                            "the member has sent a piece of " + piece.length + " bytes");
+                }
+                digest.add(piece);
+                out.write(piece);
+                progress.update(digest.seenBytes(), bytes);
+            }
+        }
+        isLeftOver = false;
+        if (!digest.matches()) {
+            throw new IOException("the snapshot has arrived damaged: its SHA-256 differs");
+        }
+        return bytes;
+    }
+
+    private Transfer.Progress begin(Action action, long bytes) throws CallFailure {
+        Transfer.Progress begun = step(action, bytes, "");
+        id = begun.id();
+        isLeftOver = true;
+        return begun;
+    }
+
+    private Transfer.Progress step(Action action, long bytes, String data) throws CallFailure {
+        try {
+            return members.call(
+                    endpoint,
+                    KeyspaceCalls.TRANSFER,
+                    new Transfer(action, run.name(), id, bytes, data),
+                    Transfer.Progress.class,
+                    Questions.deadline(run.flags(), action == Action.CANCEL ? 0 : PATIENCE_MILLIS));
+        } catch (CallFailure e) {
+            // A member that has refused a step has ended the transfer.
+            isLeftOver &= e.status().getCode() != Status.Code.UNKNOWN;
+            throw e;
+        }
+    }
+
+    @Override
+    public void close() {
+        if (isLeftOver) {
+            try {
+                var _ = step(Action.CANCEL, 0, "");
+            } catch (CallFailure _) {
+                // The member ends an idle transfer by itself.
+            }
+        }
+    }
+}

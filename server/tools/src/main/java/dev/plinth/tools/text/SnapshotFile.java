@@ -1,0 +1,76 @@
+package dev.plinth.tools.text;
+
+import java.io.IOException;
+import java.nio.channels.FileChannel;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.nio.file.StandardCopyOption;
+import java.nio.file.StandardOpenOption;
+import java.nio.file.attribute.PosixFilePermissions;
+import java.util.EnumSet;
+
+/**
+ * A snapshot that is being saved. The data goes to {@code NAME.part}. The file gets its name once
+ * it is complete and on stable storage.
+ */
+public final class SnapshotFile implements AutoCloseable {
+    private final String name;
+    private final Path part;
+    private final Path whole;
+    private final FileChannel channel;
+
+    /**
+     * @param directory base of a relative name
+     */
+    public SnapshotFile(Path directory, String name) throws IOException {
+        this.name = name;
+        this.part = directory.resolve(name + ".part");
+        this.whole = directory.resolve(name);
+        try {
+            channel =
+                    FileChannel.open(
+                            part,
+                            EnumSet.of(
+                                    StandardOpenOption.CREATE,
+                                    StandardOpenOption.WRITE,
+                                    StandardOpenOption.TRUNCATE_EXISTING),
+                            PosixFilePermissions.asFileAttribute(
+                                    PosixFilePermissions.fromString("rw-------")));
+        } catch (IOException e) {
+            throw new IOException(
+                    "could not open %s.part (%s)".formatted(name, FileErrors.text("open", part, e)),
+                    e);
+        }
+    }
+
+    public FileChannel channel() {
+        return channel;
+    }
+
+    /** Gives the file its name, durably. */
+    public void finish() throws IOException {
+        channel.force(true);
+        try {
+            Files.move(part, whole, StandardCopyOption.ATOMIC_MOVE);
+        } catch (IOException e) {
+            throw new IOException(
+                    "could not rename %s to %s (%s)"
+                            .formatted(name + ".part", name, FileErrors.text("rename", part, e)),
+                    e);
+        }
+        Path folder = whole.toAbsolutePath().getParent();
+        if (folder != null) {
+            try (FileChannel parent = FileChannel.open(folder, StandardOpenOption.READ)) {
+                parent.force(true);
+            }
+        }
+    }
+
+    /** Removes a file that was not finished. */
+    @Override
+    public void close() throws IOException {
+        try (channel) {
+            Files.deleteIfExists(part);
+        }
+    }
+}
