@@ -21,7 +21,7 @@ public final class JdkSettings {
     public static void apply() {
         // In a renegotiation, a client could change its certificate after our checks.
         set("jdk.tls.rejectClientInitiatedRenegotiation", "true");
-        // The JDK ends a handshake that names a server with an underscore. We need no name.
+        // The JDK ends a handshake that names a server with an underscore. We read it ourselves.
         set("jdk.tls.server.disableExtensions", "server_name");
         set("jdk.tls.maxHandshakeMessageSize", String.valueOf(CHAIN_BYTES_MAX));
         set("jdk.tls.maxCertificateChainLength", String.valueOf(CHAIN_LENGTH_MAX));
