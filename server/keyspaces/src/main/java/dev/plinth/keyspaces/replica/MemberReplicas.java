@@ -28,6 +28,7 @@ import dev.plinth.server.state.storage.FoundLog;
 import dev.plinth.server.state.storage.WalFiles;
 import dev.plinth.server.state.storage.WalMetadata;
 import dev.plinth.walio.WalObserver;
+import dev.plinth.walio.io.LostPages;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.security.SecureRandom;
@@ -229,7 +230,14 @@ public final class MemberReplicas implements Replicas, AutoCloseable {
         if (!dir.hasWal()) {
             throw new DamageException("there is no log in " + dir.wal());
         }
-        dir.prepare();
+        if (!life.disk().exists(dir.snap())) {
+            throw new DamageException(dir.snap() + " is missing");
+        }
+        // Most of a start waits for syncs. The log repeats those of its directory and its parent.
+        LostPages.restoreNames(life.disk(), dir.snap());
+        if (separateLog != null) {
+            LostPages.restoreNames(life.disk(), dir.member());
+        }
         ServerConfig.Identity place =
                 new ServerConfig.Identity(
                         main.config().identity().name(),
