@@ -35,6 +35,7 @@ import dev.plinth.server.state.snapshot.SnapshotSource;
 import dev.plinth.server.state.storage.DataDir;
 import dev.plinth.server.testing.CapturedLog;
 import dev.plinth.walio.WritePath;
+import dev.plinth.walio.io.Clock;
 import dev.plinth.walio.io.Disk;
 import dev.plinth.walio.io.SystemClock;
 import io.netty.channel.EventLoopGroup;
@@ -76,8 +77,21 @@ final class TestHost implements ReplicaNetwork, AutoCloseable {
      */
     TestHost(Disk disk, Path folder, Map<List<Long>, MemberCore> network, String... flags)
             throws Exception {
+        this(disk, new SystemClock(), folder, network, flags);
+    }
+
+    TestHost(
+            Disk disk,
+            Clock clock,
+            Path folder,
+            Map<List<Long>, MemberCore> network,
+            String... flags)
+            throws Exception {
         this.network = network;
-        Surroundings main = surroundings(disk, folder, lines.log(), flags);
+        Surroundings usual = surroundings(disk, folder, lines.log(), flags);
+        Surroundings main =
+                new Surroundings(
+                        usual.config(), usual.dir(), disk, clock, usual.metrics(), usual.log());
         SharedThreads threads = new SharedThreads(List.of(), 2, main.clock());
         replicas =
                 new MemberReplicas(
