@@ -38,6 +38,7 @@ public final class Events implements CatalogStore.Listener {
     /** The waker may run on the apply loop, and must not block. */
     public void wakeWith(Runnable newWaker) {
         waker = newWaker;
+        wake();
     }
 
     /** Whether another member waits for this one's keeper, even if there are no keyspaces. */

@@ -1,0 +1,160 @@
+package dev.plinth.keyspaces;
+
+import dev.plinth.keyspaces.admin.KeyspaceAdmin;
+import dev.plinth.keyspaces.admin.MemberDoors;
+import dev.plinth.keyspaces.entrance.Entrance;
+import dev.plinth.keyspaces.keeper.KeptKeyspaces;
+import dev.plinth.keyspaces.keeper.MemberCatalog;
+import dev.plinth.keyspaces.links.sockets.KeyspacePaths;
+import dev.plinth.keyspaces.members.MembersPort;
+import dev.plinth.keyspaces.replica.Replicas;
+import dev.plinth.server.boot.engine.Surroundings;
+import dev.plinth.server.boot.extension.RunningMember;
+import dev.plinth.server.replication.peer.endpoints.PeerRoute;
+import dev.plinth.server.shared.lifecycle.StartException;
+import java.io.IOException;
+import java.nio.file.Path;
+import java.util.concurrent.RejectedExecutionException;
+import java.util.concurrent.atomic.AtomicBoolean;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * One member's keyspaces. Until there is one, this only has routes and calls, and no thread, timer
+ * or connection. Then it starts the {@link RunningKeyspaces}, which last until the member stops.
+ * Any thread.
+ */
+final class MemberKeyspaces implements AutoCloseable {
+    private final RunningMember member;
+    private final MemberCatalog catalog;
+    private final KeyspacePaths paths = new KeyspacePaths();
+    private final MembersPort members;
+    private final AtomicBoolean isStartDue = new AtomicBoolean();
+
+    /** Guarded by the catalog, because an event loop must not wait for a start or a stop. */
+    private @Nullable KeptKeyspaces view;
+
+    private volatile @Nullable RunningKeyspaces running;
+
+    /** Guarded by this. */
+    private boolean isClosed;
+
+    private MemberKeyspaces(RunningMember member, MemberCatalog catalog) {
+        this.member = member;
+        this.catalog = catalog;
+        this.members = MembersPort.attach(member);
+    }
+
+    static MemberKeyspaces attach(RunningMember member, MemberCatalog catalog)
+            throws StartException {
+        MemberKeyspaces keyspaces = new MemberKeyspaces(member, catalog);
+        // For a start that fails before the extension has given it its place in the order.
+        member.opened().parts().onClose("keyspaces", keyspaces);
+        keyspaces.serve();
+        if (catalog.needsKeeper() || hasFiles(member.opened().around())) {
+            var _ = keyspaces.running();
+        } else {
+            catalog.events().wakeWith(keyspaces::startSoonIfNeeded);
+        }
+        return keyspaces;
+    }
+
+    private void serve() {
+        Surroundings around = member.opened().around();
+        member.serve(PeerRoute.KEYSPACES, paths);
+        member.serve(PeerRoute.CATALOG, exchange -> HttpPeers.serve(view(), exchange));
+        KeyspaceAdmin admin =
+                new KeyspaceAdmin(
+                        around.config(), around.disk(), member.services(), this::forAdmin);
+        admin.attach(member::serve);
+        member.opened().parts().onClose("transfers of keyspaces", admin);
+    }
+
+    private KeyspaceAdmin.Parts forAdmin() {
+        return new KeyspaceAdmin.Parts(
+                new StartingControl(this),
+                view(),
+                this::replicas,
+                new MemberDoors(member, view(), this::entrance));
+    }
+
+    /** The keeper reports files that the catalog lacks, or clears up after a failed creation. */
+    private static boolean hasFiles(Surroundings around) throws StartException {
+        Path folder = around.dir().root().resolve("keyspaces");
+        try {
+            return around.disk().exists(folder)
+                    && around.disk().list(folder).stream().anyMatch(name -> !name.startsWith("."));
+        } catch (IOException e) {
+            throw new StartException("cannot list " + folder + ": " + e.getMessage(), e);
+        }
+    }
+
+    private KeptKeyspaces view() {
+        synchronized (catalog) {
+            if (view == null) {
+                view = catalog.newView();
+            }
+            return view;
+        }
+    }
+
+    private Replicas replicas() {
+        try {
+            return running().replicas();
+        } catch (StartException e) {
+            throw new IllegalStateException(e.getMessage(), e);
+        }
+    }
+
+    private @Nullable Entrance entrance() {
+        RunningKeyspaces started = running;
+        return started == null ? null : started.entrance();
+    }
+
+    /** Called on the apply loop, within an entry. */
+    private void startSoonIfNeeded() {
+        if (catalog.needsKeeper() && !isStartDue.getAndSet(true)) {
+            try {
+                member.services().threads().background().execute(this::startIfNeeded);
+            } catch (RejectedExecutionException _) {
+                // The member is stopping.
+            }
+        }
+    }
+
+    synchronized void startIfNeeded() {
+        isStartDue.set(false);
+        try {
+            if (!isClosed && catalog.needsKeeper()) {
+                var _ = running();
+            }
+        } catch (StartException | RuntimeException | Error e) {
+            // Without the entrance, the clients of keyspaces would reach the main store.
+            member.opened().around().log().error("cannot start the keyspaces", e);
+            member.fail(e);
+        }
+    }
+
+    /** Starts all parts, unless they run. */
+    synchronized RunningKeyspaces running() throws StartException {
+        if (isClosed) {
+            throw new StartException("the member is stopping");
+        }
+        RunningKeyspaces started = running;
+        if (started == null) {
+            started = RunningKeyspaces.start(member, catalog.events(), view(), paths, members);
+            running = started;
+        }
+        return started;
+    }
+
+    @Override
+    public void close() {
+        synchronized (this) {
+            isClosed = true;
+        }
+        RunningKeyspaces started = running;
+        if (started != null) {
+            started.parts().close();
+        }
+    }
+}

@@ -1,0 +1,122 @@
+package dev.plinth.keyspaces;
+
+import dev.plinth.keyspaces.entrance.Entrance;
+import dev.plinth.keyspaces.keeper.Events;
+import dev.plinth.keyspaces.keeper.Keeper;
+import dev.plinth.keyspaces.keeper.KeptKeyspaces;
+import dev.plinth.keyspaces.keeper.NewKeyspaces;
+import dev.plinth.keyspaces.links.sockets.KeyspacePaths;
+import dev.plinth.keyspaces.links.sockets.SharedNetwork;
+import dev.plinth.keyspaces.local.KeyspaceControl;
+import dev.plinth.keyspaces.members.MembersPort;
+import dev.plinth.keyspaces.replica.MemberReplicas;
+import dev.plinth.keyspaces.replica.Replicas;
+import dev.plinth.server.boot.engine.Surroundings;
+import dev.plinth.server.boot.extension.RunningMember;
+import dev.plinth.server.shared.agent.Agent;
+import dev.plinth.server.shared.agent.AgentThread;
+import dev.plinth.server.shared.lifecycle.RunningParts;
+import dev.plinth.server.shared.lifecycle.StartException;
+import dev.plinth.server.state.storage.MarkFile;
+import java.security.SecureRandom;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ExecutorService;
+import java.util.concurrent.Executors;
+import java.util.concurrent.TimeUnit;
+
+/**
+ * All that runs on a member with keyspaces. This is the only place that knows all these parts.
+ *
+ * @param parts stops them
+ */
+record RunningKeyspaces(
+        KeyspaceControl control, Replicas replicas, Entrance entrance, RunningParts parts) {
+    /** To open or close a replica is mostly to wait for syncs, which the disk can combine. */
+    private static final int FILE_TASKS_PER_CORE = 4;
+
+    /** How long a stop waits for a creation that is still reading its snapshot. */
+    private static final long STOP_SECONDS = 10;
+
+    static RunningKeyspaces start(
+            RunningMember member,
+            Events events,
+            KeptKeyspaces view,
+            KeyspacePaths paths,
+            MembersPort members)
+            throws StartException {
+        Surroundings around = member.opened().around();
+        RunningParts parts = new RunningParts(around.log());
+        try {
+            SharedNetwork network = SharedNetwork.start(member, paths);
+            parts.onClose("links of keyspaces", network);
+            MemberReplicas replicas = MemberReplicas.of(member, network);
+            parts.onClose("threads of keyspaces", replicas);
+            Keeper keeper =
+                    new Keeper(
+                            view,
+                            events,
+                            new Keeper.Host(
+                                    replicas,
+                                    NewKeyspaces.in(
+                                            MarkFile.ofNewKeyspaces(around.disk(), around.dir())),
+                                    new HttpPeers(member.http()),
+                                    workers(parts),
+                                    FILE_TASKS_PER_CORE
+                                            * Runtime.getRuntime().availableProcessors(),
+                                    around.config().steward().repairsItself(),
+                                    around.clock(),
+                                    new SecureRandom(),
+                                    around.log()));
+            Entrance entrance = Entrance.open(member, view);
+            parts.onClose("ports of keyspaces", entrance);
+            CompletableFuture<Void> failed = new CompletableFuture<>();
+            events.wakeWith(run(keeper, member, parts, failed));
+
+            parts.onClose(
+                    "replicas",
+                    () ->
+                            CompletableFuture.anyOf(keeper.stop().toCompletableFuture(), failed)
+                                    .join());
+            members.start(view, agent -> run(agent, member, parts, failed));
+            parts.onClose("leadership of keyspaces", members::handOver);
+            return new RunningKeyspaces(keeper.control(), replicas, entrance, parts);
+        } catch (StartException | RuntimeException | Error e) {
+            parts.close();
+            throw e;
+        }
+    }
+
+    /** Its threads end when they have been idle for a minute. */
+    private static ExecutorService workers(RunningParts parts) {
+        ExecutorService workers =
+                Executors.newCachedThreadPool(
+                        Thread.ofPlatform().daemon().name("keyspace-files-", 0).factory());
+        parts.onClose(
+                "work on the files of keyspaces",
+                () -> {
+                    workers.shutdownNow();
+                    var _ = workers.awaitTermination(STOP_SECONDS, TimeUnit.SECONDS);
+                });
+        return workers;
+    }
+
+    /** The member's own way would stop an agent that has begun late before everything else. */
+    private static Runnable run(
+            Agent agent, RunningMember member, RunningParts parts, CompletableFuture<Void> failed) {
+        AgentThread thread =
+                new AgentThread(
+                        agent,
+                        0,
+                        (name, cause) -> {
+                            member.opened()
+                                    .around()
+                                    .log()
+                                    .error("a loop has failed", cause, "loop", name);
+                            failed.complete(null);
+                            member.fail(cause);
+                        });
+        thread.start();
+        parts.onClose(agent.name(), thread);
+        return thread::wake;
+    }
+}

@@ -1,0 +1,55 @@
+package dev.plinth.keyspaces;
+
+import dev.plinth.keyspaces.catalog.Address;
+import dev.plinth.keyspaces.catalog.Keyspace;
+import dev.plinth.keyspaces.local.KeyspaceControl;
+import dev.plinth.server.shared.lifecycle.StartException;
+import dev.plinth.server.state.result.RefusedException;
+import java.nio.file.Path;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionStage;
+import java.util.function.Function;
+import org.jspecify.annotations.Nullable;
+
+/** Starts the keeper for the first change. */
+record StartingControl(MemberKeyspaces keyspaces) implements KeyspaceControl {
+    private <T> CompletionStage<T> call(Function<KeyspaceControl, CompletionStage<T>> change) {
+        try {
+            return change.apply(keyspaces.running().control());
+        } catch (StartException e) {
+            return CompletableFuture.failedStage(RefusedException.of(e));
+        }
+    }
+
+    @Override
+    public CompletionStage<Keyspace> create(
+            String name, Address address, long quotaBytes, @Nullable Path snapshot) {
+        return call(control -> control.create(name, address, quotaBytes, snapshot));
+    }
+
+    @Override
+    public CompletionStage<Keyspace> restore(String name, Path snapshot, long keepMillis) {
+        return call(control -> control.restore(name, snapshot, keepMillis));
+    }
+
+    @Override
+    public CompletionStage<Void> update(
+            String name, Address before, Address after, long quotaBytes) {
+        return call(control -> control.update(name, before, after, quotaBytes));
+    }
+
+    @Override
+    public CompletionStage<Void> delete(long clusterId, long keepMillis) {
+        return call(control -> control.delete(clusterId, keepMillis));
+    }
+
+    @Override
+    public CompletionStage<Void> undelete(long clusterId) {
+        return call(control -> control.undelete(clusterId));
+    }
+
+    @Override
+    public CompletionStage<Void> repair(long clusterId) {
+        return call(control -> control.repair(clusterId));
+    }
+}
