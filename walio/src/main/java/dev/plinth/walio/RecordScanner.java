@@ -11,6 +11,7 @@ import java.lang.foreign.MemorySegment;
 import java.lang.foreign.ValueLayout;
 import java.nio.ByteBuffer;
 import java.nio.ByteOrder;
+import java.util.Arrays;
 import java.util.List;
 import java.util.Locale;
 import java.util.function.Supplier;
@@ -80,7 +81,8 @@ public final class RecordScanner implements AutoCloseable {
             sizes[i] = files.get(i).size();
         }
         this.arena = arenas.get();
-        this.window = arena.allocate(WINDOW_BYTES);
+        long longest = Arrays.stream(sizes).max().orElse(0);
+        this.window = arena.allocate(Math.clamp(longest, Frame.SECTOR_BYTES, WINDOW_BYTES));
         this.windowBytes = window.asByteBuffer();
     }
 

@@ -23,7 +23,7 @@ import org.jspecify.annotations.Nullable;
  * </pre>
  */
 public final class IndexLoader implements AutoCloseable {
-    private static final int FIRST_BYTES = 1 << 20;
+    private static final int FIRST_BYTES = 64 << 10;
     private static final int FIXED_BYTES = 33;
 
     /** A record within the limit, plus one more revision. */
