@@ -24,7 +24,6 @@ import (
 )
 
 const (
-	prefix        = "/registry/pods/"
 	keys          = 10_000
 	keysPerClient = 10
 	pageKeys      = 500
@@ -37,7 +36,8 @@ var (
 	endpoints = flag.String("endpoints", "", "URLs of the members, with commas between")
 	certFile  = flag.String("cert", "", "certificate to show and to trust; empty for plain text")
 	keyFile   = flag.String("key", "", "key of that certificate")
-	work      = flag.String("work", "update", "fill, update, get or list")
+	work      = flag.String("work", "update", "fill, put, update, get or list")
+	prefix    = flag.String("prefix", "/registry/pods/", "what all keys begin with")
 	clients   = flag.Int("clients", 1, "calls that may be under way at a time")
 	watchers  = flag.Int("watchers", 0, "watchers of all keys, each with connections of its own")
 	writers   = flag.Int("writers", 0, "further clients that update all along, and whose calls do not count")
@@ -50,14 +50,14 @@ var (
 type call func(ctx context.Context, number int) error
 
 func keyOf(number int) string {
-	return fmt.Sprintf("%snamespace-%02d/pod-%05d", prefix, number/100, number)
+	return fmt.Sprintf("%snamespace-%02d/pod-%05d", *prefix, number/100, number)
 }
 
 func newCall(kv etcd.KV, client int, value string) call {
 	switch *work {
-	case "fill":
+	case "fill", "put":
 		return func(ctx context.Context, number int) error {
-			_, err := kv.Put(ctx, keyOf(number), value)
+			_, err := kv.Put(ctx, keyOf(number%keys), value)
 			return err
 		}
 	case "get":
@@ -68,13 +68,13 @@ func newCall(kv etcd.KV, client int, value string) call {
 	case "list":
 		return func(ctx context.Context, number int) error {
 			first := keyOf(number % (keys / pageKeys) * pageKeys)
-			_, err := kv.Get(ctx, first, etcd.WithRange(etcd.GetPrefixRangeEnd(prefix)), etcd.WithLimit(pageKeys))
+			_, err := kv.Get(ctx, first, etcd.WithRange(etcd.GetPrefixRangeEnd(*prefix)), etcd.WithLimit(pageKeys))
 			return err
 		}
 	case "update":
 		return updater(kv, client*keysPerClient, value)
 	}
-	log.Fatalf("-work takes fill, update, get or list, not %q", *work)
+	log.Fatalf("-work takes fill, put, update, get or list, not %q", *work)
 	return nil
 }
 
@@ -131,7 +131,7 @@ func connect() *etcd.Client {
 
 // Returns once the server has created the watch, and reads its events from then on.
 func watch(ctx context.Context) {
-	responses := connect().Watch(ctx, prefix, etcd.WithPrefix(), etcd.WithPrevKV(), etcd.WithCreatedNotify())
+	responses := connect().Watch(ctx, *prefix, etcd.WithPrefix(), etcd.WithPrevKV(), etcd.WithCreatedNotify())
 	<-responses
 	go func() {
 		for response := range responses {

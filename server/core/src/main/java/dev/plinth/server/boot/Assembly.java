@@ -13,6 +13,7 @@ import dev.plinth.server.boot.process.LifeLog;
 import dev.plinth.server.boot.process.Lifecycle;
 import dev.plinth.server.clients.call.UnaryHandler;
 import dev.plinth.server.clients.context.ServiceContext;
+import dev.plinth.server.clients.fair.Fairness;
 import dev.plinth.server.clients.listener.SocketLoops;
 import dev.plinth.server.clients.status.DiskWatchdog;
 import dev.plinth.server.clients.status.StatusEndpoints;
@@ -142,6 +143,7 @@ final class Assembly {
                 metrics,
                 Stream.concat(clients.security().sides(), peerPort.security().sides()).toList(),
                 () -> Instant.ofEpochMilli(clock.wallMillis()));
+        member.share(fairness(member.services()), Fairness.MAIN, parts);
         ServiceContext services = member.services();
 
         RunningMember running =
@@ -212,6 +214,18 @@ final class Assembly {
                 () ->
                         extensions.stopping(
                                 !lifecycle.isToStartAgain() && !lifecycle.stopped().isDone()));
+    }
+
+    private Fairness fairness(ServiceContext main) {
+        return new Fairness(
+                new Fairness.Settings(
+                        config.clients().isFair(),
+                        config.clients().limits(),
+                        cores(),
+                        config.raft().requestTimeoutNanos()),
+                main.threads().timer(),
+                clock,
+                metrics);
     }
 
     private @Nullable String rootPassword() throws StartException {

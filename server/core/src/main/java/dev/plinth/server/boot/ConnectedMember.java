@@ -9,6 +9,7 @@ import dev.plinth.server.boot.engine.Surroundings;
 import dev.plinth.server.clients.api.OwnLeases;
 import dev.plinth.server.clients.context.ClusterActions;
 import dev.plinth.server.clients.context.ServiceContext;
+import dev.plinth.server.clients.fair.Fairness;
 import dev.plinth.server.replication.consensus.Consensus;
 import dev.plinth.server.replication.consensus.ConsensusMember;
 import dev.plinth.server.replication.consensus.PeerTransport;
@@ -27,6 +28,7 @@ import dev.plinth.server.replication.versions.Downgrades;
 import dev.plinth.server.replication.versions.Upgrades;
 import dev.plinth.server.shared.agent.Timers;
 import dev.plinth.server.shared.config.ServerConfig;
+import dev.plinth.server.shared.lifecycle.RunningParts;
 import dev.plinth.server.shared.lifecycle.StartException;
 import dev.plinth.server.shared.observe.Log;
 import dev.plinth.server.shared.threads.CallThreads;
@@ -56,7 +58,7 @@ public final class ConnectedMember {
     private final Loops loops;
     private final OwnLeases ownLeases;
     private final ClusterCalls members;
-    private final ServiceContext services;
+    private ServiceContext services;
     private final PeriodicTasks periodic;
     private final Timers timers;
 
@@ -139,6 +141,14 @@ public final class ConnectedMember {
 
     public ServiceContext services() {
         return services;
+    }
+
+    /**
+     * Has the clients' calls scheduled as those of a keyspace. Call this before they are served.
+     */
+    public void share(Fairness fairness, String keyspace, RunningParts running) {
+        services = services.sharing(fairness, keyspace);
+        running.onClose("share", services.share());
     }
 
     /** Changes the membership, whatever clients may do. */

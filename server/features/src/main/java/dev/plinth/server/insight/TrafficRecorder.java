@@ -89,7 +89,8 @@ public final class TrafficRecorder implements CallObserver {
                         (long) weight * call.requestBytes(),
                         weight * call.result().bytes(),
                         weight * (now - call.startNanos()),
-                        0);
+                        0,
+                        weight * call.waitedNanos());
         Origin origin = call.origin();
         synchronized (this) {
             sampler.picked(weight, now);

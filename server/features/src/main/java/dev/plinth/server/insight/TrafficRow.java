@@ -11,6 +11,7 @@ import java.util.Comparator;
  * @param sentBytes size of the responses and of the events for watchers
  * @param nanos sum of the calls' durations, including their waits
  * @param watchers watchers at the end of the interval
+ * @param waitedNanos the part of {@code nanos} in which calls waited for their turn or for a limit
  */
 public record TrafficRow(
         String name,
@@ -19,7 +20,20 @@ public record TrafficRow(
         long receivedBytes,
         long sentBytes,
         long nanos,
-        long watchers) {
+        long watchers,
+        long waitedNanos) {
+    /** A load that never waited. */
+    public TrafficRow(
+            String name,
+            long calls,
+            long failed,
+            long receivedBytes,
+            long sentBytes,
+            long nanos,
+            long watchers) {
+        this(name, calls, failed, receivedBytes, sentBytes, nanos, watchers, 0);
+    }
+
     /** No load at all. */
     public static final TrafficRow NONE = new TrafficRow("", 0, 0, 0, 0, 0, 0);
 
@@ -60,10 +74,12 @@ public record TrafficRow(
                 receivedBytes + other.receivedBytes,
                 sentBytes + other.sentBytes,
                 nanos + other.nanos,
-                watchers + other.watchers);
+                watchers + other.watchers,
+                waitedNanos + other.waitedNanos);
     }
 
     TrafficRow named(String other) {
-        return new TrafficRow(other, calls, failed, receivedBytes, sentBytes, nanos, watchers);
+        return new TrafficRow(
+                other, calls, failed, receivedBytes, sentBytes, nanos, watchers, waitedNanos);
     }
 }

@@ -75,7 +75,8 @@ public final class MemberReplicas implements Replicas, AutoCloseable {
                                 threads,
                                 new KeyspaceEngines(main, member.services().memory().share()),
                                 new SecureRandom(),
-                                List.of(new InsightProvider())),
+                                List.of(new InsightProvider()),
+                                member.services().share().fairness()),
                         threads::close);
         main.membership().onChange(replicas::mainChanged);
         return replicas;

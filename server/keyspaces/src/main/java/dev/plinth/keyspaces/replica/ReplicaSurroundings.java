@@ -4,6 +4,7 @@ import dev.plinth.keyspaces.memory.KeyspaceEngines;
 import dev.plinth.keyspaces.threads.ReplicaThreads;
 import dev.plinth.server.boot.engine.Surroundings;
 import dev.plinth.server.boot.extension.ExtensionProvider;
+import dev.plinth.server.clients.fair.Fairness;
 import dev.plinth.server.shared.config.CompatVersion;
 import dev.plinth.server.state.cluster.ClusterView;
 import java.security.SecureRandom;
@@ -26,7 +27,20 @@ public record ReplicaSurroundings(
         ReplicaThreads threads,
         KeyspaceEngines engines,
         SecureRandom random,
-        List<ExtensionProvider> extensions) {
+        List<ExtensionProvider> extensions,
+        @Nullable Fairness fairness) {
+    /** For replicas whose calls are not scheduled. */
+    public ReplicaSurroundings(
+            Surroundings main,
+            Supplier<ClusterView> members,
+            ReplicaNetwork network,
+            ReplicaThreads threads,
+            KeyspaceEngines engines,
+            SecureRandom random,
+            List<ExtensionProvider> extensions) {
+        this(main, members, network, threads, engines, random, extensions, null);
+    }
+
     /** The main store's cluster version; null until its members have agreed on one. */
     @Nullable CompatVersion version() {
         return CompatVersion.ofCluster(members.get().version());

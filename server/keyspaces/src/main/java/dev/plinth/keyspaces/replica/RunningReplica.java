@@ -12,6 +12,7 @@ import dev.plinth.server.boot.extension.MemberExtension;
 import dev.plinth.server.boot.extension.OpenedMember;
 import dev.plinth.server.clients.call.UnaryHandler;
 import dev.plinth.server.clients.context.ServiceContext;
+import dev.plinth.server.clients.fair.Fairness;
 import dev.plinth.server.clients.status.DiskWatchdog;
 import dev.plinth.server.replication.consensus.Consensus;
 import dev.plinth.server.replication.member.ClusterCalls;
@@ -111,6 +112,10 @@ final class RunningReplica implements Replica {
                                 life.end(
                                         End.Kind.DAMAGED,
                                         "a damaged page keeps it from installing its leader's snapshot"));
+        Fairness fairness = shared.fairness();
+        if (fairness != null) {
+            member.share(fairness, keyspace.name(), parts);
+        }
         ReplicaHost host = new ReplicaHost(opened, member, network, addedCalls, life);
         for (MemberExtension each : extensions) {
             each.attach(host);

@@ -1,5 +1,6 @@
 package dev.plinth.lab.compare;
 
+import dev.plinth.lab.counts.ResidentPeak;
 import dev.plinth.lab.load.PacedPuts;
 import dev.plinth.lab.load.Workload;
 import dev.plinth.tools.cli.Command;
@@ -118,7 +119,7 @@ final class CatchUpCommand extends PeerMeasurement {
         long sentBefore = follower.snapshotsSent();
         try (PacedPuts puts = new PacedPuts(leader.endpoint(), rate, small.value())) {
             progress(cluster, "timing puts with the follower away");
-            try (ResidentPeak peak = new ResidentPeak(leader)) {
+            try (ResidentPeak peak = new ResidentPeak(leader::anonymousBytes)) {
                 runFor(phaseLength); // lets the last writes reach the database file
                 puts.startPhase();
                 runFor(phaseLength);
@@ -126,7 +127,7 @@ final class CatchUpCommand extends PeerMeasurement {
                 result.leaderBefore = peak.bytes() / MEBI;
             }
             progress(cluster, "bringing the follower back");
-            try (ResidentPeak peak = new ResidentPeak(leader)) {
+            try (ResidentPeak peak = new ResidentPeak(leader::anonymousBytes)) {
                 Return end = bringBack(follower, Duration.ZERO);
                 Latencies phase = puts.nextPhase();
                 result.catchingUp = CatchUp.Times.of(phase);
@@ -146,7 +147,7 @@ final class CatchUpCommand extends PeerMeasurement {
     /** Waits until the follower has caught up, and then for {@code more}. */
     private static Return bringBack(Follower follower, Duration more)
             throws IOException, InterruptedException {
-        try (ResidentPeak peak = new ResidentPeak(follower.process())) {
+        try (ResidentPeak peak = new ResidentPeak(follower.process()::anonymousBytes)) {
             long start = System.nanoTime();
             follower.bringBack();
             double took = (System.nanoTime() - start) / 1e9;

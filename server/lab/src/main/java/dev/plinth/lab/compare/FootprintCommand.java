@@ -5,6 +5,7 @@ import dev.plinth.api.etcdserverpb.KVGrpc;
 import dev.plinth.api.etcdserverpb.RangeRequest;
 import dev.plinth.lab.compare.Footprint.Resident;
 import dev.plinth.lab.conditions.OldGeneration;
+import dev.plinth.lab.counts.ResidentPeak;
 import dev.plinth.lab.load.ClosedLoop;
 import dev.plinth.lab.load.WatchFanOut;
 import dev.plinth.lab.load.Workload;
@@ -207,7 +208,7 @@ final class FootprintCommand extends PeerMeasurement {
             PeerProcess peer, Reader reader, RangeRequest request, Footprint into)
             throws IOException {
         long before = peer.anonymousBytes();
-        try (ResidentPeak peak = new ResidentPeak(peer)) {
+        try (ResidentPeak peak = new ResidentPeak(peer::anonymousBytes)) {
             long start = System.nanoTime();
             reader.stub().range(request);
             into.listMillis = (System.nanoTime() - start) / 1e6;

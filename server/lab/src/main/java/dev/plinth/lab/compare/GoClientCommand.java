@@ -15,8 +15,6 @@ import dev.plinth.tools.cli.ParsedFlags;
 import dev.plinth.tools.cli.ToolFailure;
 import dev.plinth.tools.text.Console;
 import java.io.IOException;
-import java.nio.file.Files;
-import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Arrays;
@@ -80,13 +78,7 @@ final class GoClientCommand extends PeerMeasurement {
         contest = new Contest(flags, conditions);
         contest.addUnlessGiven("--quota-backend-bytes", QUOTA_BYTES);
         contest.addUnlessGiven("--snapshot-count", SNAPSHOT_COUNT);
-        Path program = Path.of(flags.text("go-load"));
-        if (!Files.isRegularFile(program) || !Files.isExecutable(program)) {
-            throw new CommandFailure(
-                    "--go-load: there is no program %s. In a checkout, \".ci/get-peers.sh .peers --go-client\" builds it"
-                            .formatted(program));
-        }
-        load = new GoLoad(program, flags.count("val-size", 0));
+        load = GoLoad.of(flags, flags.count("val-size", 0));
         cases = flags.choices("case", Case.values(), PeerMeasurement::word);
         members = flags.count("members", 1);
         rounds = flags.count("rounds", 1);
@@ -122,10 +114,7 @@ final class GoClientCommand extends PeerMeasurement {
                                 """)
                         .flags(Conditions.flags(true))
                         .flags(
-                                Flag.text(
-                                        "go-load",
-                                        ".peers/bin/go-load",
-                                        "The program that makes the calls"),
+                                GoLoad.PROGRAM,
                                 Flag.texts(
                                         "case",
                                         "updates,one-client,light,pages,large",

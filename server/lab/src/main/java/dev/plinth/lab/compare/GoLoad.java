@@ -3,10 +3,14 @@ package dev.plinth.lab.compare;
 import dev.plinth.lab.conditions.LoopbackCertificate;
 import dev.plinth.lab.counts.ContextSwitches;
 import dev.plinth.lab.tables.ComparisonTable.Figure;
+import dev.plinth.tools.cli.CommandFailure;
+import dev.plinth.tools.cli.Flag;
+import dev.plinth.tools.cli.ParsedFlags;
 import java.io.BufferedReader;
 import java.io.IOException;
 import java.lang.ProcessBuilder.Redirect;
 import java.nio.charset.StandardCharsets;
+import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
@@ -16,8 +20,12 @@ import java.util.Objects;
  * Runs go-load (src/main/go), which calls a cluster with etcd's Go client.
  *
  * @param valueBytes size of a value, unless a load has its own
+ * @param isNice whether it runs at the lowest priority
  */
-record GoLoad(Path program, int valueBytes) {
+record GoLoad(Path program, int valueBytes, boolean isNice) {
+    static final Flag PROGRAM =
+            Flag.text("go-load", ".peers/bin/go-load", "The program that makes the calls");
+
     private static final String STARTED = "started";
 
     /** The loads. Updates are transactions with a guard, as an API server sends them. */
@@ -62,6 +70,24 @@ record GoLoad(Path program, int valueBytes) {
                         new Figure<>("anonymous, MB", Round::anonymousMegabytes));
     }
 
+    GoLoad(Path program, int valueBytes) {
+        this(program, valueBytes, false);
+    }
+
+    static GoLoad of(ParsedFlags flags, int valueBytes) throws CommandFailure {
+        Path program = Path.of(flags.text(PROGRAM.name()));
+        if (!Files.isRegularFile(program) || !Files.isExecutable(program)) {
+            throw new CommandFailure(
+                    "--go-load: there is no program %s. In a checkout, \".ci/get-peers.sh .peers --go-client\" builds it"
+                            .formatted(program));
+        }
+        return new GoLoad(program, valueBytes);
+    }
+
+    GoLoad atLowestPriority() {
+        return new GoLoad(program, valueBytes, true);
+    }
+
     /** Writes each key once. */
     void fill(PeerCluster peer) throws IOException, InterruptedException {
         var _ = run(peer, "-work fill -clients 64");
@@ -69,7 +95,12 @@ record GoLoad(Path program, int valueBytes) {
 
     Round measure(PeerCluster peer, Case load, int seconds)
             throws IOException, InterruptedException {
-        return run(peer, load.flags + " -seconds " + seconds);
+        return measure(peer, load.flags, seconds);
+    }
+
+    Round measure(PeerCluster peer, String flags, int seconds)
+            throws IOException, InterruptedException {
+        return run(peer, flags + " -seconds " + seconds);
     }
 
     private Round run(PeerCluster peer, String flags) throws IOException, InterruptedException {
@@ -111,7 +142,7 @@ record GoLoad(Path program, int valueBytes) {
     }
 
     private List<String> command(PeerCluster peer, String flags) {
-        List<String> words = new ArrayList<>();
+        List<String> words = new ArrayList<>(isNice ? List.of("nice", "-n", "19") : List.of());
         words.add(program.toAbsolutePath().toString());
         words.add("-endpoints=" + String.join(",", peer.clientUrls()));
         words.add("-size=" + valueBytes);

@@ -24,6 +24,7 @@ public final class PeerCommands {
                         DisturbanceCommand.command(console),
                         CatchUpCommand.command(console),
                         StarvationCommand.command(console),
+                        NeighbourCommand.command(console),
                         KubernetesCommand.command(console))
                 .map(command -> command.ownFlagsOnly().strict())
                 .toArray(Command[]::new);

@@ -204,29 +204,50 @@ public final class Top {
         List<List<String>> lines = new ArrayList<>();
         for (TrafficRow row : shown) {
             lines.add(
-                    List.of(
-                            Amounts.percent(row.shareOf(report.total())),
-                            rate(row.calls(), report),
-                            rate(row.failed(), report),
-                            Amounts.bytes(row.receivedBytes() / report.seconds()),
-                            Amounts.bytes(row.sentBytes() / report.seconds()),
-                            row.calls() == 0
-                                    ? "-"
-                                    : Amounts.seconds(row.nanos() / 1e9 / row.calls()),
-                            Amounts.count((double) row.watchers()),
-                            row.name().isEmpty() ? nameless : Layout.safe(row.name())));
+                    withWaits(
+                            report,
+                            wait(row),
+                            List.of(
+                                    Amounts.percent(row.shareOf(report.total())),
+                                    rate(row.calls(), report),
+                                    rate(row.failed(), report),
+                                    Amounts.bytes(row.receivedBytes() / report.seconds()),
+                                    Amounts.bytes(row.sentBytes() / report.seconds()),
+                                    row.calls() == 0
+                                            ? "-"
+                                            : Amounts.seconds(row.nanos() / 1e9 / row.calls()),
+                                    Amounts.count((double) row.watchers()),
+                                    row.name().isEmpty() ? nameless : Layout.safe(row.name()))));
         }
         return layout.draw(
-                List.of(
-                        "SHARE",
-                        "CALLS/S",
-                        "FAILED/S",
-                        "IN/S",
-                        "OUT/S",
-                        "TIME/CALL",
-                        "WATCHERS",
-                        title),
+                withWaits(
+                        report,
+                        "WAIT/CALL",
+                        List.of(
+                                "SHARE",
+                                "CALLS/S",
+                                "FAILED/S",
+                                "IN/S",
+                                "OUT/S",
+                                "TIME/CALL",
+                                "WATCHERS",
+                                title)),
                 lines);
+    }
+
+    /** Adds a cell in front of the watchers, but only if calls were held back. */
+    private static List<String> withWaits(TrafficReport report, String cell, List<String> line) {
+        List<String> cells = new ArrayList<>(line);
+        if (report.total().waitedNanos() > 0) {
+            cells.add(cells.size() - 2, cell);
+        }
+        return cells;
+    }
+
+    private static String wait(TrafficRow row) {
+        return row.waitedNanos() == 0
+                ? "-"
+                : Amounts.seconds(row.waitedNanos() / 1e9 / row.calls());
     }
 
     /** A single call in a long interval must not look like none. */

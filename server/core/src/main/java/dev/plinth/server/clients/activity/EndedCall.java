@@ -14,6 +14,7 @@ import org.jspecify.annotations.Nullable;
  * @param identified the user, if the call has got as far as finding it out
  * @param asked a message or a {@link KeptRequest}; null if no valid request has arrived
  * @param startNanos when the call arrived, in monotonic time
+ * @param waitedNanos how long after that it got its turn; 0 if it was never held back
  * @param result how it ended
  */
 public record EndedCall(
@@ -22,7 +23,19 @@ public record EndedCall(
         @Nullable String identified,
         @Nullable Object asked,
         long startNanos,
+        long waitedNanos,
         Result result) {
+    /** A call that was never held back. */
+    public EndedCall(
+            Call call,
+            Origin origin,
+            @Nullable String identified,
+            @Nullable Object asked,
+            long startNanos,
+            Result result) {
+        this(call, origin, identified, asked, startNanos, 0, result);
+    }
+
     /**
      * How a call ended.
      *

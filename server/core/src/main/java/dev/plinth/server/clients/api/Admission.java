@@ -13,7 +13,12 @@ import dev.plinth.server.clients.call.Callers;
 import dev.plinth.server.clients.context.ServiceContext;
 import dev.plinth.server.clients.context.ServiceLimits;
 import dev.plinth.server.clients.encoding.UsualWrite;
+import dev.plinth.server.clients.fair.KeyspaceShare;
+import dev.plinth.server.clients.fair.RequestKeys;
 import dev.plinth.server.error.EtcdError;
+import dev.plinth.server.fair.Costs;
+import dev.plinth.server.fair.Lane;
+import dev.plinth.server.fair.Party;
 import dev.plinth.server.replication.member.Barrier;
 import dev.plinth.server.replication.member.LocalMember;
 import dev.plinth.server.state.apply.BackendQuota;
@@ -25,6 +30,7 @@ import dev.plinth.server.state.auth.RequestRights;
 import dev.plinth.server.state.result.RefusedException;
 import java.util.List;
 import java.util.concurrent.Executor;
+import java.util.concurrent.RejectedExecutionException;
 import java.util.concurrent.Semaphore;
 import org.jspecify.annotations.Nullable;
 
@@ -49,8 +55,14 @@ final class Admission {
         EARLY_RIGHTS,
         /** A transaction writes no key twice. */
         OVERLAP,
+        /** The caller is within its limits per second. */
+        LIMITS,
         /** A linearizable read waits for all that was committed before it. */
         BARRIER,
+        /**
+         * It is the caller's turn. A call that waits for its client or for memory gives that up.
+         */
+        TURN,
         /** Work on intervals leaves the event loop. */
         POOL,
         /** The client has taken most of its earlier responses. */
@@ -73,6 +85,9 @@ final class Admission {
     /** Responses whose size is not estimated could at worst take such a part of the budget. */
     private static final int UNESTIMATED_BUDGET_PARTS = 4;
 
+    /** Requests that wait for a limit may hold such a part of the budget. */
+    private static final int DELAYED_BUDGET_PARTS = 8;
+
     private final LocalMember member;
     private final KeyValueStore store;
     private final AuthStore auth;
@@ -90,6 +105,7 @@ final class Admission {
     private final NamespaceCheck namespaces;
     private final Proposer proposer;
     private final KvService reads;
+    private final KeyspaceShare share;
 
     /** One permit for each write that may return a pair of unknown size. */
     private final Semaphore unestimated;
@@ -120,6 +136,7 @@ final class Admission {
         this.namespaces = new NamespaceCheck(store.quotas());
         this.proposer = proposer;
         this.reads = reads;
+        this.share = context.share();
         // Values may be older than a limit that was lowered.
         int pairBytes =
                 Math.max(
@@ -151,13 +168,58 @@ final class Admission {
                 }
             }
             if (call.isRead()) {
-                reads.read(call, () -> repeat(Step.UNREAD_RESPONSES, call));
+                reads.read(call, () -> repeat(Step.TURN, call));
             } else {
                 propose(call);
             }
         } catch (RefusedException | RuntimeException | Error fault) {
             call.failWith(fault);
         }
+    }
+
+    /** Goes on after a wait for a limit or a turn. */
+    void resume(KvCall call) {
+        try {
+            if (call.isOnPool) {
+                var _ = moveToPool(call);
+            } else {
+                proceed(call);
+            }
+        } catch (RejectedExecutionException _) {
+            call.refuse(RefusedException.of(EtcdError.STOPPED));
+        }
+    }
+
+    /** During a flood, a long request waits for its turn before it takes memory. */
+    boolean mayArrive(KvCall call, int bytes) {
+        Party party = share.isGuarding() ? share.partyOf(call.call()) : null;
+        return party == null || share.takeTurn(call, party, Lane.WRITES, Costs.ofWrite(bytes));
+    }
+
+    private boolean checkLimits(KvCall call) {
+        // Now, because the turn may be taken within the raft loop.
+        call.party = share.partyOf(call.call());
+        if (!share.hasLimits()) {
+            return true;
+        }
+        long heldMax =
+                memory.isBounded() ? memory.limitBytes() / DELAYED_BUDGET_PARTS : Long.MAX_VALUE;
+        return share.passesLimits(call, call::message, call.bytes(), heldMax);
+    }
+
+    private boolean takeTurn(KvCall call) {
+        Party party = call.party;
+        if (party == null) {
+            return true;
+        }
+        if (call.isRead() && isShort(call)) {
+            boolean isVital = RequestKeys.isVital(call.message());
+            return share.passesToll(call, party, Costs.SHORT_CALL, isVital);
+        }
+        call.isLongRead = call.isRead();
+        long cost = call.isRead() ? party.readCost() : call.writeCost();
+        return call.goesOnAt(cost)
+                || share.takeTurn(call, party, call.isRead() ? Lane.READS : Lane.WRITES, cost);
     }
 
     private boolean passes(Step step, KvCall call) throws RefusedException {
@@ -169,7 +231,9 @@ final class Admission {
             case EARLY_POOL -> !call.hasManyOperations || moveToPool(call);
             case EARLY_RIGHTS -> !call.hasManyOperations || checkRights(call);
             case OVERLAP -> call.isUsual() || checkOverlap(call);
+            case LIMITS -> checkLimits(call);
             case BARRIER -> !call.isRead() || isSerializable(call) || awaitBarrier(call);
+            case TURN -> takeTurn(call);
             case POOL -> call.isUsual() || call.isOnPool || isShort(call) || moveToPool(call);
             case UNREAD_RESPONSES -> !call.returnsPairs() || awaitClient(call);
             case RESPONSE_MEMORY -> call.isRead() || !call.returnsPairs() || reserveResponse(call);
@@ -293,7 +357,9 @@ final class Admission {
         @Override
         public void passed() {
             if (!isShort) {
-                var _ = moveToPool(call);
+                // This only takes its turn, and then moves to the pool.
+                call.isOnPool = false;
+                run();
             } else if (Thread.currentThread().equals(asker)) {
                 run();
             } else {
@@ -314,8 +380,7 @@ final class Admission {
 
     private boolean awaitClient(KvCall call) {
         return !call.isCancelled()
-                && !(call.isClientBehind()
-                        && call.putOff(() -> repeat(Step.UNREAD_RESPONSES, call)));
+                && !(call.isClientBehind() && call.putOff(() -> repeat(Step.TURN, call)));
     }
 
     private boolean reserveResponse(KvCall call) {
@@ -333,7 +398,7 @@ final class Admission {
                         case DeleteRangeRequest delete -> sizes.responseBytes(delete, view);
                         default -> sizes.responseBytes((TxnRequest) call.message(), view);
                     };
-            return call.reserve(bytes, () -> repeat(Step.UNREAD_RESPONSES, call));
+            return call.reserve(bytes, () -> repeat(Step.TURN, call));
         }
     }
 

@@ -1,6 +1,7 @@
 package dev.plinth.server.clients.api;
 
 import com.google.protobuf.Message;
+import dev.plinth.api.etcdserverpb.DeleteRangeRequest;
 import dev.plinth.api.etcdserverpb.InternalRaftRequest;
 import dev.plinth.api.etcdserverpb.KVGrpc;
 import dev.plinth.api.etcdserverpb.PutRequest;
@@ -10,6 +11,8 @@ import dev.plinth.server.clients.call.UnaryCall;
 import dev.plinth.server.clients.encoding.PlainEncoding;
 import dev.plinth.server.clients.encoding.RequestDecoder;
 import dev.plinth.server.clients.encoding.UsualWrite;
+import dev.plinth.server.fair.Costs;
+import dev.plinth.server.fair.Party;
 import dev.plinth.server.replication.member.Proposal;
 import dev.plinth.server.rpc.Call;
 import dev.plinth.server.state.apply.EntryWriter;
@@ -62,6 +65,13 @@ final class KvCall extends UnaryCall implements Proposal, KeptRequest {
     boolean isOnPool;
     boolean isCaughtUp;
     boolean hasBegunToRead;
+    boolean isLongRead;
+
+    /** Null until it is needed, and if calls are not scheduled. */
+    @Nullable Party party;
+
+    /** From then on, the log has work with it even if its client goes away. */
+    private volatile boolean isProposed;
 
     KvCall(Call call, Shared shared, Admission admission, Kind kind) {
         super(call, shared, null);
@@ -94,8 +104,56 @@ final class KvCall extends UnaryCall implements Proposal, KeptRequest {
         if (!isUsual()) {
             decode();
         }
+        if (isRead) {
+            // A long transaction has arrived as if it were a write.
+            leave(/* isMeasured= */ false);
+        }
         asks(isRead ? message() : this);
         admission.proceed(this);
+    }
+
+    @Override
+    protected boolean mayArrive(int bytes) {
+        // A second request only gets an error.
+        return kind == Kind.RANGE || length >= 0 || admission.mayArrive(this, bytes);
+    }
+
+    @Override
+    protected void resume() {
+        admission.resume(this);
+    }
+
+    @Override
+    protected boolean outlastsCall() {
+        return isProposed;
+    }
+
+    @Override
+    protected void worked(long bytes, long readNanos) {
+        if (party != null && isLongRead) {
+            party.hasRead(Costs.ofRead(bytes, readNanos));
+        } else if (party != null && isRead) {
+            party.owe(Costs.ofSent(bytes));
+        }
+    }
+
+    /** What a write will cost. Nobody knows yet how many keys its ranges have. */
+    long writeCost() {
+        long cost = Costs.ofWrite(length);
+        if (isUsual()) {
+            return cost;
+        }
+        return cost
+                + switch (message()) {
+                    case DeleteRangeRequest delete when !delete.getRangeEnd().isEmpty() ->
+                            Costs.UNKNOWN;
+                    case TxnRequest txn when hasManyOperations || ResponseSizes.isLong(txn) ->
+                            Costs.UNKNOWN;
+                    case TxnRequest txn ->
+                            Costs.SHORT_CALL
+                                    * Math.max(txn.getSuccessCount(), txn.getFailureCount());
+                    default -> 0;
+                };
     }
 
     private void decode() throws RefusedException {
@@ -153,6 +211,7 @@ final class KvCall extends UnaryCall implements Proposal, KeptRequest {
 
     /** Completes the entry. */
     void finishEntry(long id) {
+        isProposed = true;
         requestId = id;
         entryLength = EntryWriter.length(offset + length, id, caller);
         array = EntryWriter.finish(array, offset + length, id, caller);

@@ -15,7 +15,9 @@ import dev.plinth.server.clients.context.ServiceContext;
 import dev.plinth.server.clients.encoding.EncodedResponse;
 import dev.plinth.server.clients.encoding.ErrorMapping;
 import dev.plinth.server.clients.encoding.RequestDecoder;
+import dev.plinth.server.clients.fair.KeyspaceShare;
 import dev.plinth.server.error.EtcdError;
+import dev.plinth.server.fair.Costs;
 import dev.plinth.server.replication.member.LeaseCalls;
 import dev.plinth.server.replication.member.LocalMember;
 import dev.plinth.server.rpc.Call;
@@ -52,10 +54,12 @@ final class LeaseKeepAliveStream implements Call.Handler {
     private final CallObservers observers;
     private final Clock clock;
     private final MemoryBudget memory;
+    private final KeyspaceShare share;
 
     LeaseKeepAliveStream(ServiceContext context, LeaderWatch leaderWatch, Callers callers) {
         this.callers = callers;
         this.memory = context.memory();
+        this.share = context.share();
         this.renewals =
                 context.measurements()
                         .metrics()
@@ -93,6 +97,7 @@ final class LeaseKeepAliveStream implements Call.Handler {
         private @Nullable LeaseKeepAliveRequest observed;
 
         private long observedNanos;
+        private long leaseId;
 
         /** The user of the latest request; null until it is known. */
         private volatile @Nullable String user;
@@ -123,14 +128,23 @@ final class LeaseKeepAliveStream implements Call.Handler {
                     observedNanos = clock.monotonicNanos();
                 }
             }
+            leaseId = request.getID();
+            if (share.passesToll(this, Costs.SHORT_CALL, /* isVital= */ true)) {
+                resume();
+            }
+        }
+
+        @Override
+        protected void resume() {
+            long id = leaseId;
             long revision = store.currentRevision();
             callers.identify(
                     call,
                     caller -> {
                         user = caller.user();
                         auth.checkUser(caller);
-                        rights.checkLease(request.getID(), caller);
-                        renew(request.getID(), revision);
+                        rights.checkLease(id, caller);
+                        renew(id, revision);
                     },
                     reason -> close(ErrorMapping.status(reason)));
         }

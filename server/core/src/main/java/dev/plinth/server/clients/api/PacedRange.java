@@ -188,7 +188,7 @@ public final class PacedRange implements Pace.Body {
         int keys = Math.clamp((long) bytesMax * pairs / size + 1, 1, PIECE_KEYS);
         while (left > 0) {
             out.flush();
-            awaitTurn(receiver);
+            Runnable endTurn = awaitTurn(receiver, Math.min(size, bytesMax));
             try (ReadView view = held.read()) {
                 if (!found.keys().isEmpty()) {
                     key = UnsafeByteOperations.unsafeWrap(found.keys().get(pairs - left));
@@ -216,18 +216,30 @@ public final class PacedRange implements Pace.Body {
                 throw new IOException("delayed a compaction for too long", compacted);
             } finally {
                 turns.release();
+                endTurn.run();
             }
         }
         found.tail().writeTo(out);
     }
 
+    /** Takes one of the turns for lists after a turn in the scheduler, and returns the latter. */
+    static Runnable withListTurn(Runnable endTurn, Semaphore turns) throws InterruptedException {
+        try {
+            turns.acquire();
+            return endTurn;
+        } catch (InterruptedException e) {
+            endTurn.run();
+            throw e;
+        }
+    }
+
     /** Waits for the receiver first, so that a slow one does not block a turn. */
-    private void awaitTurn(Pace receiver) throws IOException {
+    private Runnable awaitTurn(Pace receiver, int bytes) throws IOException {
         try {
             if (!receiver.awaitRoom()) {
                 throw new IOException("the receiver has disconnected");
             }
-            turns.acquire();
+            return withListTurn(pace.awaitTurn(bytes), turns);
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt();
             throw new InterruptedIOException("the server is stopping");

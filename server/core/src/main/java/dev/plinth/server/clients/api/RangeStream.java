@@ -17,6 +17,7 @@ import dev.plinth.server.clients.call.ServerStreamHandler;
 import dev.plinth.server.clients.call.StreamSender;
 import dev.plinth.server.clients.context.ServiceContext;
 import dev.plinth.server.clients.encoding.EncodedResponse;
+import dev.plinth.server.clients.fair.KeyspaceShare;
 import dev.plinth.server.error.EtcdError;
 import dev.plinth.server.key.KeyBytes;
 import dev.plinth.server.replication.member.Barrier;
@@ -34,6 +35,7 @@ import java.nio.channels.WritableByteChannel;
 import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.Semaphore;
 import java.util.concurrent.atomic.AtomicReference;
+import java.util.function.LongConsumer;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -59,11 +61,13 @@ final class RangeStream implements ServerStreamHandler.Method<RangeRequest> {
     private final AuthStore auth;
     private final MemoryBudget memory;
     private final Semaphore turns;
+    private final KeyspaceShare share;
 
     RangeStream(ServiceContext context) {
         this.auth = context.state().auth();
         this.memory = context.memory();
         this.turns = context.threads().listTurns();
+        this.share = context.share();
         this.member = context.state().member();
         this.store = context.state().store();
         this.validator = new RequestValidator(context.limits().txnOperationsMax());
@@ -82,6 +86,20 @@ final class RangeStream implements ServerStreamHandler.Method<RangeRequest> {
     public void run(RangeRequest request, Caller caller, StreamSender sender)
             throws RefusedException, InterruptedException {
         auth.checkRead(caller, request.getKey(), request.getRangeEnd());
+        LongConsumer limits = share.awaitLimits(sender.call(), request);
+        try {
+            read(request, caller, sender);
+        } finally {
+            limits.accept(sender.sentBytes());
+        }
+    }
+
+    private Runnable awaitTurn(StreamSender sender) throws InterruptedException {
+        return PacedRange.withListTurn(share.awaitPiece(sender.call(), targetBytes), turns);
+    }
+
+    private void read(RangeRequest request, Caller caller, StreamSender sender)
+            throws RefusedException, InterruptedException {
         if (request.getCountOnly()) {
             count(request, caller, sender);
             return;
@@ -109,7 +127,7 @@ final class RangeStream implements ServerStreamHandler.Method<RangeRequest> {
         // Without an order, a range sorts only one key more than its limit.
         long limit = request.getLimit() > 0 ? request.getLimit() : Long.MAX_VALUE;
         RangeRequest unsorted = request.toBuilder().clearSortTarget().clearKeysOnly().build();
-        turns.acquire();
+        Runnable endTurn = awaitTurn(sender);
         try (ReadView view = store.read()) {
             long keys = Math.min(limit, SORTED_KEYS_MAX - 1) + 1;
             RangeResult first = part(unsorted, request.getKey(), keys, request.getRevision(), view);
@@ -121,6 +139,7 @@ final class RangeStream implements ServerStreamHandler.Method<RangeRequest> {
             sender.send(chunk(result.revision(), RangeBody.of(result)));
         } finally {
             turns.release();
+            endTurn.run();
         }
     }
 
@@ -152,10 +171,13 @@ final class RangeStream implements ServerStreamHandler.Method<RangeRequest> {
         if (!sender.awaitRoom()) {
             return;
         }
+        Runnable endTurn = share.awaitPiece(sender.call(), targetBytes);
         try (ReadView view = store.read()) {
             RangeResult result = view.range(RangeQueries.of(request));
             auth.checkUnchanged(caller);
             sender.send(chunk(result.revision(), RangeBody.of(result)));
+        } finally {
+            endTurn.run();
         }
     }
 
@@ -205,7 +227,7 @@ final class RangeStream implements ServerStreamHandler.Method<RangeRequest> {
         long delivered = 0;
         while (sender.awaitRoom()) {
             keys = Math.min(keys, left);
-            turns.acquire();
+            Runnable endTurn = awaitTurn(sender);
             try (ReadView view = held.read()) {
                 RangeResult result = part(request, key, keys, pinned, view);
                 auth.checkUnchanged(caller);
@@ -227,6 +249,7 @@ final class RangeStream implements ServerStreamHandler.Method<RangeRequest> {
                 keys = nextKeys(size, body.size());
             } finally {
                 turns.release();
+                endTurn.run();
             }
         }
     }

@@ -112,7 +112,8 @@ public final class Services {
                         context.state().member(),
                         context.measurements().slowCalls(),
                         context.measurements().observers(),
-                        context.memory());
+                        context.memory(),
+                        context.share());
         bindKeys();
         bindCluster();
         bindAuth();

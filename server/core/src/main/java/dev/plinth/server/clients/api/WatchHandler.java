@@ -22,6 +22,7 @@ import dev.plinth.server.clients.context.ServiceContext;
 import dev.plinth.server.clients.encoding.ErrorMapping;
 import dev.plinth.server.clients.encoding.RequestDecoder;
 import dev.plinth.server.error.EtcdError;
+import dev.plinth.server.fair.Costs;
 import dev.plinth.server.key.KeyBytes;
 import dev.plinth.server.rpc.Call;
 import dev.plinth.server.shared.observe.Counter;
@@ -55,6 +56,8 @@ final class WatchHandler implements Call.Handler {
 
     /** Memory that a watcher needs here and in the hub, without its key. */
     private static final int WATCHER_BYTES = 512;
+
+    private static final long HISTORY_COST = 8 * Costs.CALL;
 
     private final Gauge streams;
     private final Counter eventsSent;
@@ -137,6 +140,11 @@ final class WatchHandler implements Call.Handler {
          */
         private @Nullable Watcher creating;
 
+        /** The request that is being handled, and whether its limits have counted it. */
+        private WatchRequest request = WatchRequest.getDefaultInstance();
+
+        private boolean isCounted;
+
         Stream(Call call) {
             super(call, context.memory());
             this.origin = Client.of(call).origin();
@@ -175,19 +183,47 @@ final class WatchHandler implements Call.Handler {
 
         @Override
         protected void received(byte[] array, int offset, int length) {
-            WatchRequest request;
             try {
                 request = REQUESTS.decode(array, offset, length);
             } catch (StatusRuntimeException malformed) {
                 abort(malformed.getStatus());
                 return;
             }
-            switch (request.getRequestUnionCase()) {
-                case CREATE_REQUEST -> {
-                    create(request.getCreateRequest());
+            isCounted = !request.hasCreateRequest() || !context.share().hasLimits();
+            // A watcher that begins in the past has history to read.
+            boolean isBehind = request.getCreateRequest().getStartRevision() > 0;
+            long cost = length + (isBehind ? HISTORY_COST : Costs.CALL);
+            if (context.share().passesToll(this, cost, /* isVital= */ false)) {
+                resume();
+            }
+        }
+
+        /** Only the watcher fails. The stream and its other watchers go on. */
+        @Override
+        public void refuse(RefusedException reason) {
+            refuse(ErrorMapping.rendered(reason));
+            report(request.getCreateRequest(), null, ErrorMapping.status(reason));
+            sendAndReadOn();
+        }
+
+        @Override
+        protected void resume() {
+            WatchRequest next = request;
+            if (!isCounted) {
+                isCounted = true;
+                int bytes = next.getSerializedSize();
+                if (!context.share()
+                        .passesLimits(this, next::getCreateRequest, bytes, Long.MAX_VALUE)) {
                     return;
                 }
-                case CANCEL_REQUEST -> cancel(request.getCancelRequest().getWatchId());
+            }
+            request = WatchRequest.getDefaultInstance();
+            switch (next.getRequestUnionCase()) {
+                case CREATE_REQUEST -> {
+                    create(next.getCreateRequest());
+                    return;
+                }
+                case CANCEL_REQUEST -> cancel(next.getCancelRequest().getWatchId());
                 case PROGRESS_REQUEST -> stream.requestProgressAll();
                 case REQUESTUNION_NOT_SET -> {}
             }

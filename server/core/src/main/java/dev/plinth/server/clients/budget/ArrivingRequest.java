@@ -100,6 +100,11 @@ public final class ArrivingRequest extends Reservation {
         return false;
     }
 
+    /** Call this if {@link #admits} comes only later. What arrives until then is charged. */
+    public void postpone(int messageBytes) {
+        length = messageBytes;
+    }
+
     private void cover(@Nullable LongSupplier connectionBytes) {
         isCovered = true;
         if (connectionBytes != null) {

@@ -58,6 +58,10 @@ public final class Callers {
 
     /** Runs the action with the call's user, or rejects the call. */
     public void identify(UnaryCall call, Action action) {
+        if (awaitsToken(call.call())) {
+            // Anybody can make up such a token, and must not keep others waiting with it.
+            call.leave(/* isMeasured= */ false);
+        }
         identify(
                 call.call(),
                 caller -> {
@@ -65,6 +69,12 @@ public final class Callers {
                     action.run(caller);
                 },
                 call::refuse);
+    }
+
+    private boolean awaitsToken(Call call) {
+        String token = auth.isEnabled() ? token(call.headers()) : null;
+        return token != null
+                && Long.compareUnsigned(member.appliedIndex(), auth.tokens().index(token)) < 0;
     }
 
     /** The user of a call, as far as this member knows it without waiting; otherwise empty. */
@@ -176,7 +186,8 @@ public final class Callers {
         return token == null ? "" : token;
     }
 
-    static @Nullable String token(Headers headers) {
+    /** The token in a call's headers; null if there is none. */
+    public static @Nullable String token(Headers headers) {
         String token = headers.get("token");
         if (token == null) {
             token = headers.get("authorization");

@@ -3,24 +3,23 @@ package dev.plinth.server.clients.call;
 import dev.plinth.server.clients.budget.ArrivingRequest;
 import dev.plinth.server.clients.budget.MemoryBudget;
 import dev.plinth.server.rpc.Call;
+import java.util.function.BooleanSupplier;
 import java.util.function.LongSupplier;
 import org.jspecify.annotations.Nullable;
 
 /** Receives the requests of a call, and charges them to the memory budget while they arrive. */
-public abstract class Receiver implements Call.Listener {
-    protected final Call call;
+public abstract class Receiver extends TurnTaker {
     private final MemoryBudget memory;
 
     /** Null until a request is large enough to be charged. */
     private @Nullable ArrivingRequest arriving;
 
-    protected Receiver(Call call, MemoryBudget memory) {
-        this.call = call;
-        this.memory = memory;
-    }
+    /** Asks for the memory of a request that waits for its turn to arrive; otherwise null. */
+    private @Nullable BooleanSupplier admission;
 
-    public final Call call() {
-        return call;
+    protected Receiver(Call call, MemoryBudget memory) {
+        super(call);
+        this.memory = memory;
     }
 
     /** Who is told how a wait for memory ends; null if the requests of this call never wait. */
@@ -34,11 +33,46 @@ public abstract class Receiver implements Call.Listener {
         if (arriving == null && !isSmall && memory.isBounded()) {
             arriving = new ArrivingRequest(memory, owner());
         }
+        if (!isSmall && !mayArrive(length)) {
+            // It takes neither heap nor a part of the budget that others could wait for.
+            ArrivingRequest request = arriving;
+            if (request != null) {
+                request.postpone(length);
+            }
+            admission = () -> request == null || request.admits(length, connectionBytes);
+            return Call.Memory.AWAITED;
+        }
         if (arriving != null && !arriving.admits(length, connectionBytes)) {
+            leave(/* isMeasured= */ false);
             return Call.Memory.AWAITED;
         }
         return arriving != null && owner() != null ? Call.Memory.RESERVED : Call.Memory.UNRESERVED;
     }
+
+    /** Returns false if a request of this length has been refused, or waits for its turn. */
+    protected boolean mayArrive(int length) {
+        return true;
+    }
+
+    @Override
+    protected final void turnCame() {
+        waited();
+        BooleanSupplier waiting = admission;
+        admission = null;
+        if (waiting == null) {
+            resume();
+        } else if (waiting.getAsBoolean()) {
+            call.memoryChanged(arriving == null ? Call.Memory.UNRESERVED : Call.Memory.RESERVED);
+        } else {
+            leave(/* isMeasured= */ false);
+        }
+    }
+
+    /** Any wait for a turn or a limit is over. */
+    protected void waited() {}
+
+    /** Goes on with a complete request after such a wait. */
+    protected abstract void resume();
 
     @Override
     public final void arrived(int bytes) {
@@ -67,6 +101,7 @@ public abstract class Receiver implements Call.Listener {
 
     @Override
     public void ended() {
+        super.ended();
         if (arriving != null) {
             arriving.end();
         }

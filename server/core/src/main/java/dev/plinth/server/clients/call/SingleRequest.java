@@ -81,6 +81,10 @@ public abstract class SingleRequest extends Receiver implements Pace {
         length = count;
     }
 
+    public final int requestBytes() {
+        return length;
+    }
+
     /** Decodes the request. The call no longer keeps its bytes. */
     protected final <Q> Q take(RequestDecoder<Q> decoder) {
         byte[] bytes = array;
@@ -92,11 +96,27 @@ public abstract class SingleRequest extends Receiver implements Pace {
     public final void halfClosed() {
         if (length < 0) {
             fail(Status.INTERNAL.withDescription("Half-closed without a request"));
-        } else if (executor == null) {
+        } else {
+            begin();
+        }
+    }
+
+    /** Returns false if a method with an executor has been refused, or must wait for its turn. */
+    protected boolean mayStart() {
+        return true;
+    }
+
+    @Override
+    protected void resume() {
+        begin();
+    }
+
+    private void begin() {
+        if (executor == null) {
             start();
         } else if (Client.of(call).abandonedBytes().get() > ABANDONED_BYTES_MAX) {
             fail(Status.RESOURCE_EXHAUSTED.withDescription("etcdserver: too many requests"));
-        } else {
+        } else if (mayStart()) {
             startOn(executor);
         }
     }

@@ -1,6 +1,7 @@
 package dev.plinth.server.clients.call;
 
 import dev.plinth.server.clients.encoding.EncodedResponse;
+import dev.plinth.server.rpc.Call;
 
 /**
  * Sends a server stream as fast as the receiver accepts it. For a thread that is allowed to block.
@@ -30,8 +31,12 @@ public final class StreamSender {
         return true;
     }
 
+    public Call call() {
+        return request.call();
+    }
+
     /** The size of all messages so far. For the thread that sends them. */
-    long sentBytes() {
+    public long sentBytes() {
         return sentBytes;
     }
 

@@ -16,6 +16,7 @@ import io.grpc.Status;
 import java.lang.invoke.MethodHandles;
 import java.lang.invoke.VarHandle;
 import java.util.concurrent.Executor;
+import java.util.function.LongConsumer;
 import org.jspecify.annotations.Nullable;
 
 /** A call with a single response. Any thread may respond; only the first response counts. */
@@ -25,7 +26,17 @@ public abstract class UnaryCall extends SingleRequest implements ArrivingRequest
             LocalMember member,
             SlowCalls slowCalls,
             CallObservers observers,
-            MemoryBudget memory) {}
+            MemoryBudget memory,
+            Gate gate) {
+        /** For calls that are not scheduled. */
+        public Shared(
+                LocalMember member,
+                SlowCalls slowCalls,
+                CallObservers observers,
+                MemoryBudget memory) {
+            this(member, slowCalls, observers, memory, Gate.OPEN);
+        }
+    }
 
     private static final VarHandle RESPONDED;
 
@@ -75,6 +86,11 @@ public abstract class UnaryCall extends SingleRequest implements ArrivingRequest
     /** The bytes that {@link #untaken} counts for this response; guarded by its lock. */
     long untakenBytes;
 
+    // Set before the call is passed to another thread.
+    private @Nullable LongConsumer responseLimits;
+    private boolean hasAskedForTurn;
+    private long waitedNanos;
+
     /**
      * @param executor runs the method; null for the call's event loop
      */
@@ -113,6 +129,48 @@ public abstract class UnaryCall extends SingleRequest implements ArrivingRequest
         call.memoryChanged(Call.Memory.UNRESERVED);
     }
 
+    @Override
+    protected final boolean mayStart() {
+        return shared.gate().passes(this);
+    }
+
+    /** The {@link Gate} sees a call again after each wait, and marks here how far it has come. */
+    public final void asksForTurn() {
+        hasAskedForTurn = true;
+    }
+
+    public final boolean hasAskedForTurn() {
+        return hasAskedForTurn;
+    }
+
+    /** Tells the call's limits how large its response is. */
+    public final void countResponseWith(LongConsumer limits) {
+        responseLimits = limits;
+    }
+
+    /** Whether its limits have counted the request. */
+    public final boolean isCounted() {
+        return responseLimits != null;
+    }
+
+    @Override
+    protected final void waited() {
+        waitedNanos = shared.slowCalls().nowNanos() - startNanos;
+    }
+
+    @Override
+    public final Runnable awaitTurn(long bytes) throws InterruptedException {
+        return shared.gate().awaitPiece(call, bytes);
+    }
+
+    /**
+     * The call has done its work, and is about to respond.
+     *
+     * @param bytes of the response, without those that are read later
+     * @param readNanos how long it has read; 0 for a write
+     */
+    protected void worked(long bytes, long readNanos) {}
+
     /** Stores the request, for the log of slow calls. */
     public void asks(Object what) {
         request = what;
@@ -144,6 +202,7 @@ public abstract class UnaryCall extends SingleRequest implements ArrivingRequest
         if (bytes == 0 || responseMemory().tryHold(bytes)) {
             return true;
         }
+        leave(/* isMeasured= */ false);
         long withGrowth = Math.min(bytes + bytes / GROWTH_PARTS, shared.memory().largestBytes());
         responseMemory().await(Math.max(bytes, withGrowth), retry, this::refuse);
         return false;
@@ -191,6 +250,7 @@ public abstract class UnaryCall extends SingleRequest implements ArrivingRequest
         isCounted = true;
         // It may have waited for memory before. Other clients need that now.
         keepOnly(0);
+        leave(/* isMeasured= */ false);
         return others != null && others.putOff(this, rest);
     }
 
@@ -220,6 +280,11 @@ public abstract class UnaryCall extends SingleRequest implements ArrivingRequest
     @Override
     public final void ended() {
         super.ended();
+        if (isHeld() && isCancelled() && !outlastsCall()) {
+            // Nothing goes on with it, and observers should see who gave up.
+            waited();
+            fail(Status.CANCELLED);
+        }
         letGo();
         Reservation own = responseMemory;
         if (own != null) {
@@ -258,13 +323,26 @@ public abstract class UnaryCall extends SingleRequest implements ArrivingRequest
     public void respond(EncodedResponse response) {
         if (!RESPONDED.compareAndSet(this, false, true)) {
             response.release();
+            leave(/* isMeasured= */ false);
             letGo();
             return;
         }
-        if (!response.isPaced()) {
+        if (responseLimits != null) {
+            responseLimits.accept(response.size());
+        }
+        long readNanos = foundNanos == 0 ? 0 : foundNanos - readableNanos;
+        worked(response.isPaced() ? 0 : response.size(), readNanos);
+        if (response.isPaced()) {
+            // Each of its pieces takes a turn.
+            leave(/* isMeasured= */ true);
+        } else {
             holds(response.size());
         }
-        call.respond(response);
+        try {
+            call.respond(response);
+        } finally {
+            leave(/* isMeasured= */ true);
+        }
         report(response, Status.OK);
     }
 
@@ -304,6 +382,7 @@ public abstract class UnaryCall extends SingleRequest implements ArrivingRequest
 
     @Override
     public void fail(Status status) {
+        leave(/* isMeasured= */ false);
         if (RESPONDED.compareAndSet(this, false, true)) {
             call.close(status);
             report(null, status);
@@ -322,6 +401,7 @@ public abstract class UnaryCall extends SingleRequest implements ArrivingRequest
                                     user,
                                     request,
                                     startNanos,
+                                    waitedNanos,
                                     result));
         }
         if (!status.isOk()) {

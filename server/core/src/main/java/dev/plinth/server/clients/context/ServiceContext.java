@@ -3,6 +3,8 @@ package dev.plinth.server.clients.context;
 import dev.plinth.server.clients.budget.MemoryBudget;
 import dev.plinth.server.clients.call.Measurements;
 import dev.plinth.server.clients.call.MemberState;
+import dev.plinth.server.clients.fair.Fairness;
+import dev.plinth.server.clients.fair.KeyspaceShare;
 import dev.plinth.server.shared.threads.CallThreads;
 import dev.plinth.server.state.auth.Passwords;
 import java.util.random.RandomGenerator;
@@ -13,6 +15,7 @@ import java.util.random.RandomGenerator;
  * @param state this member and its data
  * @param cluster what concerns the whole cluster
  * @param random for jitter
+ * @param share what these services get of the process
  */
 public record ServiceContext(
         MemberState state,
@@ -22,4 +25,34 @@ public record ServiceContext(
         MemoryBudget memory,
         Measurements measurements,
         Passwords passwords,
-        RandomGenerator random) {}
+        RandomGenerator random,
+        KeyspaceShare share) {
+    /** For services whose calls are not scheduled. */
+    public ServiceContext(
+            MemberState state,
+            ClusterActions cluster,
+            CallThreads threads,
+            ServiceLimits limits,
+            MemoryBudget memory,
+            Measurements measurements,
+            Passwords passwords,
+            RandomGenerator random) {
+        this(
+                state,
+                cluster,
+                threads,
+                limits,
+                memory,
+                measurements,
+                passwords,
+                random,
+                KeyspaceShare.NONE);
+    }
+
+    /** The same services as a keyspace of a scheduler. Close their {@link #share} at the end. */
+    public ServiceContext sharing(Fairness fairness, String keyspace) {
+        KeyspaceShare opened = fairness.open(keyspace, state, measurements);
+        return new ServiceContext(
+                state, cluster, threads, limits, memory, measurements, passwords, random, opened);
+    }
+}

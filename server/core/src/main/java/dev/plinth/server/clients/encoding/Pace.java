@@ -13,6 +13,11 @@ public interface Pace {
      */
     boolean awaitRoom() throws InterruptedException;
 
+    /** Waits until it is this response's turn to read so many bytes. Run the result afterwards. */
+    default Runnable awaitTurn(long bytes) throws InterruptedException {
+        return () -> {};
+    }
+
     /** A body that is read from the store while it is written, by a thread that may block. */
     interface Body extends DirectBody, AutoCloseable {
         /** Writes the body to a client of the gateway, at that client's speed. */

@@ -1,6 +1,9 @@
 package dev.plinth.server.shared.config;
 
+import dev.plinth.server.fair.Limit;
+import dev.plinth.server.fair.LimitSyntax;
 import java.nio.file.Path;
+import java.util.List;
 import java.util.Set;
 import org.jspecify.annotations.Nullable;
 
@@ -19,6 +22,7 @@ import org.jspecify.annotations.Nullable;
  * @param pingTimeoutNanos how long to wait for the response to a ping
  * @param asksForAutoTls also if a given certificate overrules it
  * @param auditLog the file that records the calls; null for none
+ * @param isFair whether clients get fair shares
  */
 public record ClientPortConfig(
         boolean hasGateway,
@@ -33,8 +37,11 @@ public record ClientPortConfig(
         long pingTimeoutNanos,
         TlsSettings tls,
         boolean asksForAutoTls,
-        @Nullable Path auditLog) {
-    static ClientPortConfig of(FlagValues flags, ServerConfig.LogConfig log) {
+        @Nullable Path auditLog,
+        boolean isFair,
+        List<Limit> limits) {
+    static ClientPortConfig of(FlagValues flags, ServerConfig.LogConfig log)
+            throws ConfigException {
         return new ClientPortConfig(
                 flags.bool("enable-grpc-gateway"),
                 flags.bool("enable-console"),
@@ -48,6 +55,16 @@ public record ClientPortConfig(
                 flags.nanos("grpc-keepalive-timeout"),
                 TlsSettings.ofClients(flags),
                 flags.bool("auto-tls"),
-                flags.path("audit-log"));
+                flags.path("audit-log"),
+                flags.bool("fairness"),
+                limits(flags));
+    }
+
+    private static List<Limit> limits(FlagValues flags) throws ConfigException {
+        try {
+            return LimitSyntax.parse(flags.text("client-limits"));
+        } catch (IllegalArgumentException e) {
+            throw new ConfigException("--client-limits: " + e.getMessage());
+        }
     }
 }

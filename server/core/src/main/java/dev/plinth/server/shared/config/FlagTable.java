@@ -386,6 +386,18 @@ public final class FlagTable {
                 AUTO,
                 "Most bytes of memory for all reads, watches and writes together. auto means"
                         + " up to half of the heap. 0 means no limit, also for keys and leases.");
+        bool(
+                "fairness",
+                "true",
+                "Share the member by cost between keyspaces, then users or certificates, then"
+                        + " connections. With false, calls are served as they arrive.");
+        text(
+                "client-limits",
+                "",
+                "Most calls and bytes per second on this member, such as 'user=ci,calls=100,bytes=5MB;"
+                        + " prefix=/registry/events/,calls=500'. A limit names a user, a prefix, a"
+                        + " keyspace, or several of them; user=* means each other user. Calls above"
+                        + " it wait up to 1s, and are then refused. Repeatable.");
         uint64(
                 "snapshot-catchup-bytes",
                 AUTO,

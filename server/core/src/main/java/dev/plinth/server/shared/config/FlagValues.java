@@ -76,6 +76,9 @@ public final class FlagValues {
                 formerNames.add(flag.name());
                 gates.put(gate, value);
             }
+            // A limit that a second one replaced without a word would be missed only in a flood.
+            case GoFlag.Standing.Active() when flag.name().equals("client-limits") ->
+                    given.merge(flag.name(), value, (first, next) -> first + ";" + next);
             case GoFlag.Standing.Active() -> given.put(flag.name(), value);
             case GoFlag.Standing.Inert(String _) -> given.put(flag.name(), value);
         }

@@ -31,6 +31,7 @@ public final class ApplyRecorder {
     private static final int FIELDS = 2048;
 
     private final Clock clock;
+    private final OthersWrites othersWrites = new OthersWrites();
     private final long slowNanos;
     private final Log log;
     private final Labeled<Histogram> seconds;
@@ -106,9 +107,14 @@ public final class ApplyRecorder {
         return operations;
     }
 
+    public OthersWrites othersWrites() {
+        return othersWrites;
+    }
+
     /** Records an applied request. */
     void applied(EntryReader entry, ApplyResult result, long startNanos) {
         long nanos = clock.monotonicNanos() - startNanos;
+        othersWrites.applied(entry.requestId(), entry.bodyBytes());
         // As in etcd, a request for a compacted revision counts as a success.
         RefusedException refusal =
                 result instanceof ApplyResult.Refused(RefusedException reason)

@@ -162,6 +162,10 @@ final class EntryReader {
         return data;
     }
 
+    int bodyBytes() {
+        return bodyLength;
+    }
+
     /** The request's bytes. Shares the entry's array. */
     ByteString body() {
         return UnsafeByteOperations.unsafeWrap(data, bodyOffset, bodyLength);

@@ -86,7 +86,13 @@ final class UnreadResponsesTest {
                 new FakeCall(
                         KVGrpc.getRangeMethod(),
                         Headers.NONE,
-                        new Client(FakeCall.ORIGIN, null, null, responses, new AtomicLong()));
+                        new Client(
+                                FakeCall.ORIGIN,
+                                null,
+                                null,
+                                responses,
+                                new Seat(),
+                                new AtomicLong()));
         final UnaryCall unary = call.unary();
 
         boolean isPutOff() {

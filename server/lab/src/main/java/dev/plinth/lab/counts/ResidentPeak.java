@@ -1,4 +1,4 @@
-package dev.plinth.lab.compare;
+package dev.plinth.lab.counts;
 
 import java.io.IOException;
 import java.util.concurrent.Executors;
@@ -9,17 +9,22 @@ import java.util.concurrent.TimeUnit;
  * Measures the peak of a process's resident memory without mapped files. The kernel only records a
  * peak that includes mapped files, so this class samples every ten milliseconds.
  */
-final class ResidentPeak implements AutoCloseable {
+public final class ResidentPeak implements AutoCloseable {
+    /** Reads how many bytes a process has now. */
+    public interface Source {
+        long anonymousBytes() throws IOException;
+    }
+
     private static final long INTERVAL_MILLIS = 10;
 
-    private final PeerProcess peer;
+    private final Source peer;
     private final ScheduledExecutorService timer =
             Executors.newSingleThreadScheduledExecutor(
                     Thread.ofPlatform().daemon().name("resident-peak").factory());
     private volatile long highest;
 
     /** Starts sampling. The process does not have to run yet. */
-    ResidentPeak(PeerProcess peer) {
+    public ResidentPeak(Source peer) {
         this.peer = peer;
         var _ = timer.scheduleAtFixedRate(this::sample, 0, INTERVAL_MILLIS, TimeUnit.MILLISECONDS);
     }
@@ -33,7 +38,7 @@ final class ResidentPeak implements AutoCloseable {
     }
 
     /** The peak so far, in bytes. */
-    long bytes() {
+    public long bytes() {
         return highest;
     }
 

@@ -1,0 +1,176 @@
+package dev.plinth.server.fair;
+
+import java.util.LinkedHashSet;
+import java.util.List;
+import java.util.NavigableSet;
+import java.util.Objects;
+import java.util.SequencedSet;
+import java.util.TreeSet;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * What runs and waits of one party in one lane, including the parties below it.
+ *
+ * <p>Siblings take turns by start-time fair queuing: each has a tag that grows by the cost of what
+ * it starts, and the lowest tag is next. Tags grow only while somebody waits, so nobody pays later
+ * for what it used alone, and a pause earns no credit.
+ *
+ * <p>Guarded by the scheduler's lock. The methods that change something begin at a connection.
+ */
+final class Account implements Comparable<Account> {
+    /** How many windows or calls a tag may be ahead of the others, which then catch up. */
+    private static final int LEAD_MAX = 4;
+
+    final Party party;
+    final @Nullable Account parent;
+    final Lane lane;
+
+    long runningCost;
+    int running;
+    int waiting;
+
+    private int busyChildren;
+    private long tag;
+
+    /** Orders equal tags. */
+    private long number;
+
+    /** The lowest tag that a child can have. */
+    private long childTagMin;
+
+    private long childNumbers;
+
+    // Null until something waits.
+    private @Nullable NavigableSet<Account> waitingChildren;
+    private @Nullable SequencedSet<Ticket> tickets;
+
+    Account(Party party, @Nullable Account parent, Lane lane) {
+        this.party = party;
+        this.parent = parent;
+        this.lane = lane;
+    }
+
+    @Override
+    public int compareTo(Account other) {
+        return tag != other.tag ? Long.compare(tag, other.tag) : Long.compare(number, other.number);
+    }
+
+    private boolean isBusy() {
+        return running + waiting > 0;
+    }
+
+    /** Its part of the whole, if all that are busy now get the same at each level. */
+    double share() {
+        return parent == null ? 1 : parent.share() / (parent.busyChildren + (isBusy() ? 0 : 1));
+    }
+
+    /**
+     * Whether a ticket fits into this party's part of the window. The process and the keyspaces may
+     * exceed theirs by one call, so that large calls start too. Users and connections may not,
+     * because a client can have any number of them.
+     */
+    boolean hasRoom(long cost, Window window) {
+        if (parent == null) {
+            return runningCost < window.cost() || running < window.callsMin;
+        }
+        double room = share() * window.cost();
+        return party.level == Party.KEYSPACE ? runningCost < room : runningCost + cost <= room;
+    }
+
+    /** Whether a new ticket has room at some level, with nobody of that party waiting for it. */
+    boolean letsPass(long cost, Window window) {
+        return waiting == 0
+                && (hasRoom(cost, window) || (parent != null && parent.letsPass(cost, window)));
+    }
+
+    /** Counts tickets that begin (1) or cease (-1) to run and to wait. */
+    private void count(int runs, int waits, long cost) {
+        boolean wasBusy = isBusy();
+        running += runs;
+        runningCost += runs * cost;
+        waiting += waits;
+        if (parent == null) {
+            return;
+        }
+        if (wasBusy != isBusy()) {
+            parent.busyChildren += wasBusy ? -1 : 1;
+        }
+        if (waits > 0 && waiting == 1) {
+            tag = Math.max(tag, parent.childTagMin);
+            parent.lineUp(this);
+        } else if (waits < 0 && waiting == 0) {
+            parent.waitingChildren().remove(this);
+        }
+        parent.count(runs, waits, cost);
+    }
+
+    private NavigableSet<Account> waitingChildren() {
+        if (waitingChildren == null) {
+            waitingChildren = new TreeSet<>();
+        }
+        return waitingChildren;
+    }
+
+    private void lineUp(Account child) {
+        child.number = childNumbers++;
+        waitingChildren().add(child);
+    }
+
+    void run(Ticket ticket) {
+        count(1, 0, ticket.cost);
+    }
+
+    void finish(Ticket ticket) {
+        count(-1, 0, ticket.cost);
+    }
+
+    void enqueue(Ticket ticket) {
+        if (tickets == null) {
+            tickets = new LinkedHashSet<>();
+        }
+        tickets.add(ticket);
+        ticket.isWaiting = true;
+        count(0, 1, 0);
+    }
+
+    void dequeue(Ticket ticket) {
+        Objects.requireNonNull(tickets).remove(ticket);
+        ticket.isWaiting = false;
+        count(0, -1, 0);
+    }
+
+    /** Advances the tags for a ticket that starts while some wait. */
+    void charge(long cost, Window window) {
+        if (parent == null) {
+            return;
+        }
+        NavigableSet<Account> rivals = parent.waitingChildren();
+        long lowest = rivals.isEmpty() ? tag : Math.min(tag, rivals.first().tag);
+        long least = Math.max(parent.childTagMin, lowest);
+        parent.childTagMin = least;
+        if (waiting > 0) {
+            rivals.remove(this);
+        }
+        tag = Math.clamp(tag, least, least + LEAD_MAX * Math.max(cost, window.cost())) + cost;
+        if (waiting > 0) {
+            parent.lineUp(this);
+        }
+        parent.charge(cost, window);
+    }
+
+    /** The ticket whose turn is next. One must wait. */
+    Ticket next() {
+        return tickets != null ? tickets.getFirst() : waitingChildren().first().next();
+    }
+
+    void collectWaiting(List<Ticket> all) {
+        if (tickets != null) {
+            all.addAll(tickets);
+        }
+        waitingBelow().forEach(child -> child.collectWaiting(all));
+    }
+
+    Iterable<Account> waitingBelow() {
+        return waitingChildren == null ? List.of() : waitingChildren;
+    }
+}

@@ -1,0 +1,37 @@
+package dev.plinth.server.fair;
+
+/**
+ * What work costs. The unit is one written byte, which takes a member about 4 ns. Only the ratios
+ * matter, because each {@link Window} measures how much of it this machine does in a second.
+ */
+public final class Costs {
+    /** An operation that goes through the log or to another thread, without its bytes. */
+    public static final long CALL = 2048;
+
+    /** A call that an event loop serves itself. */
+    public static final long SHORT_CALL = 1024;
+
+    /** Work whose size nobody knows beforehand. */
+    public static final long UNKNOWN = 64 << 10;
+
+    /** Short calls are too cheap for a ticket each. A connection takes one for so much of them. */
+    static final long TOLL = 64 << 10;
+
+    private static final int NANOS_PER_UNIT = 4;
+    private static final int SENT_BYTES_PER_UNIT = 4;
+
+    private Costs() {}
+
+    public static long ofWrite(long bytes) {
+        return CALL + bytes;
+    }
+
+    public static long ofSent(long bytes) {
+        return bytes / SENT_BYTES_PER_UNIT;
+    }
+
+    /** A count or a sort takes long, and returns little. */
+    public static long ofRead(long bytes, long nanos) {
+        return CALL + Math.max(ofSent(bytes), nanos / NANOS_PER_UNIT);
+    }
+}

@@ -1,0 +1,15 @@
+package dev.plinth.server.fair;
+
+/** What calls compete for. Each lane has its own window and its own queue. */
+public enum Lane {
+    /** The logs, and the threads that apply them. */
+    WRITES,
+    /** The threads that read ranges. */
+    READS,
+    /** The event loops, which do short work themselves. */
+    SOCKETS,
+    /** The threads that hash passwords. */
+    PASSWORDS,
+    /** The threads that go through whole databases. */
+    COMPUTATIONS
+}

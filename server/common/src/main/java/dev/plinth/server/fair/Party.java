@@ -1,0 +1,152 @@
+package dev.plinth.server.fair;
+
+import java.util.EnumMap;
+import java.util.Map;
+import java.util.concurrent.ConcurrentHashMap;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Somebody who gets a share: a keyspace, one of its users, or one of that user's connections. The
+ * process is the root of this tree. Any thread.
+ */
+public final class Party {
+    static final int KEYSPACE = 1;
+    static final int USER = 2;
+    static final int CONNECTION = 3;
+
+    /** Further connections of a user get their share too, but only their callers remember them. */
+    private static final int KNOWN_CONNECTIONS_MAX = 1024;
+
+    /** How often the scheduler hears of a connection that makes only a few short calls. */
+    private static final long NOTICE_NANOS = 250_000_000;
+
+    final Scheduler scheduler;
+    final int level;
+    final @Nullable Party parent;
+    final Map<Object, Party> children;
+    private final Object key;
+    private volatile boolean isGone;
+
+    // Guarded by the scheduler's lock.
+    private final Map<Lane, Account> accounts = new EnumMap<>(Lane.class);
+    final RecentPeak peak = new RecentPeak();
+    final RecentPeak childPeak = new RecentPeak();
+
+    /** The cost that runs or waits, in all lanes. */
+    long load;
+
+    /** When its latest call came; before the first one, when it was created. */
+    long lastNanos;
+
+    /** How many of a user's running calls have skipped the queue. */
+    int skippers;
+
+    /** Only keyspaces have one. */
+    @Nullable SharedLog log;
+
+    // A connection's estimates. Without a lock, since a lost update does no harm.
+    private long owedCost;
+    private long readCost = Costs.UNKNOWN;
+    private long noticedNanos;
+
+    Party(Scheduler scheduler, @Nullable Party parent, Object key) {
+        this.scheduler = scheduler;
+        this.parent = parent;
+        this.level = parent == null ? 0 : parent.level + 1;
+        this.key = key;
+        this.children = level == CONNECTION ? Map.of() : new ConcurrentHashMap<>();
+        this.lastNanos = scheduler.nowNanos();
+        this.noticedNanos = lastNanos - NOTICE_NANOS;
+    }
+
+    /**
+     * Finds or creates a connection in this keyspace.
+     *
+     * @param user empty for all that have no name
+     * @param connection anything that identifies it
+     */
+    public Party connection(String user, Object connection) {
+        Party owner = children.computeIfAbsent(user, name -> new Party(scheduler, this, name));
+        Party known = owner.children.get(connection);
+        if (known != null) {
+            return known;
+        }
+        Party created = new Party(scheduler, owner, connection);
+        return owner.children.size() >= KNOWN_CONNECTIONS_MAX
+                ? created
+                : owner.children.computeIfAbsent(connection, _ -> created);
+    }
+
+    /** The name of a keyspace or a user. */
+    String name() {
+        return key.toString();
+    }
+
+    /** The name of this connection's user. */
+    public String user() {
+        return above(USER).name();
+    }
+
+    /** Whether a caller who has kept this connection may still use it in that keyspace. */
+    public boolean isCurrentIn(Party keyspace) {
+        return !above(USER).isGone && above(KEYSPACE).equals(keyspace);
+    }
+
+    Party above(int wanted) {
+        return level == wanted || parent == null ? this : parent.above(wanted);
+    }
+
+    boolean isGone() {
+        return isGone;
+    }
+
+    void remove() {
+        isGone = true;
+        if (parent != null) {
+            parent.children.remove(key, this);
+        }
+    }
+
+    Account account(Lane lane) {
+        Account own = accounts.get(lane);
+        if (own == null) {
+            own = new Account(this, parent == null ? null : parent.account(lane), lane);
+            accounts.put(lane, own);
+        }
+        return own;
+    }
+
+    /**
+     * Counts a short call. Returns the cost of the ticket in {@link Lane#SOCKETS} that this call
+     * must take for itself and the earlier ones; mostly 0.
+     */
+    public long toll(long cost) {
+        long owed = owedCost + cost;
+        if (owed >= Costs.TOLL) {
+            owedCost = 0;
+            return owed;
+        }
+        owedCost = owed;
+        long now = scheduler.nowNanos();
+        if (now - noticedNanos >= NOTICE_NANOS) {
+            noticedNanos = now;
+            scheduler.notice(this, cost, now);
+        }
+        return 0;
+    }
+
+    /** Adds to the next {@link #toll}. */
+    public void owe(long cost) {
+        owedCost += cost;
+    }
+
+    /** What this connection's next long read will probably cost. */
+    public long readCost() {
+        return readCost;
+    }
+
+    /** Tells what a long read has cost. */
+    public void hasRead(long cost) {
+        readCost += (cost - readCost) / 4;
+    }
+}

@@ -1,0 +1,336 @@
+package dev.plinth.server.fair;
+
+import java.util.ArrayList;
+import java.util.EnumMap;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.function.LongSupplier;
+
+/**
+ * Shares the lanes of a process by cost: between keyspaces, then their users, then connections.
+ *
+ * <p>Everything behind the scheduler serves calls in their order of arrival. So it keeps those
+ * queues short, with a {@link Window} for each lane, and lets the rest wait here in a fair order
+ * ({@link Account}). A party that is within its share of the window starts at once even if the
+ * window is full. So neither a flood nor calls that are stuck keep it out.
+ *
+ * <p>The windows apply only while the scheduler <i>guards</i>, which it does for a while after it
+ * has seen somebody who could suffer:
+ *
+ * <ul>
+ *   <li>a keyspace or a user whose call meets those of another one,
+ *   <li>a connection that asks for far less than another one of its user, or
+ *   <li>other members that write far less to a log than this one ({@link SharedLog}).
+ * </ul>
+ *
+ * Otherwise, everything starts at once, and a ticket costs two short turns at a lock.
+ *
+ * <p>Any thread. No ticket is called with the lock held.
+ */
+public final class Scheduler {
+    /** In each lane. Beyond that, only parties below their share of it may add more. */
+    static final int WAITING_MAX = 1 << 14;
+
+    static final int SKIPPERS_MAX = 4;
+
+    /** Connections whose loads differ by less than this factor count as equal. */
+    private static final int UNEVEN = 4;
+
+    /** One write each is being copied, synced and applied. */
+    private static final int WRITES_MIN = 3;
+
+    private static final long GUARD_NANOS_MIN = 1_000_000_000;
+    private static final long GUARD_NANOS_MAX = 30_000_000_000L;
+    private static final long IDLE_NANOS = 60_000_000_000L;
+
+    private static final List<Lane> LANES = List.of(Lane.values());
+
+    private final LongSupplier clock;
+    private final long patienceNanos;
+    private final Party root;
+    private final Map<Lane, Window> windows = new EnumMap<>(Lane.class);
+
+    // Written with the lock held.
+    private volatile boolean isGuarding;
+    private long guardEndNanos;
+    private long sweptNanos;
+
+    /**
+     * @param clock monotonic nanoseconds
+     * @param threads how many reads or computations can make progress at a time
+     * @param patienceNanos how long a write may wait
+     */
+    public Scheduler(LongSupplier clock, int threads, long patienceNanos) {
+        this.clock = clock;
+        this.patienceNanos = patienceNanos;
+        this.sweptNanos = clock.getAsLong();
+        for (Lane lane : LANES) {
+            int callsMin = lane == Lane.WRITES ? WRITES_MIN : Math.max(2, threads);
+            windows.put(lane, new Window(callsMin, sweptNanos));
+        }
+        this.root = new Party(this, null, "");
+    }
+
+    private Window windowOf(Lane lane) {
+        return Objects.requireNonNull(windows.get(lane));
+    }
+
+    long nowNanos() {
+        return clock.getAsLong();
+    }
+
+    /**
+     * Adds a keyspace.
+     *
+     * @param othersCost the total cost of what other members have written to its log; quick
+     */
+    public synchronized Party open(String name, LongSupplier othersCost) {
+        Party keyspace = new Party(this, root, name);
+        keyspace.log = new SharedLog(othersCost, nowNanos());
+        root.children.put(name, keyspace);
+        return keyspace;
+    }
+
+    /** Removes a keyspace, and drops its waiting tickets. Later ones are refused. */
+    public void close(Party keyspace) {
+        List<Ticket> dropped = new ArrayList<>();
+        synchronized (this) {
+            keyspace.remove();
+            LANES.forEach(lane -> keyspace.account(lane).collectWaiting(dropped));
+            dropped.forEach(Scheduler::takeOut);
+        }
+        dropped.forEach(ticket -> ticket.dropped(/* isLate= */ false));
+    }
+
+    /** Whether tickets may have to wait. */
+    public boolean isGuarding() {
+        return isGuarding;
+    }
+
+    Ticket.Entry enter(Ticket ticket, Party connection, Lane lane, long cost, boolean isVital) {
+        long now = nowNanos();
+        synchronized (this) {
+            if (ticket.account != null || cost <= 0 || connection.level != Party.CONNECTION) {
+                throw new IllegalArgumentException("a ticket in use, no cost, or no connection");
+            }
+            lookForVictim(connection, cost, now);
+            Account account = connection.account(lane);
+            Account all = root.account(lane);
+            Window window = windowOf(lane);
+            boolean skips = isVital && connection.above(Party.USER).skippers < SKIPPERS_MAX;
+            boolean starts =
+                    skips || (!isGuarding && all.waiting == 0) || account.letsPass(cost, window);
+            if (connection.above(Party.KEYSPACE).isGone() || (!starts && isFull(account, all))) {
+                return Ticket.Entry.REFUSED;
+            }
+            ticket.account = account;
+            ticket.cost = cost;
+            ticket.hasSkipped = skips;
+            addLoad(connection, ticket, 1);
+            if (starts) {
+                start(ticket, now);
+                return Ticket.Entry.STARTED;
+            }
+            ticket.sinceNanos = now;
+            account.enqueue(ticket);
+            window.heldBack();
+            return Ticket.Entry.WAITING;
+        }
+    }
+
+    private static boolean isFull(Account account, Account all) {
+        return all.waiting >= WAITING_MAX && account.waiting + 1 > account.share() * WAITING_MAX;
+    }
+
+    private static void addLoad(Party connection, Ticket ticket, int sign) {
+        for (Party party = connection; party != null; party = party.parent) {
+            party.load += sign * ticket.cost;
+        }
+        if (ticket.hasSkipped) {
+            connection.above(Party.USER).skippers += sign;
+        }
+    }
+
+    /** Hears of a call that takes no ticket. */
+    synchronized void notice(Party connection, long cost, long nowNanos) {
+        lookForVictim(connection, cost, nowNanos);
+    }
+
+    private void lookForVictim(Party connection, long cost, long now) {
+        Party user = connection.above(Party.USER);
+        // Loads drop to nothing whenever a batch ends. Their peaks tell what clients ask for.
+        long peak = connection.peak.with(connection.load + cost, now);
+        long heaviest = user.childPeak.with(peak, now);
+        boolean isLight = Math.min(heaviest, user.load - connection.load) > UNEVEN * peak;
+        if (isLight || root.load > user.load) {
+            // Long enough for its next call.
+            long pause = now - connection.lastNanos;
+            guard(Math.clamp(2 * pause, GUARD_NANOS_MIN, GUARD_NANOS_MAX), now);
+        }
+        connection.lastNanos = now;
+        user.lastNanos = now;
+    }
+
+    private void guard(long nanos, long now) {
+        if (!isGuarding || now + nanos - guardEndNanos > 0) {
+            guardEndNanos = now + nanos;
+            isGuarding = true;
+        }
+    }
+
+    private void reviewGuard(long now) {
+        if (isGuarding && now - guardEndNanos >= 0) {
+            isGuarding = false;
+        }
+    }
+
+    private void start(Ticket ticket, long now) {
+        Account account = Objects.requireNonNull(ticket.account);
+        Account all = root.account(account.lane);
+        Window window = windowOf(account.lane);
+        if (all.waiting > 0) {
+            account.charge(ticket.cost, window);
+        }
+        boolean isLight = all.runningCost < Window.COST_MIN || all.running < window.callsMin;
+        account.run(ticket);
+        if (ticket.isWaiting) {
+            account.dequeue(ticket);
+        }
+        ticket.sinceNanos = now;
+        ticket.lightLoad = isLight ? all.runningCost : 0;
+    }
+
+    boolean goesOnAt(Ticket ticket, long realCost) {
+        long now = nowNanos();
+        synchronized (this) {
+            if (ticket.account != null && !ticket.isWaiting && realCost <= 2 * ticket.cost) {
+                ticket.sinceNanos = now;
+                return true;
+            }
+        }
+        leave(ticket, /* isMeasured= */ false);
+        return false;
+    }
+
+    void leave(Ticket ticket, boolean isMeasured) {
+        long now = nowNanos();
+        List<Ticket> started;
+        synchronized (this) {
+            Account account = ticket.account;
+            if (account == null) {
+                return;
+            }
+            Account all = root.account(account.lane);
+            if (isMeasured && !ticket.isWaiting && !ticket.hasSkipped) {
+                measure(ticket, account, all.waiting > 0, now);
+            }
+            takeOut(ticket);
+            reviewGuard(now);
+            if (all.waiting == 0) {
+                return;
+            }
+            started = new ArrayList<>();
+            startWaiting(account, started, now);
+        }
+        started.forEach(Ticket::started);
+    }
+
+    private void measure(Ticket ticket, Account account, boolean hasWaiters, long now) {
+        Window window = windowOf(account.lane);
+        if (account.lane == Lane.WRITES) {
+            SharedLog log = Objects.requireNonNull(account.party.above(Party.KEYSPACE).log);
+            window.othersWrote(log.wrote(ticket.cost));
+            if (log.crowdsOthers(now)) {
+                guard(GUARD_NANOS_MIN, now);
+            }
+        }
+        window.done(ticket, hasWaiters, now);
+    }
+
+    private static void takeOut(Ticket ticket) {
+        Account account = Objects.requireNonNull(ticket.account);
+        if (ticket.isWaiting) {
+            account.dequeue(ticket);
+        } else {
+            account.finish(ticket);
+        }
+        addLoad(account.party, ticket, -1);
+        ticket.account = null;
+    }
+
+    /**
+     * Fills the room of a party and of those above it. Afterwards, a keyspace that waits also has a
+     * running ticket, whose end comes here again.
+     */
+    private void startWaiting(Account account, List<Ticket> started, long now) {
+        if (account.parent != null) {
+            startWaiting(account.parent, started, now);
+        }
+        Window window = windowOf(account.lane);
+        while (account.waiting > 0) {
+            Ticket next = account.next();
+            if (isGuarding && !account.hasRoom(next.cost, window)) {
+                return;
+            }
+            start(next, now);
+            started.add(next);
+        }
+    }
+
+    /** Call this once a second, so that no write waits for ever. */
+    public void secondPassed() {
+        long now = nowNanos();
+        List<Ticket> late = new ArrayList<>();
+        List<Ticket> started = new ArrayList<>();
+        synchronized (this) {
+            root.account(Lane.WRITES).collectWaiting(late);
+            if (!late.isEmpty()) {
+                // Clients can stall within their requests. All other work ends by itself.
+                windowOf(Lane.WRITES).widenIfStuck(now);
+            }
+            late.removeIf(ticket -> now - ticket.sinceNanos < patienceNanos);
+            late.forEach(Scheduler::takeOut);
+            reviewGuard(now);
+            for (Lane lane : LANES) {
+                startWaiting(root.account(lane), started, now);
+            }
+            if (now - sweptNanos >= IDLE_NANOS) {
+                sweptNanos = now;
+                root.children.values().forEach(keyspace -> forgetIdle(keyspace, now));
+            }
+        }
+        late.forEach(ticket -> ticket.dropped(/* isLate= */ true));
+        started.forEach(Ticket::started);
+    }
+
+    private static void forgetIdle(Party parent, long now) {
+        for (Party child : parent.children.values()) {
+            if (child.load == 0 && now - child.lastNanos >= IDLE_NANOS) {
+                child.remove();
+            } else {
+                forgetIdle(child, now);
+            }
+        }
+    }
+
+    /** How many tickets wait, by the names of their keyspace and their user. */
+    public synchronized Map<List<String>, Integer> waiting() {
+        Map<List<String>, Integer> counts = new HashMap<>();
+        for (Lane lane : LANES) {
+            for (Account keyspace : root.account(lane).waitingBelow()) {
+                for (Account user : keyspace.waitingBelow()) {
+                    List<String> names = List.of(keyspace.party.name(), user.party.name());
+                    counts.merge(names, user.waiting, Integer::sum);
+                }
+            }
+        }
+        return counts;
+    }
+
+    /** The cost of all tickets that run or wait. */
+    public synchronized long load() {
+        return root.load;
+    }
+}

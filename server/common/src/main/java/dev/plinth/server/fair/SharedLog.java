@@ -1,0 +1,45 @@
+package dev.plinth.server.fair;
+
+import java.util.function.LongSupplier;
+
+/**
+ * Compares what this member writes to a keyspace's log with what the other members write. Only the
+ * log tells a member that its flood delays their clients. Not thread-safe.
+ */
+final class SharedLog {
+    private static final long PERIOD_NANOS = 250_000_000;
+
+    private final LongSupplier othersTotal;
+    private long seenTotal;
+    private long periodNanos;
+    private long own;
+    private long others;
+
+    SharedLog(LongSupplier othersTotal, long nowNanos) {
+        this.othersTotal = othersTotal;
+        this.seenTotal = othersTotal.getAsLong();
+        this.periodNanos = nowNanos;
+    }
+
+    /** Counts a write of this member. Returns the cost of the others' writes since the last one. */
+    long wrote(long cost) {
+        long total = othersTotal.getAsLong();
+        long news = total - seenTotal;
+        seenTotal = total;
+        own += cost;
+        others += news;
+        return news;
+    }
+
+    /** Whether a period has just ended in which others wrote, but far less than this member. */
+    boolean crowdsOthers(long nowNanos) {
+        if (nowNanos - periodNanos < PERIOD_NANOS) {
+            return false;
+        }
+        boolean crowds = others > 0 && others < own / 2;
+        periodNanos = nowNanos;
+        own = 0;
+        others = 0;
+        return crowds;
+    }
+}

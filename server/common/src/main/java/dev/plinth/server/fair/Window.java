@@ -1,0 +1,146 @@
+package dev.plinth.server.fair;
+
+/**
+ * How much cost may run in a lane at a time. Whatever runs is ahead of a newcomer, so the window is
+ * what the lane completes in a target time.
+ *
+ * <p>The target is four times the base: the time that a call takes with nothing ahead of it. So a
+ * slow disk or distant members make the window larger, and cost no throughput. The base is measured
+ * on calls that start in an almost empty lane. A flood leaves none of those, and a base that a slow
+ * moment has raised would stay. So the window then closes now and again, for one measurement.
+ *
+ * <p>Not thread-safe.
+ */
+final class Window {
+    static final long COST_MIN = 32 << 10;
+    static final long TARGET_NANOS_MIN = 5_000_000;
+
+    /** An unused window returns to this, so that a burst does not begin slowly. */
+    private static final long COST_FIRST = 512 << 10;
+
+    private static final long COST_MAX = 1L << 32;
+    private static final int TARGET_BASES = 4;
+    private static final long BASE_NANOS_MIN = TARGET_NANOS_MIN / TARGET_BASES;
+    private static final long REVIEW_NANOS_MIN = 20_000_000;
+
+    /** Up to this time per unit of cost is due to the size of calls, and not part of the base. */
+    private static final long SIZE_NANOS = 8;
+
+    /**
+     * If other members write more than a unit in this time, their calls may be the reason for a
+     * delay. Members would raise each other's bases without end.
+     */
+    private static final long BUSY_OTHERS_NANOS = 128;
+
+    private static final int TARGETS_BETWEEN_PROBES = 40;
+    private static final int PROBE_TARGETS_MAX = 3;
+
+    /** So many calls may run however large they are, which keeps all threads at work. */
+    final int callsMin;
+
+    private long cost = COST_FIRST;
+    private long baseNanos = BASE_NANOS_MIN;
+    private long measuredNanos;
+    private boolean isProbing;
+
+    // Since the last review.
+    private long periodNanos;
+    private long doneCost;
+    private double weightedNanos;
+    private long lightNanos;
+    private int lightCalls;
+    private long othersCost;
+    private boolean hasHeldBack;
+
+    Window(int callsMin, long nowNanos) {
+        this.callsMin = callsMin;
+        this.periodNanos = nowNanos;
+        this.measuredNanos = nowNanos;
+    }
+
+    long cost() {
+        return isProbing ? COST_MIN : cost;
+    }
+
+    private long targetNanos() {
+        return TARGET_BASES * baseNanos;
+    }
+
+    void heldBack() {
+        hasHeldBack = true;
+    }
+
+    void othersWrote(long written) {
+        othersCost += written;
+    }
+
+    /** Measures a ticket whose work is done. */
+    void done(Ticket ticket, boolean hasWaiters, long nowNanos) {
+        long nanos = nowNanos - ticket.sinceNanos;
+        doneCost += ticket.cost;
+        weightedNanos += (double) nanos * ticket.cost;
+        if (ticket.lightLoad > 0) {
+            lightNanos += Math.max(0, nanos - SIZE_NANOS * ticket.lightLoad);
+            lightCalls++;
+        }
+        long elapsed = nowNanos - periodNanos;
+        if (isProbing) {
+            if (lightCalls > 0 || elapsed > PROBE_TARGETS_MAX * targetNanos()) {
+                isProbing = false;
+                measuredNanos = nowNanos;
+                reviewBase(elapsed, nowNanos);
+                beginPeriod(hasWaiters, nowNanos);
+            }
+        } else if (elapsed >= Math.max(REVIEW_NANOS_MIN, targetNanos())) {
+            reviewBase(elapsed, nowNanos);
+            reviewCost(elapsed);
+            isProbing =
+                    hasHeldBack
+                            && baseNanos > BASE_NANOS_MIN
+                            && nowNanos - measuredNanos > TARGETS_BETWEEN_PROBES * targetNanos();
+            beginPeriod(hasWaiters, nowNanos);
+        }
+    }
+
+    private void reviewBase(long elapsed, long nowNanos) {
+        if (lightCalls > 0) {
+            long highest = othersCost > elapsed / BUSY_OTHERS_NANOS ? baseNanos : 2 * baseNanos;
+            long lowest = Math.max(BASE_NANOS_MIN, baseNanos / 2);
+            baseNanos = Math.clamp(lightNanos / lightCalls, lowest, highest);
+            measuredNanos = nowNanos;
+        }
+    }
+
+    private void reviewCost(long elapsed) {
+        double spare = targetNanos() / (weightedNanos / doneCost);
+        double inTarget = (double) doneCost / elapsed * targetNanos();
+        double next;
+        if (spare < 1) {
+            // The throughput tells the right size even if the last change has had no effect yet.
+            next = Math.clamp(inTarget, cost / 2.0, (double) cost);
+        } else if (hasHeldBack) {
+            next = cost * Math.min(2, spare);
+        } else {
+            next = Math.max(inTarget, (double) Math.max(cost, Math.min(2 * cost, COST_FIRST)));
+        }
+        cost = Math.clamp((long) next, COST_MIN, COST_MAX);
+    }
+
+    /** Call this once a second while tickets wait, if the running ones may never finish. */
+    void widenIfStuck(long nowNanos) {
+        if (nowNanos - periodNanos > Math.max(1_000_000_000, PROBE_TARGETS_MAX * targetNanos())) {
+            isProbing = false;
+            cost = Math.min(COST_MAX, 2 * Math.max(cost, COST_FIRST));
+        }
+    }
+
+    private void beginPeriod(boolean hasWaiters, long nowNanos) {
+        periodNanos = nowNanos;
+        doneCost = 0;
+        weightedNanos = 0;
+        lightNanos = 0;
+        lightCalls = 0;
+        othersCost = 0;
+        hasHeldBack = hasWaiters;
+    }
+}

@@ -1,0 +1,187 @@
+package dev.plinth.server.fair;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import dev.plinth.server.fair.Ticket.Entry;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Random;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
+
+final class SchedulerTest {
+    private static final long SECOND = 1_000_000_000;
+    private static final long HUGE = 1 << 20;
+
+    private long now;
+    private final Scheduler scheduler = new Scheduler(() -> now, 2, 7 * SECOND);
+    private final Party main = scheduler.open("main", () -> 0);
+    private final Party hog = main.connection("hog", 1);
+    private final Party other = main.connection("other", 1);
+
+    private enum State {
+        RUNS,
+        WAITS,
+        REFUSED,
+        LATE,
+        CLOSED
+    }
+
+    private static final class Work extends Ticket {
+        final Party party;
+        final Lane lane;
+        final long size;
+        State state;
+
+        Work(Party party, Lane lane, long size, boolean isVital) {
+            this.party = party;
+            this.lane = lane;
+            this.size = size;
+            Entry entry = enter(party, lane, size, isVital);
+            state =
+                    switch (entry) {
+                        case STARTED -> State.RUNS;
+                        case WAITING -> State.WAITS;
+                        case REFUSED -> State.REFUSED;
+                    };
+        }
+
+        @Override
+        protected void started() {
+            assertThat(state).isEqualTo(State.WAITS);
+            state = State.RUNS;
+        }
+
+        @Override
+        protected void dropped(boolean isLate) {
+            assertThat(state).isEqualTo(State.WAITS);
+            state = isLate ? State.LATE : State.CLOSED;
+        }
+    }
+
+    private static Work write(Party party, long size) {
+        return new Work(party, Lane.WRITES, size, false);
+    }
+
+    /** Fills the window, and has another user suffer from that. */
+    private void flood() {
+        for (int i = 0; i < 100; i++) {
+            assertThat(write(hog, HUGE).state).isEqualTo(State.RUNS);
+        }
+        assertThat(write(other, 1).state).isEqualTo(State.RUNS);
+    }
+
+    @Test
+    void onlyAFewVitalCallsSkipTheQueue() {
+        flood();
+        assertThat(write(hog, 1).state).isEqualTo(State.WAITS);
+        for (int i = 0; i < Scheduler.SKIPPERS_MAX; i++) {
+            assertThat(new Work(hog, Lane.WRITES, 1, true).state).isEqualTo(State.RUNS);
+        }
+        assertThat(new Work(hog, Lane.WRITES, 1, true).state).isEqualTo(State.WAITS);
+    }
+
+    @Test
+    void fullQueueRefusesOnlyTheHog() {
+        flood();
+        for (int i = 0; i < Scheduler.WAITING_MAX; i++) {
+            var _ = write(hog, 1);
+        }
+        assertThat(write(hog, 1).state).isEqualTo(State.REFUSED);
+        assertThat(write(other, HUGE).state).isEqualTo(State.WAITS);
+        assertThat(scheduler.waiting())
+                .containsEntry(List.of("main", "hog"), Scheduler.WAITING_MAX)
+                .containsEntry(List.of("main", "other"), 1);
+    }
+
+    @Test
+    void writesGiveUpAfterTheirTime() {
+        flood();
+        Work waiting = write(hog, 1);
+        now += 7 * SECOND;
+        scheduler.secondPassed();
+        assertThat(waiting.state).isEqualTo(State.LATE);
+    }
+
+    @Test
+    void everythingStartsOnceNobodySuffers() {
+        flood();
+        Work waiting = write(hog, 1);
+        now += 2 * SECOND;
+        scheduler.secondPassed();
+        assertThat(waiting.state).isEqualTo(State.RUNS);
+    }
+
+    @Test
+    void closingAKeyspaceDropsItsTickets() {
+        flood();
+        Work waiting = write(hog, 1);
+        scheduler.close(main);
+        assertThat(waiting.state).isEqualTo(State.CLOSED);
+        assertThat(write(other, 1).state).isEqualTo(State.REFUSED);
+    }
+
+    @Test
+    void clientThatOnlyGetsSingleKeysIsProtectedToo() {
+        var _ = write(hog, HUGE);
+        assertThat(other.toll(Costs.SHORT_CALL)).isZero();
+        assertThat(scheduler.isGuarding()).isTrue();
+    }
+
+    @Test
+    void idleUsersAreForgotten() {
+        var _ = write(hog, 1);
+        now += 61 * SECOND;
+        scheduler.secondPassed();
+        assertThat(other.isCurrentIn(main)).isFalse();
+        assertThat(hog.isCurrentIn(main)).isTrue();
+    }
+
+    /** Calls come, finish, are cancelled and time out, and keyspaces are replaced. */
+    @ParameterizedTest
+    @ValueSource(longs = {1, 2, 3, 4})
+    void noTicketIsLostOrLeftWaitingForNothing(long seed) {
+        Random random = new Random(seed);
+        Party[] keyspaces = {main, scheduler.open("1", () -> 0), scheduler.open("2", () -> 0)};
+        List<Work> open = new ArrayList<>();
+        int waits = 0;
+        for (int step = 0; step < 3000; step++) {
+            now += random.nextLong(SECOND / 100);
+            int choice = random.nextInt(200);
+            int which = random.nextInt(keyspaces.length);
+            if (choice == 0) {
+                scheduler.close(keyspaces[which]);
+                keyspaces[which] = scheduler.open(Integer.toString(which), () -> 0);
+            } else if (choice < 3) {
+                scheduler.secondPassed();
+            } else if (open.size() < 10 || (choice < 110 && open.size() < 60)) {
+                Party party =
+                        keyspaces[which].connection("u" + random.nextInt(3), random.nextInt(3));
+                Lane lane = random.nextBoolean() ? Lane.WRITES : Lane.READS;
+                open.add(new Work(party, lane, 1L << random.nextInt(10, 28), choice < 10));
+                waits += open.getLast().state == State.WAITS ? 1 : 0;
+            } else {
+                open.remove(random.nextInt(open.size())).leave(random.nextBoolean());
+            }
+            open.removeIf(work -> work.state != State.RUNS && work.state != State.WAITS);
+            assertThat(scheduler.load())
+                    .isEqualTo(open.stream().mapToLong(work -> work.size).sum());
+            assertThat(open)
+                    .allMatch(work -> work.state == State.RUNS || hasRunningNeighbour(work, open));
+        }
+        assertThat(waits).isGreaterThan(100);
+        open.forEach(work -> work.leave(false));
+        assertThat(scheduler.load()).isZero();
+        assertThat(scheduler.waiting()).isEmpty();
+    }
+
+    private static boolean hasRunningNeighbour(Work waiting, List<Work> all) {
+        Party keyspace = waiting.party.above(Party.KEYSPACE);
+        return all.stream()
+                .anyMatch(work ->
+                        work.state == State.RUNS
+                                && work.lane == waiting.lane
+                                && work.party.above(Party.KEYSPACE).equals(keyspace));
+    }
+}

@@ -1,0 +1,143 @@
+package dev.plinth.server.fair;
+
+import java.util.ArrayList;
+import java.util.Comparator;
+import java.util.List;
+import java.util.PriorityQueue;
+import java.util.Random;
+import java.util.function.LongSupplier;
+
+/**
+ * A scheduler in front of a log that works off its writes in order. Each write then takes a further
+ * time, which stands for the disk's sync and the distance to other members.
+ */
+final class SimulatedMember {
+    static final long MILLI = 1_000_000;
+    static final long SECOND = 1000 * MILLI;
+    private static final long NANOS_PER_COST = 5;
+
+    private record Event(long nanos, long number, Runnable action) {}
+
+    private final PriorityQueue<Event> events =
+            new PriorityQueue<>(
+                    Comparator.comparingLong(Event::nanos).thenComparingLong(Event::number));
+    private final Random random;
+    private long now;
+    private long numbers;
+    private long freeNanos;
+    private long allCost;
+
+    final Scheduler scheduler;
+    LongSupplier distanceNanos = () -> MILLI / 2;
+
+    SimulatedMember(long seed) {
+        random = new Random(seed);
+        now = random.nextLong() / 2;
+        freeNanos = now;
+        scheduler = new Scheduler(() -> now, 2, 7 * SECOND);
+    }
+
+    Random random() {
+        return random;
+    }
+
+    /** One more member that writes to the same log. Returns its only keyspace. */
+    Party otherMember(long[] ownCost) {
+        return new Scheduler(() -> now, 2, 7 * SECOND).open("main", () -> allCost - ownCost[0]);
+    }
+
+    private void at(long nanos, Runnable action) {
+        events.add(new Event(nanos, numbers++, action));
+    }
+
+    void run(long nanos) {
+        long end = now + nanos;
+        for (long tick = now + SECOND; tick <= end; tick += SECOND) {
+            at(tick, scheduler::secondPassed);
+        }
+        while (!events.isEmpty() && events.element().nanos() <= end) {
+            Event next = events.remove();
+            now = next.nanos();
+            next.action().run();
+        }
+        now = end;
+    }
+
+    /** Callers that each make their next call a pause after the previous one. */
+    final class Load {
+        final List<Long> latencies = new ArrayList<>();
+        long[] memberCost = {0};
+        long doneCost;
+        int held;
+        boolean isStuck;
+        private final long cost;
+        private final long pauseNanos;
+
+        Load(long cost, long pauseNanos) {
+            this.cost = cost;
+            this.pauseNanos = pauseNanos;
+        }
+
+        Load on(Party connection, int callers) {
+            for (int i = 0; i < callers; i++) {
+                at(now + random.nextLong(MILLI), new Caller(connection)::call);
+            }
+            return this;
+        }
+
+        void reset() {
+            latencies.clear();
+            doneCost = 0;
+            held = 0;
+        }
+
+        long p99() {
+            return latencies.stream().sorted().toList().get(latencies.size() * 99 / 100);
+        }
+
+        /** Its part of what the log can do in that time. */
+        double use(long nanos) {
+            return (double) doneCost * NANOS_PER_COST / nanos;
+        }
+
+        private final class Caller extends Ticket {
+            private final Party connection;
+            private long calledNanos;
+
+            Caller(Party connection) {
+                this.connection = connection;
+            }
+
+            void call() {
+                calledNanos = now;
+                if (enter(connection, Lane.WRITES, Load.this.cost, false) == Entry.STARTED) {
+                    started();
+                } else {
+                    held++;
+                }
+            }
+
+            @Override
+            protected void started() {
+                if (!isStuck) {
+                    freeNanos = Math.max(freeNanos, now) + Load.this.cost * NANOS_PER_COST;
+                    at(freeNanos + distanceNanos.getAsLong(), this::done);
+                }
+            }
+
+            private void done() {
+                latencies.add(now - calledNanos);
+                doneCost += Load.this.cost;
+                allCost += Load.this.cost;
+                memberCost[0] += Load.this.cost;
+                leave(true);
+                at(now + pauseNanos + random.nextLong(pauseNanos / 10 + 50_000), this::call);
+            }
+
+            @Override
+            protected void dropped(boolean isLate) {
+                at(now + MILLI, this::call);
+            }
+        }
+    }
+}

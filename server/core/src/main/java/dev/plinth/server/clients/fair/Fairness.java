@@ -1,0 +1,120 @@
+package dev.plinth.server.clients.fair;
+
+import dev.plinth.server.clients.call.Measurements;
+import dev.plinth.server.clients.call.MemberState;
+import dev.plinth.server.fair.Allowances;
+import dev.plinth.server.fair.Costs;
+import dev.plinth.server.fair.Limit;
+import dev.plinth.server.fair.Scheduler;
+import dev.plinth.server.shared.observe.Counter;
+import dev.plinth.server.shared.observe.Labeled;
+import dev.plinth.server.shared.observe.Metrics;
+import dev.plinth.server.shared.observe.SafeText;
+import dev.plinth.server.state.apply.OthersWrites;
+import dev.plinth.walio.io.Clock;
+import java.util.HashMap;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.ScheduledExecutorService;
+import java.util.concurrent.TimeUnit;
+
+/** The one scheduler of a process, its limits and its metrics. Any thread. */
+public final class Fairness {
+    /** The name of the cluster's ordinary store. */
+    public static final String MAIN = "main";
+
+    /** How many users the metric names. */
+    static final int NAMED_MAX = 10;
+
+    private static final int NAME_CHARS_MAX = 128;
+
+    /**
+     * What the flags and the machine decide.
+     *
+     * @param isOn whether calls are scheduled; the limits hold either way
+     * @param threads how many threads read for clients
+     * @param patienceNanos how long a write may wait for its turn
+     */
+    public record Settings(boolean isOn, List<Limit> limits, int threads, long patienceNanos) {}
+
+    final Settings settings;
+    final Scheduler scheduler;
+    final ScheduledExecutorService timer;
+    final Clock clock;
+    final Counter queued;
+    final Counter delayed;
+    final Counter refused;
+
+    /** The calls that wait for a limit, by keyspace and user. */
+    private final Map<List<String>, Integer> delays = new ConcurrentHashMap<>();
+
+    /** Registers the metrics, and uses the timer once a second until that stops. */
+    public Fairness(
+            Settings settings, ScheduledExecutorService timer, Clock clock, Metrics metrics) {
+        this.settings = settings;
+        this.timer = timer;
+        this.clock = clock;
+        this.scheduler =
+                new Scheduler(clock::monotonicNanos, settings.threads(), settings.patienceNanos());
+        Labeled<Counter> held =
+                metrics.counters(
+                        "plinth_fairness_held_calls_total",
+                        "Calls that were queued behind other clients, or delayed or refused by"
+                                + " --client-limits.",
+                        "how");
+        this.queued = held.with("queued");
+        this.delayed = held.with("delayed");
+        this.refused = held.with("refused");
+        metrics.gauges(
+                "plinth_fairness_waiting_calls",
+                "Calls that wait for their turn or for a limit, of the ten users with the most. The"
+                        + " series without a keyspace has all others.",
+                List.of("keyspace", "user"),
+                this::waiting);
+        var _ = timer.scheduleWithFixedDelay(scheduler::secondPassed, 1, 1, TimeUnit.SECONDS);
+    }
+
+    /** Gives a keyspace its share, until that is closed. */
+    public KeyspaceShare open(String name, MemberState state, Measurements measurements) {
+        OthersWrites others = measurements.recorder().othersWrites();
+        others.countBeside(state.member().nextRequestId());
+        return new ScheduledShare(
+                this,
+                name,
+                scheduler.open(name, () -> others.entries() * Costs.CALL + others.bytes()),
+                new Allowances(settings.limits(), name, clock::monotonicNanos),
+                state);
+    }
+
+    /** The cost of all calls that run or wait. */
+    public long load() {
+        return scheduler.load();
+    }
+
+    void countDelay(String keyspace, String user, int change) {
+        delays.merge(List.of(keyspace, user), change, (a, b) -> a + b == 0 ? null : a + b);
+    }
+
+    private Map<List<String>, Double> waiting() {
+        Map<List<String>, Integer> all = new HashMap<>(scheduler.waiting());
+        delays.forEach((names, calls) -> all.merge(names, calls, Integer::sum));
+        List<String> others = List.of("", "");
+        Map<List<String>, Double> series = new LinkedHashMap<>(Map.of(others, 0.0));
+        all.entrySet().stream()
+                .sorted(Map.Entry.<List<String>, Integer>comparingByValue().reversed())
+                .forEachOrdered(entry ->
+                        series.merge(
+                                series.size() > NAMED_MAX ? others : labels(entry.getKey()),
+                                (double) entry.getValue(),
+                                Double::sum));
+        return series;
+    }
+
+    private static List<String> labels(List<String> names) {
+        String user = names.getLast();
+        String cut = user.substring(0, Math.min(user.length(), NAME_CHARS_MAX));
+        return List.of(names.getFirst(), SafeText.of(cut));
+    }
+}

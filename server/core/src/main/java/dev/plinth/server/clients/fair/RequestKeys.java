@@ -1,0 +1,111 @@
+package dev.plinth.server.clients.fair;
+
+import com.google.protobuf.ByteString;
+import com.google.protobuf.Message;
+import dev.plinth.api.etcdserverpb.DeleteRangeRequest;
+import dev.plinth.api.etcdserverpb.PutRequest;
+import dev.plinth.api.etcdserverpb.RangeRequest;
+import dev.plinth.api.etcdserverpb.RequestOp;
+import dev.plinth.api.etcdserverpb.TxnRequest;
+import dev.plinth.api.etcdserverpb.WatchCreateRequest;
+import dev.plinth.server.clients.call.Callers;
+import dev.plinth.server.clients.call.Client;
+import dev.plinth.server.rpc.Call;
+import dev.plinth.server.state.auth.AuthStore;
+import dev.plinth.server.state.auth.Caller;
+import dev.plinth.server.state.auth.RequestRights;
+import dev.plinth.server.state.result.RefusedException;
+import java.util.function.Predicate;
+
+/** What the keys of a request mean for its limits. A range counts with its first key. */
+public final class RequestKeys {
+    /** Longer requests are not vital, so they need not be decoded to tell. */
+    static final int VITAL_BYTES_MAX = 256;
+
+    /** What etcd's tools read as a health check. An API server puts its prefix in front. */
+    private static final ByteString HEALTH = ByteString.copyFromUtf8("health");
+
+    private static final ByteString BELOW_HEALTH = ByteString.copyFromUtf8("/health");
+
+    /** API servers agree on a compaction through this key. */
+    private static final ByteString COMPACTION = ByteString.copyFromUtf8("compact_rev_key");
+
+    private final AuthStore auth;
+    private final RequestRights rights;
+
+    RequestKeys(AuthStore auth, RequestRights rights) {
+        this.auth = auth;
+        this.rights = rights;
+    }
+
+    /** Whether a request is a health check, or prepares a compaction. */
+    public static boolean isVital(Message request) {
+        if (request instanceof RangeRequest get) {
+            return get.getRangeEnd().isEmpty()
+                    && (get.getKey().equals(HEALTH) || get.getKey().endsWith(BELOW_HEALTH));
+        }
+        return request instanceof TxnRequest
+                && hasKey(request, COMPACTION::equals)
+                && !hasKey(request, key -> !key.equals(COMPACTION));
+    }
+
+    /** A caller without the permission must not use up the limit of those who have it. */
+    boolean mayUseKeyBelow(Call call, Message request, String prefix) {
+        ByteString start = ByteString.copyFromUtf8(prefix);
+        if (!hasKey(request, key -> key.startsWith(start))) {
+            return false;
+        }
+        try {
+            if (auth.isEnabled()) {
+                check(request, caller(call));
+            }
+            return true;
+        } catch (RefusedException _) {
+            return false;
+        }
+    }
+
+    private Caller caller(Call call) throws RefusedException {
+        String token = Callers.token(call.headers());
+        if (token != null) {
+            return auth.caller(token);
+        }
+        String certified = Client.certificateUser(call);
+        return certified == null ? Caller.NOBODY : auth.certified(certified);
+    }
+
+    private void check(Message request, Caller caller) throws RefusedException {
+        switch (request) {
+            case RangeRequest range -> rights.check(range, caller);
+            case PutRequest put -> rights.check(put, caller);
+            case DeleteRangeRequest delete -> rights.check(delete, caller);
+            case TxnRequest txn -> rights.check(txn, caller);
+            case WatchCreateRequest watch ->
+                    auth.checkRead(caller, watch.getKey(), watch.getRangeEnd());
+            default -> {}
+        }
+    }
+
+    private static boolean hasKey(Message request, Predicate<ByteString> isWanted) {
+        return switch (request) {
+            case RangeRequest range -> isWanted.test(range.getKey());
+            case PutRequest put -> isWanted.test(put.getKey());
+            case DeleteRangeRequest delete -> isWanted.test(delete.getKey());
+            case WatchCreateRequest watch -> isWanted.test(watch.getKey());
+            case TxnRequest txn ->
+                    txn.getCompareList().stream().anyMatch(one -> isWanted.test(one.getKey()))
+                            || txn.getSuccessList().stream().anyMatch(one -> hasKey(one, isWanted))
+                            || txn.getFailureList().stream().anyMatch(one -> hasKey(one, isWanted));
+            case RequestOp operation ->
+                    switch (operation.getRequestCase()) {
+                        case REQUEST_RANGE -> hasKey(operation.getRequestRange(), isWanted);
+                        case REQUEST_PUT -> hasKey(operation.getRequestPut(), isWanted);
+                        case REQUEST_DELETE_RANGE ->
+                                hasKey(operation.getRequestDeleteRange(), isWanted);
+                        case REQUEST_TXN -> hasKey(operation.getRequestTxn(), isWanted);
+                        case REQUEST_NOT_SET -> false;
+                    };
+            default -> false;
+        };
+    }
+}

@@ -1,0 +1,163 @@
+package dev.plinth.lab.compare;
+
+import dev.plinth.lab.conditions.Conditions;
+import dev.plinth.lab.tables.ComparisonTable.Figure;
+import dev.plinth.tools.cli.Command;
+import dev.plinth.tools.cli.CommandFailure;
+import dev.plinth.tools.cli.Flag;
+import dev.plinth.tools.cli.ParsedFlags;
+import dev.plinth.tools.text.Console;
+import java.io.IOException;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Locale;
+import java.util.Map;
+import java.util.concurrent.ExecutionException;
+import java.util.concurrent.ExecutorService;
+import java.util.concurrent.Executors;
+import java.util.concurrent.Future;
+
+/** Measures how much a greedy client slows down a polite one, and what it loses itself. */
+final class NeighbourCommand extends PeerMeasurement {
+    /** Nothing compacts, and large updates fill the default quota within seconds. */
+    private static final long QUOTA_BYTES = 32L << 30;
+
+    private static final String POLITE = "-work update -clients 8 -rate 50 -prefix /polite/";
+
+    /** The hog begins so much earlier than the polite client, and ends so much later. */
+    private static final int MARGIN_SECONDS = 1;
+
+    private static final double P99_MILLIS_MAX = 15;
+    private static final double P99_TIMES_MAX = 5;
+    private static final double KEPT_PERCENT_MIN = 80;
+
+    private enum Hog {
+        LISTS("64 lists of 500 keys", "-work list -clients 64"),
+        LARGE("64 updates of 400 KB", "-work update -clients 64 -size 400000"),
+        SMALL("2,000 puts of 256 bytes", "-work put -clients 2000 -size 256");
+
+        final String title;
+        final String flags;
+
+        Hog(String title, String flags) {
+            this.title = title;
+            this.flags = flags;
+        }
+    }
+
+    private record Round(
+            GoLoad.Round politeAlone,
+            GoLoad.Round polite,
+            GoLoad.Round hogAlone,
+            GoLoad.Round hog) {
+        static final List<Figure<Round>> FIGURES =
+                List.of(
+                        new Figure<>("polite alone: p99, ms", r -> r.politeAlone.p99Millis()),
+                        new Figure<>("beside the hog: p50, ms", r -> r.polite.p50Millis()),
+                        new Figure<>("beside the hog: p99, ms", r -> r.polite.p99Millis()),
+                        new Figure<>(
+                                "hog alone: calls per second", r -> r.hogAlone.perSecond(), true),
+                        new Figure<>("hog keeps, %", Round::keptPercent, true));
+
+        double keptPercent() {
+            return 100 * hog.perSecond() / hogAlone.perSecond();
+        }
+
+        boolean meetsTarget() {
+            double most = Math.max(P99_MILLIS_MAX, P99_TIMES_MAX * politeAlone.p99Millis());
+            return polite.p99Millis() <= most && keptPercent() >= KEPT_PERCENT_MIN;
+        }
+    }
+
+    private final Conditions conditions;
+    private final Contest contest;
+    private final GoLoad load;
+    private final List<Hog> hogs;
+    private final int members;
+    private final int rounds;
+    private final int seconds;
+    private final int warmUpSeconds;
+
+    private NeighbourCommand(Console console, ParsedFlags flags) throws CommandFailure {
+        super(console);
+        conditions = Conditions.of(flags);
+        contest = new Contest(flags, conditions);
+        contest.addUnlessGiven("--quota-backend-bytes", QUOTA_BYTES);
+        load = GoLoad.of(flags, 4096);
+        hogs = flags.choices("hog", Hog.values(), PeerMeasurement::word);
+        members = flags.count("members", 1);
+        rounds = flags.count("rounds", 1);
+        seconds = flags.count("seconds", 1);
+        warmUpSeconds = flags.count("warm-up-seconds", 0);
+    }
+
+    static Command command(Console console) {
+        Command command =
+                withPeers(
+                        "neighbour",
+                        "Measures how much a greedy client slows down a polite one",
+                        """
+                        Measures a polite client, which makes 50 updates a second, alone and beside a hog with
+                        connections of its own. The hog runs at the lowest priority, as if it were on another
+                        machine. Each round starts a new cluster. The target is a p99 of at most 15 ms, or five
+                        times the p99 alone, while the hog keeps 80 % of its rate.
+                        """);
+        command.flags(Conditions.flags(false))
+                .flags(
+                        GoLoad.PROGRAM,
+                        Flag.texts("hog", "lists,large,small", "Hogs to measure"),
+                        Flag.count("members", 1, "Members of each server's cluster"),
+                        Flag.count("rounds", 3, "Measured rounds"),
+                        Flag.count("seconds", 6, "How long the polite client is measured"),
+                        Flag.count("warm-up-seconds", 5, "Updates before each round"));
+        return runs(command, console, NeighbourCommand::new);
+    }
+
+    @Override
+    void run() throws IOException, InterruptedException {
+        for (Hog hog : hogs) {
+            Map<String, List<Round>> results = new LinkedHashMap<>();
+            for (int round = 1; round <= rounds; round++) {
+                for (String name : contest.names()) {
+                    progress(hog.title + ": round " + round + " of " + rounds + ", " + name);
+                    try (Contest.Running running = contest.start(List.of(name), members)) {
+                        results.computeIfAbsent(name, _ -> new ArrayList<>())
+                                .add(measure(running.peer(name), hog));
+                    }
+                }
+            }
+            String size = members == 1 ? "1 member" : members + " members";
+            print("beside " + hog.title + ", " + size + conditions.title(), Round.FIGURES, results);
+            results.forEach((name, all) ->
+                    print(
+                            String.format(
+                                    Locale.ROOT,
+                                    "%s meets the target in %d of %d rounds",
+                                    name,
+                                    all.stream().filter(Round::meetsTarget).count(),
+                                    rounds)));
+        }
+    }
+
+    private Round measure(PeerCluster peer, Hog hog) throws IOException, InterruptedException {
+        load.fill(peer);
+        if (warmUpSeconds > 0) {
+            var _ = load.measure(peer, GoLoad.Case.UPDATES, warmUpSeconds);
+        }
+        GoLoad.Round politeAlone = load.measure(peer, POLITE, seconds);
+        GoLoad greedy = load.atLowestPriority();
+        GoLoad.Round hogAlone = greedy.measure(peer, hog.flags, seconds);
+        try (ExecutorService thread = Executors.newSingleThreadExecutor()) {
+            Future<GoLoad.Round> beside =
+                    thread.submit(
+                            () -> greedy.measure(peer, hog.flags, seconds + 2 * MARGIN_SECONDS));
+            runFor(Duration.ofSeconds(MARGIN_SECONDS));
+            return new Round(
+                    politeAlone, load.measure(peer, POLITE, seconds), hogAlone, beside.get());
+        } catch (ExecutionException e) {
+            throw new IOException(e.getCause() == null ? null : e.getCause().getMessage(), e);
+        }
+    }
+}
