@@ -30,7 +30,7 @@ import org.jspecify.annotations.Nullable;
  */
 public final class PreparedSnapshot implements AutoCloseable {
     private static final Pattern URL = Pattern.compile("(?is)([a-z][a-z0-9]*://[^?]*?)/*(\\?.*)?");
-    private static final Pattern OF_KEYSPACE = Pattern.compile("(?s).*//.*/keyspaces/[^/]+");
+    private static final Pattern OF_KEYSPACE = Pattern.compile("(?s)[^/]*//.*/keyspaces/[^/]+");
     private static final List<String> BACKUP_FLAGS =
             List.of("to-time", "to-revision", "history", "key-file");
 

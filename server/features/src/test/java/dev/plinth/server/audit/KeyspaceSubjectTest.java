@@ -1,0 +1,33 @@
+package dev.plinth.server.audit;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import com.google.protobuf.StringValue;
+import dev.plinth.server.state.apply.RequestText;
+import java.util.Objects;
+import org.junit.jupiter.api.Test;
+
+class KeyspaceSubjectTest {
+    private static KeyspaceSubject of(String method, String document) {
+        return Objects.requireNonNull(
+                KeyspaceSubject.of("plinth.Keyspaces/" + method, StringValue.of(document)));
+    }
+
+    @Test
+    void aChangeNamesWhoGetsAccess() {
+        AuditFields line = new AuditFields(false);
+        of("Change", "{action: CREATE, keyspace: shop, settings: {address: {clientNames: [a, b]}}}")
+                .describe(line);
+        assertThat(line.end())
+                .isEqualTo(
+                        "{\"action\":\"CREATE\",\"keyspace\":\"shop\",\"client_names\":\"a,b\"}\n");
+    }
+
+    @Test
+    void piecesOfSnapshotsStayOutOfTheLogs() {
+        String piece = "{\"action\":\"WRITE_PIECE\",\"data\":\"c2VjcmV0\"}";
+        assertThat(of("Transfer", piece).isPiece()).isTrue();
+        assertThat(of("Report", piece).isPiece()).isFalse();
+        assertThat(RequestText.oneLine(StringValue.of(piece))).doesNotContain("c2VjcmV0");
+    }
+}

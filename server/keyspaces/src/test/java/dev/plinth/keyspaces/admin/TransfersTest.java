@@ -1,0 +1,108 @@
+package dev.plinth.keyspaces.admin;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
+import dev.plinth.server.state.snapshot.SavedSnapshot;
+import dev.plinth.server.testing.QuietLog;
+import dev.plinth.server.testing.TestClock;
+import dev.plinth.walio.io.LinuxDisk;
+import java.nio.ByteBuffer;
+import java.nio.file.Path;
+import java.util.ArrayDeque;
+import java.util.Arrays;
+import java.util.Base64;
+import java.util.Queue;
+import java.util.Random;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
+
+class TransfersTest {
+    private final Queue<Runnable> later = new ArrayDeque<>();
+    private final byte[] file = snapshot();
+    @TempDir private Path dataDir;
+    private long nanos;
+    private Transfers transfers;
+
+    private static byte[] snapshot() {
+        byte[] database = new byte[1024];
+        new Random(1).nextBytes(database);
+        return ByteBuffer.allocate(1056)
+                .put(database)
+                .put(SavedSnapshot.sha256().digest(database))
+                .array();
+    }
+
+    @BeforeEach
+    void open() {
+        transfers =
+                new Transfers(
+                        new LinuxDisk(),
+                        dataDir,
+                        TestClock.ofNanos(() -> nanos),
+                        new Random(1),
+                        later::add,
+                        QuietLog.create());
+    }
+
+    @AfterEach
+    void close() {
+        transfers.close();
+    }
+
+    private void write(String id, int from, int to) throws Exception {
+        var _ =
+                transfers.write(
+                        id,
+                        from,
+                        Base64.getEncoder().encodeToString(Arrays.copyOfRange(file, from, to)));
+    }
+
+    @ParameterizedTest
+    @ValueSource(ints = {1, 1024, 1030})
+    void aPieceMayEndAnywhere(int cut) throws Exception {
+        String id = transfers.beginUpload(file.length).id();
+        write(id, 0, cut);
+        write(id, cut, file.length);
+        try (Upload upload = transfers.take(id)) {
+            assertThat(upload.path()).hasBinaryContent(file);
+        }
+        assertThat(KeyspaceAdmin.uploads(dataDir)).isEmptyDirectory();
+    }
+
+    @Test
+    void aGapOrAMissingEndRemovesTheUpload() throws Exception {
+        String gap = transfers.beginUpload(file.length).id();
+        assertThatThrownBy(() -> write(gap, 10, 20)).hasMessageContaining("at offset 0");
+        String cut = transfers.beginUpload(file.length).id();
+        write(cut, 0, 1024);
+        assertThatThrownBy(() -> transfers.take(cut)).hasMessageContaining("not complete");
+        assertThat(KeyspaceAdmin.uploads(dataDir)).isEmptyDirectory();
+    }
+
+    @Test
+    void onlyAnIdleUploadExpires() throws Exception {
+        String id = transfers.beginUpload(file.length).id();
+        nanos += Transfers.IDLE_NANOS - 1;
+        write(id, 0, 10);
+        nanos += Transfers.IDLE_NANOS - 1;
+        later.remove().run();
+        assertThat(KeyspaceAdmin.uploads(dataDir)).isNotEmptyDirectory();
+        nanos++;
+        later.remove().run();
+        assertThat(KeyspaceAdmin.uploads(dataDir)).isEmptyDirectory();
+        assertThat(later).isEmpty();
+        assertThatThrownBy(() -> write(id, 10, 20)).hasMessageContaining("idle");
+    }
+
+    @Test
+    void theSpaceIsCheckedFirst() {
+        assertThatThrownBy(() -> transfers.beginUpload((1L << 60) + 32))
+                .hasMessageContaining("must stay free");
+        assertThat(dataDir).isEmptyDirectory();
+    }
+}

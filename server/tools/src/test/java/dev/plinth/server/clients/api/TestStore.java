@@ -1,0 +1,55 @@
+package dev.plinth.server.clients.api;
+
+import com.google.protobuf.StringValue;
+import dev.plinth.server.clients.budget.MemoryBudget;
+import dev.plinth.server.clients.call.UnaryHandler;
+import dev.plinth.server.clients.context.ServiceContext;
+import dev.plinth.server.rpc.Meter;
+import dev.plinth.server.rpc.MethodTable;
+import dev.plinth.server.testing.FakeMember;
+import io.grpc.MethodDescriptor;
+import java.nio.file.Path;
+import java.util.Map;
+import java.util.Objects;
+
+/** A real store with the services of a member, but without a log. */
+public final class TestStore implements AutoCloseable {
+    private final ServiceSurroundings around;
+
+    /** Opens or creates the file {@code db} in the folder. */
+    public TestStore(Path folder) {
+        around =
+                new ServiceSurroundings(
+                        folder, MemoryBudget.unbounded(), Thread::startVirtualThread);
+    }
+
+    public ServiceContext context() {
+        return around.context;
+    }
+
+    public FakeMember member() {
+        return around.member;
+    }
+
+    /** Its methods, with those of extensions. */
+    public MethodTable methods(
+            Map<MethodDescriptor<StringValue, StringValue>, UnaryHandler.Method<StringValue>>
+                    added) {
+        return new MethodTable(
+                new Services(around.context, false, added).methods(_ -> Meter.NONE),
+                _ -> Meter.NONE,
+                around.context.limits().messageBytesMax());
+    }
+
+    /** Turns authentication on, and returns the token of a user who is not root. */
+    public String enableAuth() {
+        around.addUser("guest", "guests");
+        around.enableAuth();
+        return Objects.requireNonNull(around.headersOf("guest").get("token"));
+    }
+
+    @Override
+    public void close() {
+        around.close();
+    }
+}

@@ -1,0 +1,71 @@
+package dev.plinth.tools.keyspace;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import java.io.IOException;
+import java.io.OutputStream;
+import java.nio.file.Files;
+import java.util.zip.GZIPOutputStream;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Test;
+
+class KeyspaceSnapshotsTest extends OnFakeCluster {
+    @BeforeEach
+    void save() {
+        keyspace("create shop --port 3000");
+        assertThat(keyspace("snapshot shop shop.db")).contains("Saved keyspace shop at shop.db");
+    }
+
+    @AfterEach
+    void nothingIsLeftOver() {
+        assertThat(folder.resolve("tmp")).isEmptyDirectory();
+        assertThat(first.folder.resolve("keyspaces/.uploads")).isEmptyDirectory();
+    }
+
+    private long revision(String name) {
+        return second.replica(name).services().state().store().currentRevision();
+    }
+
+    @Test
+    void eachRestoreGoesBeyondTheLiveRevision() {
+        assertThat(failing("restore shop --from shop.db")).contains("--confirm shop");
+        assertThat(keyspace("restore shop --from shop.db --confirm shop"))
+                .contains("revision 1000000001", "undelete shop --id a1");
+        assertThat(revision("shop")).isEqualTo(1_000_000_001);
+        keyspace("restore shop --from shop.db --confirm shop --bump-revision 5");
+        assertThat(revision("shop")).isEqualTo(1_000_000_006);
+    }
+
+    @Test
+    void aCreationKeepsTheRevisionOfAPackedSnapshot() throws IOException {
+        keyspace("restore shop --from shop.db --confirm shop --bump-revision 41");
+        keyspace("snapshot shop shop.db");
+        try (OutputStream out =
+                new GZIPOutputStream(Files.newOutputStream(folder.resolve("shop.gz")))) {
+            Files.copy(folder.resolve("shop.db"), out);
+        }
+        keyspace("create plain --port 3001 --from shop.db");
+        keyspace("create packed --port 3002 --from shop.gz");
+        assertThat(revision("plain")).isEqualTo(revision("packed")).isEqualTo(42);
+    }
+
+    @Test
+    void aRestartRemovesUploads() throws IOException {
+        Files.writeString(
+                Files.createDirectory(first.folder.resolve("keyspaces/.uploads")).resolve("1"),
+                "part");
+        first.admin.attach((_, _) -> {});
+    }
+
+    @Test
+    void aDamagedSnapshotChangesNothing() throws IOException {
+        byte[] bytes = Files.readAllBytes(folder.resolve("shop.db"));
+        bytes[5000] ^= 1;
+        Files.write(folder.resolve("shop.db"), bytes);
+        assertThat(failing("create copy --port 3001 --from shop.db")).contains("is damaged");
+        assertThat(failing("restore shop --from shop.db --confirm shop")).contains("sha256");
+        assertThat(failing("restore shop --from none.db")).contains("none.db: no such file");
+        assertThat(cluster.catalog.keyspaces()).hasSize(1);
+    }
+}

@@ -1,0 +1,73 @@
+package dev.plinth.tools.keyspace;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import dev.plinth.server.clients.api.InsightCalls;
+import dev.plinth.steward.survey.AutopilotStatus;
+import java.util.List;
+import org.junit.jupiter.api.Test;
+
+class KeyspaceStatusTest extends OnFakeCluster {
+    @Test
+    void healthNeedsTheProofOfEveryMember() {
+        keyspace("create shop --port 3000");
+        assertThat(keyspace("status shop"))
+                .contains("Keyspace shop (a1) is healthy.")
+                .containsPattern("m1 +1 +leader +1 ")
+                .containsPattern("m2 +2 +follower +1 ");
+
+        second.replica("shop").store().member().confirmsReadsLate = true;
+        assertThat(failing("status shop --command-timeout 1s"))
+                .contains("is degraded", "m2: its replica has not completed a linearizable read");
+
+        first.troubles.put(0xa1L, "disk\nfull");
+        second.stop();
+        assertThat(failing("status --command-timeout 500ms"))
+                .containsPattern("shop +unavailable")
+                .contains("m2 could not be asked")
+                .doesNotContain("disk\nfull");
+    }
+
+    @Test
+    void aClosedPortIsReported() {
+        first.closedPorts.put(3000, "address already in use");
+        assertThat(ctl("keyspace create shop --port 3000").err()).contains("port 3000 is not open");
+        assertThat(failing("status -w json"))
+                .contains("DEGRADED", "m1: port 3000 is not open: address already in use");
+    }
+
+    @Test
+    void theDoctorReportsKeyspacesAndStrayFiles() {
+        assertThat(ctl("doctor").out()).doesNotContain("keyspaces");
+        keyspace("create a --port 3000");
+        keyspace("create b --port 3001");
+        first.troubles.put(0xa1L, "its log is damaged");
+        first.replica("b").store().member().leader = 0;
+        first.stored.addAll(List.of(0xa1L, 0xffL));
+        var run = ctl("doctor");
+        assertThat(run.code()).isEqualTo(2);
+        assertThat(run.out())
+                .contains(
+                        "in trouble: a (its log is damaged)",
+                        "without a leader: b",
+                        "the files of these IDs: ff\n",
+                        "the peer port asks for no certificate");
+    }
+
+    @Test
+    void otherCommandsReachAReplica() {
+        keyspace("create shop --port 3000");
+        first.replica("shop")
+                .addedCalls()
+                .put(
+                        InsightCalls.AUTOPILOT_STATUS,
+                        (_, call) ->
+                                InsightCalls.respond(call, new AutopilotStatus("noon", List.of())));
+        assertThat(ctl("autopilot status --keyspace Shop").out()).contains("paused since noon");
+        assertThat(ctl("autopilot status --keyspace main").err()).contains("has no autopilot");
+        assertThat(ctl("du --keyspace shop").err())
+                .isEqualTo("Error: keyspace shop does not serve the call Du\n");
+        assertThat(ctl("backup status --keyspace shop").err()).contains("the call BackupStatus");
+        assertThat(ctl("top --keyspace shed").err()).contains("there is no keyspace shed");
+    }
+}

@@ -1,0 +1,4 @@
+@NullMarked
+package dev.plinth.tools.keyspace;
+
+import org.jspecify.annotations.NullMarked;
