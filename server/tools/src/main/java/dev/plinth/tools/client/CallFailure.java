@@ -28,6 +28,11 @@ public final class CallFailure extends Exception {
         return new CallFailure(message, Status.UNKNOWN.withDescription(message));
     }
 
+    /** A failure whose message says more than its status. */
+    public static CallFailure explained(Status status, String message) {
+        return new CallFailure(message, status);
+    }
+
     /** The message, in one line. */
     public String text() {
         return String.valueOf(getMessage());

@@ -122,7 +122,8 @@ public final class Questions {
                     : e;
         }
         if (response == null) {
-            throw CallFailure.local(
+            throw CallFailure.explained(
+                    Status.UNIMPLEMENTED,
                     "this endpoint does not manage keyspaces: it is etcd, an older Plinth, a proxy,"
                             + " or a keyspace itself. Use a client URL of the main store");
         }

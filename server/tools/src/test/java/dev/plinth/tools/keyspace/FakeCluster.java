@@ -109,8 +109,8 @@ final class FakeCluster implements AutoCloseable {
         final Set<Long> stored = ConcurrentHashMap.newKeySet();
         volatile boolean hasTls = true;
         final KeyspaceAdmin admin;
-        private final ClientListener listener;
-        private final String url;
+        private ClientListener listener;
+        private volatile String url;
         private boolean isStopped;
 
         Member(long id, Path folder, List<String> flags) throws IOException {
@@ -133,6 +133,19 @@ final class FakeCluster implements AutoCloseable {
                     (_, call) ->
                             InsightCalls.respond(
                                     call, new Checkup("1", "test", List.of(), false, null)));
+            listen(calls);
+        }
+
+        /** Moves to a port that has only etcd's calls. */
+        void downgrade() throws IOException {
+            listener.close();
+            listen(Map.of());
+        }
+
+        private void listen(
+                Map<MethodDescriptor<StringValue, StringValue>, UnaryHandler.Method<StringValue>>
+                        calls)
+                throws IOException {
             listener =
                     ClientListener.start(
                             new InetSocketAddress(InetAddress.ofLiteral("127.0.0.1"), 0),

@@ -6,6 +6,7 @@ import dev.plinth.keyspaces.catalog.Address;
 import dev.plinth.keyspaces.catalog.Catalog;
 import dev.plinth.keyspaces.entrance.Visitor;
 import dev.plinth.tools.insight.Ctl;
+import java.io.IOException;
 import java.util.List;
 import java.util.Map;
 import org.junit.jupiter.api.Test;
@@ -98,6 +99,16 @@ class KeyspaceChangesTest extends OnFakeCluster {
         assertThat(failing("create a --server-name a.db.example --command-timeout 500ms"))
                 .contains("cannot ask member m2", "--force");
         keyspace("create a --port 3000 --command-timeout 500ms");
+    }
+
+    @Test
+    void anOlderMemberIsNamedButStopsNoUpdate() throws IOException {
+        keyspace("create a --port 3000");
+        second.downgrade();
+        assertThat(ctl("keyspace update a --port 3001").err()).contains("m2", "an older Plinth");
+        assertThat(cluster.named("a").address().port()).isEqualTo(3001);
+        first.downgrade();
+        assertThat(failing("list")).startsWith("Error: this endpoint does not manage keyspaces");
     }
 
     @Test

@@ -54,7 +54,7 @@ final class ClientPortTest extends OpenClientPort {
         assertThat(EndpointTable.calls())
                 .extracting(EndpointTable.Call::name)
                 // Extensions serve these. EndpointAccessIT tries them on a whole member.
-                .filteredOn(name -> !name.startsWith(InsightCalls.SERVICE + "/"))
+                .filteredOn(name -> !name.startsWith("plinth."))
                 .containsExactlyInAnyOrderElementsOf(names);
     }
 
