@@ -47,9 +47,9 @@ public record MainAccess(
         String remedy =
                 needed.equals(Address.NONE)
                         ? "No name of the main store can keep them in. Move them first"
-                        : "To keep those in whose names can lead to it, first run\n  plinth ctl keyspace update main "
+                        : "List their names for the main store with\n  plinth ctl keyspace update main "
                                 + flags("add", union(added, needed))
-                                + "\nor move them";
+                                + "\nand try again. Otherwise, move them";
         return "this would shut out clients that are connected to the main store:\n"
                 + clients()
                 + remedy

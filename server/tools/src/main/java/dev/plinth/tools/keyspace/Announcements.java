@@ -66,9 +66,9 @@ record Announcements(Console console, Layout layout) {
                                     former.keptUntil(),
                                     outcome.formerFiles()));
             lines.add(
-                    "Until then, %sthis brings them back: plinth ctl keyspace undelete %s --id %s"
+                    "To go back until then, %srun plinth ctl keyspace undelete %s --id %s"
                             .formatted(
-                                    keyspace == null ? "" : "after a delete, ",
+                                    keyspace == null ? "" : "delete the keyspace and ",
                                     former.name(),
                                     former.id()));
         }

@@ -93,7 +93,7 @@ record Proposal(Invocation run, Members members, Members.Response<MemberReport> 
         check(change.with(new Change.Content("", bytes, revision)));
         try (SnapshotTransfer transfer = new SnapshotTransfer(run, members, maker.endpoint())) {
             String upload = transfer.upload(snapshot, bytes);
-            run.console().error("the members take in the snapshot");
+            run.console().error("the snapshot is uploaded; waiting for the members");
             return make(change.with(new Change.Content(upload, bytes, revision)));
         }
     }
