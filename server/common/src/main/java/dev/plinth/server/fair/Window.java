@@ -26,6 +26,9 @@ final class Window {
     /** Up to this time per unit of cost is due to the size of calls, and not part of the base. */
     private static final long SIZE_NANOS = 8;
 
+    /** On a slow machine, it may be this much. Within that doubt, the base stays as it is. */
+    private static final long SLOW_SIZE_NANOS = 32;
+
     /**
      * If other members write more than a unit in this time, their calls may be the reason for a
      * delay. Members would raise each other's bases without end.
@@ -80,7 +83,9 @@ final class Window {
         doneCost += ticket.cost;
         weightedNanos += (double) nanos * ticket.cost;
         if (ticket.lightLoad > 0) {
-            lightNanos += Math.max(0, nanos - SIZE_NANOS * ticket.lightLoad);
+            long least = nanos - SLOW_SIZE_NANOS * ticket.lightLoad;
+            long most = nanos - SIZE_NANOS * ticket.lightLoad;
+            lightNanos += Math.max(0, Math.clamp(baseNanos, least, most));
             lightCalls++;
         }
         long elapsed = nowNanos - periodNanos;

@@ -70,6 +70,16 @@ final class FairShareTest {
     }
 
     @Test
+    void largeCallsOnASlowMachineAreNotTakenForDistance() {
+        member.nanosPerCost = 20;
+        Load hog = hog(main, "", LARGE, 1, 64);
+        Load polite = polite(main);
+        measure(4 * SECOND, hog, polite);
+        // Three of the hog's calls take 24 ms.
+        assertThat(polite.p99()).isLessThan(30 * MILLI);
+    }
+
+    @Test
     void latencyRecoversWithinAFloodAfterTheDiskWasSlow() {
         member.distanceNanos = () -> 10 * MILLI;
         Load hog = hog(main, "", 16 * SMALL, 1, 500);

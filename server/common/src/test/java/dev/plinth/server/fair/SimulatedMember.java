@@ -14,7 +14,6 @@ import java.util.function.LongSupplier;
 final class SimulatedMember {
     static final long MILLI = 1_000_000;
     static final long SECOND = 1000 * MILLI;
-    private static final long NANOS_PER_COST = 5;
 
     private record Event(long nanos, long number, Runnable action) {}
 
@@ -28,6 +27,7 @@ final class SimulatedMember {
     private long allCost;
 
     final Scheduler scheduler;
+    long nanosPerCost = 5;
     LongSupplier distanceNanos = () -> MILLI / 2;
 
     SimulatedMember(long seed) {
@@ -97,7 +97,7 @@ final class SimulatedMember {
 
         /** Its part of what the log can do in that time. */
         double use(long nanos) {
-            return (double) doneCost * NANOS_PER_COST / nanos;
+            return (double) doneCost * nanosPerCost / nanos;
         }
 
         private final class Caller extends Ticket {
@@ -120,7 +120,7 @@ final class SimulatedMember {
             @Override
             protected void started() {
                 if (!isStuck) {
-                    freeNanos = Math.max(freeNanos, now) + Load.this.cost * NANOS_PER_COST;
+                    freeNanos = Math.max(freeNanos, now) + Load.this.cost * nanosPerCost;
                     at(freeNanos + distanceNanos.getAsLong(), this::done);
                 }
             }
