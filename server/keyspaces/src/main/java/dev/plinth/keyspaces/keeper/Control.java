@@ -12,12 +12,16 @@ import java.util.HashMap;
 import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
+import java.util.concurrent.TimeUnit;
 import java.util.function.Consumer;
 import java.util.function.LongFunction;
 import org.jspecify.annotations.Nullable;
 
 /** Carries out the operator's changes. */
 final class Control implements KeyspaceControl {
+    /** A deletion needs only the quorum, so it does not wait long for a member that is silent. */
+    private static final long CLOCKS_NANOS = TimeUnit.SECONDS.toNanos(1);
+
     private final Desk desk;
     private final LongFunction<Tender> tenders;
 
@@ -60,9 +64,19 @@ final class Control implements KeyspaceControl {
 
     @Override
     public CompletionStage<Void> delete(long clusterId, long keepMillis) {
-        return change(
-                new Change.Delete(
-                        clusterId, desk.keepUntil(keepMillis), /* isOnlyIfCreating= */ false));
+        return this.<Survey>inTurn(this::askForClocks)
+                .thenApply(survey -> survey.allowingForLag(keepMillis, desk.clock().wallMillis()))
+                .thenCompose(millis ->
+                        change(
+                                new Change.Delete(
+                                        clusterId,
+                                        desk.keepUntil(millis),
+                                        /* isOnlyIfCreating= */ false)));
+    }
+
+    private void askForClocks(CompletableFuture<Survey> done) {
+        var _ = Survey.make(desk.main(), desk.host().peers(), 0).thenAccept(done::complete);
+        desk.turns().after(CLOCKS_NANOS, () -> done.complete(Survey.NOBODY));
     }
 
     @Override

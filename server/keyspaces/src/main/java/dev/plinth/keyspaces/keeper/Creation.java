@@ -86,7 +86,10 @@ final class Creation {
                         order.quotaBytes(),
                         desk.memberId(),
                         replaced == null ? 0 : replaced.clusterId(),
-                        order.keepMillis() == null ? 0 : order.keepMillis());
+                        order.keepMillis() == null
+                                ? 0
+                                : survey.allowingForLag(
+                                        order.keepMillis(), desk.clock().wallMillis()));
         try {
             Keyspace keyspace = desk.store().preview(change);
             if (survey.silences().isEmpty()) {

@@ -20,6 +20,9 @@ final class Disposal {
     private final Chores chores;
     private Files files = Files.UNSEEN;
 
+    /** A time that the clocks of most voters have reached; 0 for none. */
+    private long reachedMillis;
+
     Disposal(long clusterId, Desk desk, Chores chores) {
         this.clusterId = clusterId;
         this.desk = desk;
@@ -48,7 +51,7 @@ final class Disposal {
         } else if (!desk.comparisons().isSettled()) {
             var _ = chores.isOver(chores.now() + Comparisons.SETTLE_NANOS);
         } else if (!keyspace.isExpired()) {
-            chores.propose(new Change.Expire(clusterId, keyspace.keepUntilMillis()));
+            expire(keyspace.keepUntilMillis());
         } else if (files != Files.GONE) {
             chores.work(
                     "delete its files",
@@ -62,6 +65,21 @@ final class Disposal {
                         .noneMatch(desk.main().members().members()::containsKey)) {
             chores.propose(new Change.Release(clusterId, desk.memberId()));
         }
+    }
+
+    /** One clock that is far ahead must not cost all members their files. */
+    private void expire(long keepUntilMillis) {
+        if (reachedMillis == keepUntilMillis) {
+            chores.propose(new Change.Expire(clusterId, keepUntilMillis));
+            return;
+        }
+        chores.survey(survey -> {
+            if (survey.isTimeReached(keepUntilMillis, desk.main())) {
+                reachedMillis = keepUntilMillis;
+            } else {
+                chores.pause();
+            }
+        });
     }
 
     /** Returns whether there is still something to do or to report. */

@@ -7,6 +7,7 @@ import dev.plinth.keyspaces.local.LocalKeyspaces;
 import dev.plinth.keyspaces.replica.Replica;
 import dev.plinth.server.state.cluster.ClusterView;
 import dev.plinth.server.state.result.RefusedException;
+import dev.plinth.walio.io.Clock;
 import java.util.Collection;
 import java.util.List;
 import java.util.Map;
@@ -26,6 +27,7 @@ public final class KeptKeyspaces implements LocalKeyspaces {
 
     private final CatalogStore store;
     private final MainStore main;
+    private final Clock clock;
     private final Function<Replica, Group> groups;
     private final Map<Long, Replica> replicas = new ConcurrentHashMap<>();
     private final Map<Long, String> troubles = new ConcurrentHashMap<>();
@@ -37,9 +39,11 @@ public final class KeptKeyspaces implements LocalKeyspaces {
      *
      * @param groups {@link Group#of}, unless the replicas are no real ones
      */
-    public KeptKeyspaces(CatalogStore store, MainStore main, Function<Replica, Group> groups) {
+    public KeptKeyspaces(
+            CatalogStore store, MainStore main, Clock clock, Function<Replica, Group> groups) {
         this.store = store;
         this.main = main;
+        this.clock = clock;
         this.groups = groups;
     }
 
@@ -92,10 +96,11 @@ public final class KeptKeyspaces implements LocalKeyspaces {
     public Report report(long clusterId) {
         Replica replica = replicas.get(clusterId);
         boolean serves = replica != null && replica.isAnnounced() && replica.end() == null;
-        return Report.of(
+        return new Report(
                 main.memberId(),
                 main.clusterId(),
-                store,
+                store.serial(),
+                clock.wallMillis(),
                 replica != null && serves ? groups.apply(replica) : null);
     }
 

@@ -78,6 +78,6 @@ public final class MemberCatalog {
 
     /** Creates the view that a keeper and the other parts share. */
     public KeptKeyspaces newView() {
-        return new KeptKeyspaces(store, MainStore.of(member), Group::of);
+        return new KeptKeyspaces(store, MainStore.of(member), member.around().clock(), Group::of);
     }
 }

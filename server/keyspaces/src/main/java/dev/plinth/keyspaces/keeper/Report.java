@@ -4,7 +4,6 @@ import com.google.gson.JsonArray;
 import com.google.gson.JsonElement;
 import com.google.gson.JsonObject;
 import com.google.gson.JsonParser;
-import dev.plinth.keyspaces.catalog.CatalogStore;
 import dev.plinth.server.state.cluster.MemberIds;
 import java.util.Set;
 import java.util.stream.Collectors;
@@ -15,19 +14,17 @@ import org.jspecify.annotations.Nullable;
  *
  * @param clusterId that of its main store
  * @param serial how many entries its copy of the catalog has seen
+ * @param wallMillis what its clock shows
  * @param group null unless a replica of the keyspace in question serves there
  */
-public record Report(long memberId, long clusterId, long serial, @Nullable Group group) {
-    public static Report of(
-            long memberId, long clusterId, CatalogStore store, @Nullable Group group) {
-        return new Report(memberId, clusterId, store.serial(), group);
-    }
-
+public record Report(
+        long memberId, long clusterId, long serial, long wallMillis, @Nullable Group group) {
     public String toJson() {
         JsonObject json = new JsonObject();
         json.addProperty("member", MemberIds.text(memberId));
         json.addProperty("cluster", MemberIds.text(clusterId));
         json.addProperty("serial", serial);
+        json.addProperty("time", wallMillis);
         if (group != null) {
             json.addProperty("replica", MemberIds.text(group.replicaId()));
             json.addProperty("leader", MemberIds.text(group.leaderId()));
@@ -61,6 +58,7 @@ public record Report(long memberId, long clusterId, long serial, @Nullable Group
                     id(json.get("member")),
                     id(json.get("cluster")),
                     json.get("serial").getAsLong(),
+                    json.get("time").getAsLong(),
                     group);
         } catch (RuntimeException _) {
             // Gson has a different exception for each way in which a field can be wrong.

@@ -18,7 +18,7 @@ import org.jspecify.annotations.Nullable;
  * @param silences for each member without a report, its name and the reason
  */
 record Survey(List<Report> reports, List<String> silences) {
-    private static final Survey NOBODY = new Survey(List.of(), List.of());
+    static final Survey NOBODY = new Survey(List.of(), List.of());
 
     /** Never fails. */
     static CompletionStage<Survey> make(MainStore main, Peers peers, long clusterId) {
@@ -94,6 +94,30 @@ record Survey(List<Report> reports, List<String> silences) {
                         .filter(group -> leader.voters().contains(group.replicaId()))
                         .count();
         return leader.leaderId() == leader.replicaId() && followers * 2 > leader.voters().size();
+    }
+
+    /** Whether the clocks of most voters have reached a time that this member's has. */
+    boolean isTimeReached(long wallMillis, MainStore main) {
+        List<Long> voters = main.members().confState().voters();
+        Stream<Long> others =
+                reports.stream().filter(it -> it.wallMillis() >= wallMillis).map(Report::memberId);
+        return Stream.concat(Stream.of(main.memberId()), others).filter(voters::contains).count()
+                        * 2
+                > voters.size();
+    }
+
+    /**
+     * Lengthens a time to keep files by as much as this member's clock is behind the middle one,
+     * because the others decide when that time is over.
+     */
+    long allowingForLag(long keepMillis, long ownMillis) {
+        List<Long> clocks =
+                Stream.concat(Stream.of(ownMillis), reports.stream().map(Report::wallMillis))
+                        .sorted()
+                        .toList();
+        long lagMillis = clocks.get(clocks.size() / 2) - ownMillis;
+        long kept = Math.max(0, keepMillis);
+        return kept + Math.clamp(lagMillis, 0, Long.MAX_VALUE - kept);
     }
 
     /** Why there is no {@link #leader}, for an operator. */

@@ -8,6 +8,7 @@ import dev.plinth.keyspaces.catalog.MemoryRows;
 import dev.plinth.keyspaces.local.KeyspaceControl;
 import dev.plinth.server.state.cluster.ClusterView;
 import dev.plinth.server.state.result.RefusedException;
+import dev.plinth.walio.io.Clock;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.util.ArrayList;
@@ -28,6 +29,7 @@ final class FakeMember {
                 new KeptKeyspaces(
                         store,
                         this,
+                        clock,
                         replica -> cluster.group(replica.clusterId()).view(replica.id()));
         final List<Runnable> jobs = new ArrayList<>();
         final Keeper keeper =
@@ -41,7 +43,7 @@ final class FakeMember {
                                 jobs::add,
                                 2,
                                 repairsItself,
-                                cluster,
+                                clock,
                                 cluster.random,
                                 cluster.log));
         ClusterView view = checkpointView;
@@ -76,6 +78,23 @@ final class FakeMember {
 
     final FakeFiles files;
     long id;
+
+    /** How far its wall clock is ahead. */
+    long skewMillis;
+
+    private final Clock clock =
+            new Clock() {
+                @Override
+                public long monotonicNanos() {
+                    return cluster.monotonicNanos();
+                }
+
+                @Override
+                public long wallMillis() {
+                    return cluster.wallMillis() + skewMillis;
+                }
+            };
+
     boolean repairsItself;
 
     /** Whether it runs a release without keyspaces. */

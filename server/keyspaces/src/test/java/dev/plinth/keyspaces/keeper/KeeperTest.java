@@ -147,6 +147,40 @@ class KeeperTest {
         requireVoters(id, 1L, 2L, 3L);
     }
 
+    private void requireKeptFor(long seconds, long id) {
+        cluster.run(seconds - 10);
+        assertFalse(cluster.hasExpired(id));
+        cluster.run(60);
+        assertTrue(cluster.hasExpired(id));
+    }
+
+    @Test
+    void oneClockThatIsAheadEndsNoTimeToKeepFiles() {
+        long id = create("shop");
+        three.skewMillis = 1_000_000_000;
+        await(two.control().delete(id, 600_000));
+        requireKeptFor(600, id);
+    }
+
+    @Test
+    void oneClockThatIsBehindShortensNoTimeToKeepFiles() {
+        long deleted = create("shop");
+        long replaced = create("events");
+        two.skewMillis = -900_000;
+        await(two.control().delete(deleted, 600_000));
+        requireKeptFor(600, deleted);
+        await(two.control().restore("events", Path.of("snapshot"), 600_000));
+        requireKeptFor(600, replaced);
+    }
+
+    @Test
+    void deletionAndExpiryNeedOnlyAMajority() {
+        long id = create("shop");
+        three.kill();
+        await(two.control().delete(id, 600_000));
+        requireKeptFor(600, id);
+    }
+
     @Test
     void failedReplicaStartsAgainAfterGrowingPauses() {
         long id = create("shop");
