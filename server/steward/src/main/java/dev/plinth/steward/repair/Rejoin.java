@@ -277,7 +277,8 @@ public final class Rejoin implements Arrival {
             return;
         }
         for (String name : disk.list(folder)) {
-            if (!name.contains(ASIDE)) {
+            // The keyspaces set their own logs aside, and could not delete them under another name.
+            if (!name.contains(ASIDE) && !name.equals("keyspaces")) {
                 disk.rename(folder.resolve(name), folder.resolve(name + suffix));
                 log.warn("moved a file aside", "path", folder.resolve(name + suffix).toString());
             }

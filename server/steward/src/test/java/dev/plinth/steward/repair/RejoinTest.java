@@ -122,6 +122,18 @@ class RejoinTest {
     }
 
     @Test
+    void leavesTheLogsOfKeyspacesWhereTheirDirectoriesExpectThem() throws Exception {
+        Path wal = root.resolve("member/wal");
+        Path ofKeyspace = Files.createDirectories(wal.resolve("keyspaces/shop.7.1"));
+        Path segment = Files.createFile(wal.resolve("0.wal"));
+
+        var _ = rejoin();
+
+        assertThat(segment).doesNotExist();
+        assertThat(ofKeyspace).exists();
+    }
+
+    @Test
     void givesUpIfNothingHasChanged() {
         slowSteps.add(() -> {});
 
