@@ -65,7 +65,11 @@ record RecoverCommand(UtilContext context) {
                     "no directory can be used; restore a backup. An intact member/snap/db serves as one: plinth util snapshot restore --skip-hash-check");
         }
         requireOneCluster(survivors);
-        context.console().print(RecoveryAdvice.of(survivors));
+        boolean hasKeyspaces = false;
+        for (String dir : dirs) {
+            hasKeyspaces |= Files.isDirectory(context.requireFile(dir).resolve("keyspaces"));
+        }
+        context.console().print(RecoveryAdvice.of(survivors, hasKeyspaces));
     }
 
     /**

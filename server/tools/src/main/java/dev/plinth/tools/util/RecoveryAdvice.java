@@ -59,13 +59,16 @@ final class RecoveryAdvice {
     }
 
     /** The advice for at least one directory, all of the same cluster. */
-    static String of(List<Survivor> survivors) {
+    static String of(List<Survivor> survivors, boolean hasKeyspaces) {
         RecoveryAdvice advice = new RecoveryAdvice(survivors);
         advice.compare();
         if (advice.voters.size() - advice.missing.size() >= advice.majority()) {
             advice.restart();
         } else {
             advice.loss();
+            if (hasKeyspaces) {
+                advice.lossInKeyspaces();
+            }
             advice.force();
         }
         advice.explainPlaceholders();
@@ -154,6 +157,15 @@ final class RecoveryAdvice {
                     "Entries at the end of the log that are not known to be committed: %d. They will take effect, even if their clients got a timeout.",
                     undecided);
         }
+        line("");
+    }
+
+    private void lossInKeyspaces() {
+        line(
+                "All this is about the main store. Each keyspace has its own log, and keeps only what %s has of it. So a keyspace can lose acknowledged writes even if the main store loses none.",
+                name(newest.memberId()));
+        line(
+                "Keep the other directories too: their folder keyspaces may have newer copies. Afterwards, restart the clients of the keyspaces that watch or cache.");
         line("");
     }
 

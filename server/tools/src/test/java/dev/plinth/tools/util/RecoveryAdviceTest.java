@@ -32,11 +32,22 @@ class RecoveryAdviceTest {
         return new Survivor("d" + id, null, 7, id, term, index, 90, false, Instant.EPOCH, members);
     }
 
+    private static String advice(List<Survivor> survivors) {
+        return RecoveryAdvice.of(survivors, /* hasKeyspaces= */ false);
+    }
+
+    @Test
+    void promisesNothingForKeyspaces() {
+        List<Survivor> half = List.of(survivor(1, 4, 90, voters(4)), survivor(2, 4, 95, voters(4)));
+        assertThat(RecoveryAdvice.of(half, /* hasKeyspaces= */ true))
+                .contains("keeps only what m2 has of it", "Keep the other directories");
+        assertThat(advice(half)).doesNotContain("keyspace");
+    }
+
     @Test
     void laterTermIsNewerThanALongerLog() {
         String advice =
-                RecoveryAdvice.of(
-                        List.of(survivor(1, 4, 120, voters(5)), survivor(2, 5, 100, voters(5))));
+                advice(List.of(survivor(1, 4, 120, voters(5)), survivor(2, 5, 100, voters(5))));
         assertThat(advice)
                 .contains(
                         "The newest is d2",
@@ -51,8 +62,7 @@ class RecoveryAdviceTest {
     @Test
     void halfOfTheVotersHaveEveryAcknowledgedWrite() {
         String advice =
-                RecoveryAdvice.of(
-                        List.of(survivor(1, 4, 90, voters(4)), survivor(2, 4, 95, voters(4))));
+                advice(List.of(survivor(1, 4, 90, voters(4)), survivor(2, 4, 95, voters(4))));
         assertThat(advice)
                 .contains("no acknowledged write is lost", "--data-dir d2 " + FORCE)
                 .doesNotContain("Restart the clients");
@@ -61,8 +71,7 @@ class RecoveryAdviceTest {
     @Test
     void quorumNeedsNoForce() {
         String advice =
-                RecoveryAdvice.of(
-                        List.of(survivor(1, 4, 90, voters(3)), survivor(3, 4, 95, voters(3))));
+                advice(List.of(survivor(1, 4, 90, voters(3)), survivor(3, 4, 95, voters(3))));
         assertThat(advice)
                 .contains("Start m1, m3 as usual", "member remove 2")
                 .doesNotContain(FORCE);
@@ -75,7 +84,7 @@ class RecoveryAdviceTest {
         Survivor shortened =
                 new Survivor("d2", null, 7, 2, 4, 90, 90, true, Instant.EPOCH, members);
         Survivor first = survivor(1, 4, 90, members);
-        assertThat(RecoveryAdvice.of(List.of(shortened, first, first, survivor(4, 4, 80, members))))
+        assertThat(advice(List.of(shortened, first, first, survivor(4, 4, 80, members))))
                 .contains("1 of 3 voters; missing: m2, m3", "--data-dir d1 " + FORCE);
     }
 
@@ -85,10 +94,7 @@ class RecoveryAdviceTest {
         Survivor second =
                 new Survivor("d2", "w2", 7, 2, 4, 90, 90, false, Instant.EPOCH, voters(3));
         for (List<Survivor> given : List.of(List.of(first), List.of(first, second))) {
-            assertThat(
-                            RecoveryAdvice.of(given)
-                                    .lines()
-                                    .filter(line -> line.contains("plinth server")))
+            assertThat(advice(given).lines().filter(line -> line.contains("plinth server")))
                     .isNotEmpty()
                     .allMatch(line ->
                             line.contains("--data-dir d1 --wal-dir w1")
@@ -99,7 +105,7 @@ class RecoveryAdviceTest {
 
     @Test
     void stepsNameTheSettingsThatWouldMakeThemFail() {
-        assertThat(RecoveryAdvice.of(List.of(survivor(1, 4, 90, voters(3)))))
+        assertThat(advice(List.of(survivor(1, 4, 90, voters(3)))))
                 .contains("--config-file", "--discovery-srv", "ETCD_", "--wal-dir", "--cacert");
     }
 
@@ -109,7 +115,7 @@ class RecoveryAdviceTest {
                 List.of(member(1, "m1", false), member(2, "a;'b\u001b[2J", false));
         Survivor only =
                 new Survivor("my dir/", "wal", 7, 1, 4, 90, 90, false, Instant.EPOCH, members);
-        assertThat(RecoveryAdvice.of(List.of(only)))
+        assertThat(advice(List.of(only)))
                 .contains(
                         "cp -a 'my dir' 'my dir.before-recovery'",
                         "--wal-dir wal",
