@@ -6,6 +6,8 @@ import dev.plinth.server.boot.engine.Loops;
 import dev.plinth.server.boot.engine.MemberCore;
 import dev.plinth.server.boot.engine.MemberThreads;
 import dev.plinth.server.boot.engine.Surroundings;
+import dev.plinth.server.boot.extension.KeyspaceHost;
+import dev.plinth.server.boot.extension.MemberExtension;
 import dev.plinth.server.boot.extension.OpenedMember;
 import dev.plinth.server.boot.extension.RunningMember;
 import dev.plinth.server.boot.formation.FirstElection;
@@ -155,7 +157,8 @@ final class Assembly {
                         clients,
                         sockets.group(),
                         member.loops(),
-                        lifecycle);
+                        lifecycle,
+                        extensions);
         extensions.attach(running);
         AuthStore auth = core.auth();
         peerPort.serve(
@@ -309,8 +312,14 @@ final class Assembly {
             ClientPort clients,
             Iterable<EventExecutor> sockets,
             Loops loops,
-            Lifecycle lifecycle)
+            Lifecycle lifecycle,
+            Extensions extensions)
             implements RunningMember {
+        @Override
+        public MemberExtension forKeyspace(KeyspaceHost keyspace) {
+            return extensions.forKeyspace(keyspace);
+        }
+
         @Override
         public PeerHttp http() {
             return new PeerHttp(peerPort.dialer());

@@ -1,6 +1,7 @@
 package dev.plinth.server.boot;
 
 import dev.plinth.server.boot.extension.ExtensionProvider;
+import dev.plinth.server.boot.extension.KeyspaceHost;
 import dev.plinth.server.boot.extension.MemberExtension;
 import dev.plinth.server.boot.extension.OpenedMember;
 import dev.plinth.server.boot.extension.RunningMember;
@@ -14,6 +15,7 @@ import dev.plinth.walio.io.Clock;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.ServiceLoader;
 import java.util.Set;
 import java.util.concurrent.CompletionStage;
@@ -78,6 +80,15 @@ final class Extensions implements MemberExtension {
         for (MemberExtension each : all) {
             each.opened(member);
         }
+    }
+
+    @Override
+    public MemberExtension forKeyspace(KeyspaceHost keyspace) {
+        return new Extensions(
+                all.stream()
+                        .map(each -> each.forKeyspace(keyspace))
+                        .filter(Objects::nonNull)
+                        .toList());
     }
 
     @Override

@@ -44,14 +44,17 @@ final class AuditLine {
             DateTimeFormatter.ofPattern("uuuu-MM-dd'T'HH:mm:ss.SSS'Z'", Locale.ROOT)
                     .withZone(ZoneOffset.UTC);
 
+    private final String store;
     private final CallObservers observers;
     private final Predicate<String> isUser;
     private final Clock clock;
 
     /**
+     * @param store the name of the keyspace; empty for the main store
      * @param isUser whether a user of this name exists
      */
-    AuditLine(CallObservers observers, Predicate<String> isUser, Clock clock) {
+    AuditLine(String store, CallObservers observers, Predicate<String> isUser, Clock clock) {
+        this.store = store;
         this.observers = observers;
         this.isUser = isUser;
         this.clock = clock;
@@ -68,12 +71,14 @@ final class AuditLine {
         if (status.isOk() && isReading(request)) {
             return null;
         }
-        KeyspaceSubject keyspace = KeyspaceSubject.of(call.method(), request);
+        // A tenant's request must not put the name of another keyspace into its line.
+        KeyspaceSubject keyspace =
+                store.isEmpty() ? KeyspaceSubject.of(call.method(), request) : null;
         if (status.isOk() && keyspace != null && keyspace.isPiece()) {
             return null;
         }
         Origin origin = call.origin();
-        AuditFields line = begin(!status.isOk()).text("call", method);
+        AuditFields line = begin(store, !status.isOk(), clock).text("call", method);
         line.text("user", user(call, request));
         line.text("certificate", origin.certificate()).text("from", origin.address());
         if (keyspace != null) {
@@ -89,13 +94,14 @@ final class AuditLine {
     }
 
     /** The line that stands for lines that were dropped. */
-    String ofLost(long lines) {
-        return begin(false).number("lost", lines).end();
+    static String ofLost(String store, long lines, Clock clock) {
+        return begin(store, false, clock).number("lost", lines).end();
     }
 
-    private AuditFields begin(boolean isRefusal) {
+    private static AuditFields begin(String store, boolean isRefusal, Clock clock) {
         return new AuditFields(isRefusal)
-                .text("ts", TIME.format(Instant.ofEpochMilli(clock.wallMillis())));
+                .text("ts", TIME.format(Instant.ofEpochMilli(clock.wallMillis())))
+                .text("keyspace", store);
     }
 
     private static boolean isReading(@Nullable MessageLite request) {

@@ -21,10 +21,11 @@ import java.time.ZoneId;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The audit log of a member. The thread that ends a call describes it, and a thread of the log's
- * own writes the lines. No call ever waits for the file: see {@link AuditQueue}.
+ * The audit log of a member and its keyspaces. The thread that ends a call describes it, and a
+ * thread of the log's own writes the lines. No call ever waits for the file: see {@link
+ * AuditQueue}.
  */
-public final class AuditLog implements CallObserver, AutoCloseable {
+public final class AuditLog implements AutoCloseable {
     /** Lines collect for this long, so that a busy member writes many with one system call. */
     private static final long BATCH_MILLIS = 10;
 
@@ -33,32 +34,33 @@ public final class AuditLog implements CallObserver, AutoCloseable {
     /** A disk that hangs must not keep the member from stopping. */
     private static final Duration CLOSE_WAIT = Duration.ofSeconds(2);
 
-    private final AuditLine lines;
+    private final Clock clock;
     private final AuditFile file;
     private final AuditQueue queue;
     private final Log log;
     private final Thread writer =
             Thread.ofPlatform().name("audit-log").daemon().unstarted(this::run);
 
-    private AuditLog(AuditLine lines, AuditFile file, Metrics metrics, Log log) {
-        this.lines = lines;
+    private AuditLog(Clock clock, AuditFile file, Metrics metrics, Log log) {
+        this.clock = clock;
         this.file = file;
-        this.queue = new AuditQueue(file, lines::ofLost, metrics, log);
+        this.queue =
+                new AuditQueue(
+                        file,
+                        (keyspace, lines) -> AuditLine.ofLost(keyspace, lines, clock),
+                        metrics,
+                        log);
         this.log = log;
     }
 
     /**
-     * Opens the file, and logs the calls of the services from now on.
+     * Opens the file.
      *
      * @param rotation when to put the file aside; null to leave that to another program
      * @throws StartException if the file cannot be opened
      */
     public static AuditLog start(
-            Path path,
-            @Nullable LogRotation rotation,
-            ServiceContext services,
-            Clock clock,
-            Log log)
+            Path path, @Nullable LogRotation rotation, Metrics metrics, Clock clock, Log log)
             throws StartException {
         AuditFile file;
         try {
@@ -72,11 +74,9 @@ public final class AuditLog implements CallObserver, AutoCloseable {
         } catch (IOException e) {
             throw new StartException("--audit-log: cannot open " + path + ": " + reason(e), e);
         }
-        CallObservers observers = services.measurements().observers();
-        AuditLine lines = new AuditLine(observers, services.state().auth()::hasUser, clock);
-        AuditLog audit = new AuditLog(lines, file, services.measurements().metrics(), log);
+        AuditLog audit = new AuditLog(clock, file, metrics, log);
         audit.writer.start();
-        observers.add(audit);
+
         return audit;
     }
 
@@ -102,12 +102,25 @@ public final class AuditLog implements CallObserver, AutoCloseable {
         }
     }
 
-    @Override
-    public void ended(EndedCall call) {
-        String line = lines.of(call);
-        if (line != null) {
-            queue.add(line);
-        }
+    /**
+     * Logs the calls of a store from now on.
+     *
+     * @param keyspace empty for the main store
+     */
+    public void observe(ServiceContext services, String keyspace) {
+        CallObservers observers = services.measurements().observers();
+        AuditLine lines =
+                new AuditLine(keyspace, observers, services.state().auth()::hasUser, clock);
+        observers.add(
+                new CallObserver() {
+                    @Override
+                    public void ended(EndedCall call) {
+                        String line = lines.of(call);
+                        if (line != null) {
+                            queue.add(keyspace, line);
+                        }
+                    }
+                });
     }
 
     private void run() {

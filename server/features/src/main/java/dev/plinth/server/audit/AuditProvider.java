@@ -1,7 +1,9 @@
 package dev.plinth.server.audit;
 
 import dev.plinth.server.boot.extension.ExtensionProvider;
+import dev.plinth.server.boot.extension.KeyspaceHost;
 import dev.plinth.server.boot.extension.MemberExtension;
+import dev.plinth.server.boot.extension.OpenedMember;
 import dev.plinth.server.boot.extension.RunningMember;
 import dev.plinth.server.shared.config.ServerConfig;
 import dev.plinth.server.shared.lifecycle.StartException;
@@ -9,6 +11,7 @@ import dev.plinth.server.shared.observe.Log;
 import dev.plinth.walio.io.Clock;
 import java.nio.file.Path;
 import java.util.Map;
+import java.util.Objects;
 import org.jspecify.annotations.Nullable;
 
 /** Gives a member an audit log if the flags ask for one. */
@@ -26,12 +29,36 @@ public final class AuditProvider implements ExtensionProvider {
             return null;
         }
         return new MemberExtension() {
+            // That of the current member.
+            private volatile @Nullable AuditLog audit;
+
             @Override
-            public void attach(RunningMember member) throws StartException {
-                AuditLog audit =
+            public void opened(OpenedMember member) throws StartException {
+                AuditLog started =
                         AuditLog.start(
-                                file, config.log().rotation(), member.services(), clock, log);
-                member.opened().parts().onClose("audit log", audit);
+                                file,
+                                config.log().rotation(),
+                                member.around().metrics(),
+                                clock,
+                                log);
+                member.parts().onClose("audit log", started);
+                audit = started;
+            }
+
+            @Override
+            public void attach(RunningMember member) {
+                Objects.requireNonNull(audit).observe(member.services(), AuditQueue.MAIN);
+            }
+
+            @Override
+            public MemberExtension forKeyspace(KeyspaceHost keyspace) {
+                AuditLog shared = Objects.requireNonNull(audit);
+                return new MemberExtension() {
+                    @Override
+                    public void attach(RunningMember replica) {
+                        shared.observe(replica.services(), keyspace.name());
+                    }
+                };
             }
         };
     }

@@ -5,10 +5,12 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 import dev.plinth.server.shared.observe.Counter;
 import dev.plinth.server.shared.observe.Log;
 import dev.plinth.server.shared.observe.Metrics;
-import java.io.ByteArrayOutputStream;
 import java.io.IOException;
 import java.nio.ByteBuffer;
-import java.util.function.LongFunction;
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
 
 /**
  * The lines between the calls and the file. Any thread adds them, and never waits for the disk. One
@@ -17,9 +19,28 @@ import java.util.function.LongFunction;
  * <p>If the disk is slow or full, up to {@value #WAITING_BYTES_MAX} bytes wait, besides the batch
  * that is being written. Further lines are dropped and counted, and a line with their number takes
  * their place.
+ *
+ * <p>The keyspaces together have twice as much again. Each may take as much of it as is still free,
+ * and always a little, so a flood only costs its own lines.
  */
 final class AuditQueue {
     static final int WAITING_BYTES_MAX = 4 << 20;
+
+    /** In place of a keyspace's name. */
+    static final String MAIN = "";
+
+    private static final int ASSURED_BYTES = 8 << 10;
+
+    /** Makes the line that stands for a store's dropped ones. */
+    interface LostLine {
+        String of(String keyspace, long lines);
+    }
+
+    /** What one store has added since the last batch. */
+    private static final class Share {
+        private long bytes;
+        private long lost;
+    }
 
     /** Where the lines go. */
     interface Target {
@@ -28,13 +49,14 @@ final class AuditQueue {
     }
 
     private final Target target;
-    private final LongFunction<String> lostLine;
+    private final LostLine lostLine;
     private final Counter lostLines;
     private final Log log;
 
     // Guarded by this object's lock.
-    private ByteArrayOutputStream waiting = new ByteArrayOutputStream();
-    private long lost;
+    private List<byte[]> waiting = new ArrayList<>();
+    private Map<String, Share> shares = new HashMap<>();
+    private long keyspacesBytes;
     private boolean isEnding;
 
     // Only for the thread that writes.
@@ -42,10 +64,7 @@ final class AuditQueue {
 
     private volatile boolean isFailing;
 
-    /**
-     * @param lostLine makes the line that stands for this many dropped ones
-     */
-    AuditQueue(Target target, LongFunction<String> lostLine, Metrics metrics, Log log) {
+    AuditQueue(Target target, LostLine lostLine, Metrics metrics, Log log) {
         this.target = target;
         this.lostLine = lostLine;
         this.log = log;
@@ -59,18 +78,25 @@ final class AuditQueue {
                 () -> isFailing ? 1 : 0);
     }
 
-    void add(String line) {
+    void add(String keyspace, String line) {
         byte[] bytes = line.getBytes(UTF_8);
         synchronized (this) {
-            if (waiting.size() >= WAITING_BYTES_MAX) {
-                lost++;
+            Share share = shares.computeIfAbsent(keyspace, _ -> new Share());
+            boolean isMain = keyspace.equals(MAIN);
+            long bytesMax = isMain ? WAITING_BYTES_MAX : 2L * WAITING_BYTES_MAX - keyspacesBytes;
+            // The line with the number of lost ones comes last, so no line may follow a lost one.
+            if (share.lost > 0
+                    || (share.bytes >= bytesMax && share.bytes + bytes.length > ASSURED_BYTES)) {
+                share.lost++;
                 lostLines.increment();
                 return;
             }
-            if (waiting.size() == 0) {
+            if (waiting.isEmpty()) {
                 notifyAll();
             }
-            waiting.writeBytes(bytes);
+            waiting.add(bytes);
+            share.bytes += bytes.length;
+            keyspacesBytes += isMain ? 0 : bytes.length;
         }
     }
 
@@ -106,27 +132,37 @@ final class AuditQueue {
     }
 
     private ByteBuffer take() {
-        ByteArrayOutputStream taken;
-        long dropped;
+        List<byte[]> taken;
+        Map<String, Share> counted;
         synchronized (this) {
             taken = waiting;
-            dropped = lost;
-            waiting = new ByteArrayOutputStream();
-            lost = 0;
+            counted = shares;
+            waiting = new ArrayList<>();
+            shares = new HashMap<>();
+            keyspacesBytes = 0;
+        }
+        long dropped = 0;
+        for (Map.Entry<String, Share> each : counted.entrySet()) {
+            long lost = each.getValue().lost;
+            if (lost > 0) {
+                dropped += lost;
+                taken.add(lostLine.of(each.getKey(), lost).getBytes(UTF_8));
+            }
         }
         if (dropped > 0) {
             log.warn(
                     "the audit log has dropped lines, because its disk was slow or full",
                     "lines",
                     dropped);
-            taken.writeBytes(lostLine.apply(dropped).getBytes(UTF_8));
         }
-        return ByteBuffer.wrap(taken.toByteArray());
+        ByteBuffer batch = ByteBuffer.allocate(taken.stream().mapToInt(line -> line.length).sum());
+        taken.forEach(batch::put);
+        return batch.flip();
     }
 
     /** Waits until there is something to write. Returns false after {@link #end}. */
     synchronized boolean awaitLines() throws InterruptedException {
-        while (!isEnding && waiting.size() == 0 && !unwritten.hasRemaining()) {
+        while (!isEnding && waiting.isEmpty() && !unwritten.hasRemaining()) {
             wait();
         }
         return !isEnding;

@@ -16,7 +16,11 @@ class AuditQueueTest {
     private final Metrics metrics = new Metrics();
     private final CapturedLog log = new CapturedLog();
     private final AuditQueue queue =
-            new AuditQueue(this::write, lost -> "lost " + lost + "\n", metrics, log.log());
+            new AuditQueue(
+                    this::write,
+                    (keyspace, lost) -> keyspace + "lost " + lost + "\n",
+                    metrics,
+                    log.log());
     private long room = Long.MAX_VALUE;
 
     private void write(ByteBuffer bytes) throws IOException {
@@ -32,10 +36,10 @@ class AuditQueueTest {
     @Test
     void aFullDiskDelaysLinesAndTearsNone() {
         room = 6;
-        queue.add("one\n");
-        queue.add("two\n");
+        queue.add(AuditQueue.MAIN, "one\n");
+        queue.add(AuditQueue.MAIN, "two\n");
         assertThat(queue.write()).isFalse();
-        queue.add("three\n");
+        queue.add(AuditQueue.MAIN, "three\n");
         assertThat(queue.write()).isFalse();
         assertThat(TextForm.PROMETHEUS.write(metrics)).contains("plinth_audit_failing 1");
         assertThat(log.text()).containsOnlyOnce("No space left on device");
@@ -48,13 +52,29 @@ class AuditQueueTest {
     }
 
     @Test
+    void floodsCostOnlyTheirOwnLines() {
+        String line = "x".repeat(AuditQueue.WAITING_BYTES_MAX / 4 - 1) + "\n";
+        for (int i = 0; i < 100; i++) {
+            queue.add("hog" + i / 10 + " ", line);
+        }
+        queue.add("shop ", "shop's\n");
+        queue.add(AuditQueue.MAIN, "main's\n");
+        assertThat(queue.write()).isTrue();
+
+        assertThat(disk.size()).isLessThan(2 * AuditQueue.WAITING_BYTES_MAX + 1000);
+        assertThat(disk.toString(UTF_8).replace("x", "").lines())
+                .contains("shop's", "main's", "hog0 lost 6", "hog9 lost 10")
+                .noneMatch(each -> each.startsWith("shop lost") || each.startsWith("lost"));
+    }
+
+    @Test
     void linesBeyondTheLimitAreCountedInTheirPlace() {
         String line = "x".repeat(AuditQueue.WAITING_BYTES_MAX / 4 - 1) + "\n";
         for (int i = 0; i < 7; i++) {
-            queue.add(line);
+            queue.add(AuditQueue.MAIN, line);
         }
         assertThat(queue.write()).isTrue();
-        queue.add("later\n");
+        queue.add(AuditQueue.MAIN, "later\n");
         assertThat(queue.write()).isTrue();
 
         assertThat(disk.toString(UTF_8).replace("x", "")).isEqualTo("\n\n\n\nlost 3\nlater\n");

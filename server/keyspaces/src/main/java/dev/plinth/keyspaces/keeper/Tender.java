@@ -139,6 +139,7 @@ final class Tender {
             return;
         }
         if (followed == null
+                || followed.state() != keyspace.state()
                 || !followed.address().equals(keyspace.address())
                 || followed.quotaBytes() != keyspace.quotaBytes()) {
             followed = keyspace;

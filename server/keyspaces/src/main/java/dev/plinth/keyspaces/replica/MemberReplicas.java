@@ -76,7 +76,8 @@ public final class MemberReplicas implements Replicas, AutoCloseable {
                                 new KeyspaceEngines(main, member.services().memory().share()),
                                 new SecureRandom(),
                                 List.of(new InsightProvider()),
-                                member.services().share().fairness()),
+                                member.services().share().fairness(),
+                                member::forKeyspace),
                         threads::close);
         main.membership().onChange(replicas::mainChanged);
         return replicas;

@@ -4,11 +4,14 @@ import dev.plinth.keyspaces.memory.KeyspaceEngines;
 import dev.plinth.keyspaces.threads.ReplicaThreads;
 import dev.plinth.server.boot.engine.Surroundings;
 import dev.plinth.server.boot.extension.ExtensionProvider;
+import dev.plinth.server.boot.extension.KeyspaceHost;
+import dev.plinth.server.boot.extension.MemberExtension;
 import dev.plinth.server.clients.fair.Fairness;
 import dev.plinth.server.shared.config.CompatVersion;
 import dev.plinth.server.state.cluster.ClusterView;
 import java.security.SecureRandom;
 import java.util.List;
+import java.util.function.Function;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
@@ -19,6 +22,7 @@ import org.jspecify.annotations.Nullable;
  * @param members the main store's members and version
  * @param extensions are asked for each replica, with its settings, which turn off the backup and
  *     the steward. The agents of their extensions run on the shared threads
+ * @param features makes what the member's own extensions add to a replica
  */
 public record ReplicaSurroundings(
         Surroundings main,
@@ -28,7 +32,21 @@ public record ReplicaSurroundings(
         KeyspaceEngines engines,
         SecureRandom random,
         List<ExtensionProvider> extensions,
-        @Nullable Fairness fairness) {
+        @Nullable Fairness fairness,
+        Function<KeyspaceHost, @Nullable MemberExtension> features) {
+    /** For replicas without backup, audit log and steward. */
+    public ReplicaSurroundings(
+            Surroundings main,
+            Supplier<ClusterView> members,
+            ReplicaNetwork network,
+            ReplicaThreads threads,
+            KeyspaceEngines engines,
+            SecureRandom random,
+            List<ExtensionProvider> extensions,
+            @Nullable Fairness fairness) {
+        this(main, members, network, threads, engines, random, extensions, fairness, _ -> null);
+    }
+
     /** For replicas whose calls are not scheduled. */
     public ReplicaSurroundings(
             Surroundings main,

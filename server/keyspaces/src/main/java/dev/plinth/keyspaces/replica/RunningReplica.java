@@ -8,6 +8,7 @@ import dev.plinth.server.boot.engine.Engine;
 import dev.plinth.server.boot.engine.MemberThreads;
 import dev.plinth.server.boot.engine.Surroundings;
 import dev.plinth.server.boot.extension.ExtensionProvider;
+import dev.plinth.server.boot.extension.KeyspaceHost;
 import dev.plinth.server.boot.extension.MemberExtension;
 import dev.plinth.server.boot.extension.OpenedMember;
 import dev.plinth.server.clients.call.UnaryHandler;
@@ -37,6 +38,7 @@ import java.util.Map;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicBoolean;
 import org.jspecify.annotations.Nullable;
 
 /** Gives a {@link MemberAssembly} the shared threads and links, and adds what only replicas do. */
@@ -53,6 +55,34 @@ final class RunningReplica implements Replica {
     private final DiskWatchdog watchdog;
     private final Map<MethodDescriptor<StringValue, StringValue>, UnaryHandler.Method<StringValue>>
             addedCalls = new LinkedHashMap<>();
+    private final AtomicBoolean areExtensionsTold = new AtomicBoolean();
+    private volatile boolean isActive;
+    private volatile boolean isKnownToGroup;
+    private volatile boolean leavesRepairToExtension;
+
+    /** The replica as the member's extensions see it. */
+    private final class Host implements KeyspaceHost {
+        private final String name;
+
+        Host(String name) {
+            this.name = name;
+        }
+
+        @Override
+        public String name() {
+            return name;
+        }
+
+        @Override
+        public void every(long intervalNanos, Runnable task) {
+            member.timers().every(intervalNanos, task);
+        }
+
+        @Override
+        public void leaveRepairToExtension() {
+            leavesRepairToExtension = true;
+        }
+    }
 
     /**
      * Starts the replica.
@@ -70,7 +100,12 @@ final class RunningReplica implements Replica {
         this.life = life;
         this.parts = parts;
         advertised = shared.main().config().cluster().advertiseClient();
+        isActive = keyspace.state() == Keyspace.State.ACTIVE;
         extensions = extensions(shared.extensions(), around);
+        MemberExtension features = shared.features().apply(new Host(keyspace.name()));
+        if (features != null) {
+            extensions.add(features);
+        }
         MemberThreads threads = shared.threads().open(parts, life::agentFailed, around.log());
         BackendSlot backend = engine.backend();
         // Stops before the tasks, because an interrupt does not end this one.
@@ -121,11 +156,11 @@ final class RunningReplica implements Replica {
             each.attach(host);
         }
         servePeers(network);
-        startTimers(threads.agents());
         parts.onClose("proposals", consensus);
         for (MemberExtension each : extensions) {
             each.start(host);
         }
+        startTimers(threads.agents());
         consensus.begin();
         publisher.start();
         parts.onClose(settings.name(), publisher);
@@ -186,7 +221,7 @@ final class RunningReplica implements Replica {
     /** The only copy has nothing to be replaced from, so it serves what it can, like a member. */
     private void checkDamage() {
         String stall = opened.consensus().member().damage();
-        if (stall == null && opened.pageDamage().pages() == 0) {
+        if (stall == null && (leavesRepairToExtension || opened.pageDamage().pages() == 0)) {
             return;
         }
         long self = id();
@@ -204,8 +239,16 @@ final class RunningReplica implements Replica {
     }
 
     private void announced() {
-        extensions.forEach(MemberExtension::announced);
+        isKnownToGroup = true;
+        tellExtensions();
         life.announced();
+    }
+
+    /** A group that is still being created may be given up, and the one before it still serves. */
+    private void tellExtensions() {
+        if (isKnownToGroup && isActive && !areExtensionsTold.getAndSet(true)) {
+            extensions.forEach(MemberExtension::announced);
+        }
     }
 
     void mainVersionChanged() {
@@ -260,6 +303,8 @@ final class RunningReplica implements Replica {
 
     @Override
     public void update(Keyspace keyspace) {
+        isActive = keyspace.state() == Keyspace.State.ACTIVE;
+        tellExtensions();
         opened.quota().limitTo(keyspace.quotaBytes());
         settings.publish(ClientUrls.of(keyspace.address(), advertised));
     }

@@ -24,6 +24,16 @@ public interface MemberExtension {
     default void opened(OpenedMember member) throws StartException {}
 
     /**
+     * What this feature adds to one replica of a keyspace. Any thread, from {@link #opened} on. The
+     * result hears that the replica is {@linkplain #announced} only once its keyspace is active.
+     *
+     * @return null for nothing
+     */
+    default @Nullable MemberExtension forKeyspace(KeyspaceHost keyspace) {
+        return null;
+    }
+
+    /**
      * The services exist, and no port is served yet. Parts that are added now stop after the last
      * call has its result.
      */

@@ -12,6 +12,7 @@ import dev.plinth.server.shared.agent.Agent;
 import io.grpc.MethodDescriptor;
 import io.netty.util.concurrent.EventExecutor;
 import java.util.List;
+import org.jspecify.annotations.Nullable;
 
 /** A member with its services and its connections to the others. */
 public interface RunningMember {
@@ -26,6 +27,11 @@ public interface RunningMember {
     /** The event loops of its sockets, if it has its own. The first one has the peers. */
     default Iterable<EventExecutor> sockets() {
         return List.of();
+    }
+
+    /** What all extensions of this member add to a replica; null for nothing. Any thread. */
+    default @Nullable MemberExtension forKeyspace(KeyspaceHost keyspace) {
+        return null;
     }
 
     /** Sends requests to the peer ports of other members. */
