@@ -16,6 +16,7 @@ import dev.plinth.server.clients.context.ServiceContext;
 import dev.plinth.server.clients.fair.Fairness;
 import dev.plinth.server.clients.status.DiskWatchdog;
 import dev.plinth.server.replication.consensus.Consensus;
+import dev.plinth.server.replication.consensus.PeerTransport;
 import dev.plinth.server.replication.member.ClusterCalls;
 import dev.plinth.server.replication.peer.endpoints.LeaseEndpoint;
 import dev.plinth.server.replication.peer.endpoints.PeerRoute;
@@ -39,6 +40,7 @@ import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.function.LongPredicate;
 import org.jspecify.annotations.Nullable;
 
 /** Gives a {@link MemberAssembly} the shared threads and links, and adds what only replicas do. */
@@ -160,7 +162,7 @@ final class RunningReplica implements Replica {
         for (MemberExtension each : extensions) {
             each.start(host);
         }
-        startTimers(threads.agents());
+        startTimers(threads.agents(), network.transport());
         consensus.begin();
         publisher.start();
         parts.onClose(settings.name(), publisher);
@@ -205,32 +207,39 @@ final class RunningReplica implements Replica {
         network.serve(PeerRoute.HASH, member.hashEndpoint());
     }
 
-    private void startTimers(AgentRunner agents) {
+    private void startTimers(AgentRunner agents, PeerTransport transport) {
         Timers timers = member.timers();
         Clock clock = opened.around().clock();
         timers.every(
                 TimeUnit.SECONDS.toNanos(1),
                 () -> opened.consensus().expire(clock.monotonicNanos()));
-        timers.every(DAMAGE_CHECK_NANOS, this::checkDamage);
+        timers.every(DAMAGE_CHECK_NANOS, () -> checkDamage(transport));
         AgentRunner.Driver driver = agents.drive(timers, AgentRunner.Work.UPKEEP);
         timers.restWhenIdle(driver::wake);
         driver.start();
         parts.onClose(timers.name(), driver);
     }
 
-    /** The only copy has nothing to be replaced from, so it serves what it can, like a member. */
-    private void checkDamage() {
+    /**
+     * An end for which the group pays with its quorum would be for good, since a repair needs that
+     * quorum. So until the others have one, the replica serves what it can, like a member.
+     */
+    private void checkDamage(PeerTransport transport) {
         String stall = opened.consensus().member().damage();
         if (stall == null && (leavesRepairToExtension || opened.pageDamage().pages() == 0)) {
             return;
         }
-        long self = id();
-        if (opened.membership().view().confState().voters().stream()
-                .anyMatch(voter -> voter != self)) {
+        List<Long> voters = opened.membership().view().confState().voters();
+        if (isDispensable(id(), voters, id -> transport.connectedSinceNanos(id).isPresent())) {
             life.end(End.Kind.DAMAGED, stall != null ? stall : "a page of its database is damaged");
         } else {
             settings.wake();
         }
+    }
+
+    static boolean isDispensable(long self, List<Long> voters, LongPredicate isConnected) {
+        return voters.stream().filter(id -> id != self && isConnected.test(id)).count() * 2
+                > voters.size();
     }
 
     private void changed() {

@@ -247,6 +247,7 @@ class MemberReplicasTest {
         TestHost host = host("b");
         Watched leader = found(host("a"), SHOP);
         Watched follower = join(host, SHOP, 2, leader);
+        var _ = join(host("c"), SHOP, 3, leader);
         follower.put("k", "marker".repeat(2000));
         // A start reads only the pages that are newer than the saved index.
         for (int i = 0; i < 8; i++) {
@@ -272,6 +273,15 @@ class MemberReplicasTest {
         assertThat(reopened.await(replica -> replica.end() != null).replica().end())
                 .extracting(Replica.End::kind)
                 .isEqualTo(Replica.End.Kind.DAMAGED);
+    }
+
+    @Test
+    void damagedReplicaStaysWhileTheGroupNeedsItsVote() {
+        assertThat(RunningReplica.isDispensable(1, List.of(1L), _ -> true)).isFalse();
+        assertThat(RunningReplica.isDispensable(1, List.of(1L, 2L), _ -> true)).isFalse();
+        assertThat(RunningReplica.isDispensable(1, List.of(1L, 2L, 3L), id -> id != 3)).isFalse();
+        assertThat(RunningReplica.isDispensable(1, List.of(1L, 2L, 3L), _ -> true)).isTrue();
+        assertThat(RunningReplica.isDispensable(2, List.of(1L), _ -> true)).as("learner").isTrue();
     }
 
     @Test
