@@ -19,6 +19,8 @@ import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
+import java.util.Map;
+import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
 
@@ -29,19 +31,33 @@ public final class ClusterNode implements AutoCloseable {
     private static final int PUTS_MAX = 30;
     private static final String LOOPBACK = "127.0.0.1";
 
+    /** Under the {@link KeyspaceSwitch}: the newest member in each folder. */
+    private static final Map<Path, ClusterNode> NEWEST = new ConcurrentHashMap<>();
+
     private final String name;
     private boolean isEtcd;
     private final Path dataDir;
     private final String host;
     private final List<String> runner;
     private boolean isSecure;
-    private final int clientPort = LoopbackPorts.free();
+    private final int clientPort;
     private final int peerPort = LoopbackPorts.free();
     private final ManagedChannel channel;
     private @Nullable ServerProcess process;
     private String[] startedWith = {};
 
     private ClusterNode(String name, boolean isEtcd, Path root, String host, List<String> runner) {
+        this(name, isEtcd, root, host, runner, LoopbackPorts.free());
+    }
+
+    private ClusterNode(
+            String name,
+            boolean isEtcd,
+            Path root,
+            String host,
+            List<String> runner,
+            int clientPort) {
+        this.clientPort = clientPort;
         this.name = name;
         this.isEtcd = isEtcd;
         this.dataDir = root.resolve(name);
@@ -55,7 +71,24 @@ public final class ClusterNode implements AutoCloseable {
     }
 
     public static ClusterNode plinth(String name, Path root) {
+        if (KeyspaceSwitch.IS_ON) {
+            return NEWEST.compute(
+                    root,
+                    (_, last) ->
+                            last == null
+                                    ? new ClusterNode(name, false, root, LOOPBACK, List.of())
+                                    : last.neighbour(name, root));
+        }
         return new ClusterNode(name, false, root, LOOPBACK, List.of());
+    }
+
+    /**
+     * A Plinth member on the next loopback address, with the same client port. A keyspace has one
+     * port for all members, so they cannot share an address.
+     */
+    public ClusterNode neighbour(String name, Path root) {
+        int number = Integer.parseInt(host.substring(host.lastIndexOf('.') + 1));
+        return new ClusterNode(name, false, root, "127.0.0." + (number + 1), runner, clientPort);
     }
 
     /** A Plinth member on its own host. */
@@ -134,6 +167,10 @@ public final class ClusterNode implements AutoCloseable {
 
     public String name() {
         return name;
+    }
+
+    public String host() {
+        return host;
     }
 
     public String peerUrl() {

@@ -16,6 +16,7 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
+import org.jspecify.annotations.Nullable;
 
 /**
  * A running member on loopback, either Plinth or the real etcd. Watches the log to find out when
@@ -35,6 +36,7 @@ public final class ServerProcess implements AutoCloseable {
 
     private final Process process;
     private final int clientPort;
+    private @Nullable KeyspaceSwitch keyspace;
 
     /** Also guards {@link #logEnded}. Notified for each line. */
     private final List<String> log = new ArrayList<>();
@@ -114,7 +116,13 @@ public final class ServerProcess implements AutoCloseable {
                         "--initial-advertise-peer-urls=" + ADVERTISED_PEER,
                         "--initial-cluster=one=" + ADVERTISED_PEER));
         command.addAll(List.of(flags));
-        return launch(command, environment, clientPort);
+        if (!KeyspaceSwitch.IS_ON || !program.contains(Launcher.program().toString())) {
+            return launch(command, environment, clientPort);
+        }
+        KeyspaceSwitch keyspace = new KeyspaceSwitch(command);
+        ServerProcess member = launch(keyspace.command(), environment, clientPort);
+        member.keyspace = keyspace;
+        return member;
     }
 
     /** Starts {@code plinth server} with these flags and no others. */
@@ -152,6 +160,14 @@ public final class ServerProcess implements AutoCloseable {
         return "127.0.0.1:" + clientPort;
     }
 
+    /**
+     * A client's output, ready to be compared with one of etcd. Under the {@link KeyspaceSwitch},
+     * it gets the cluster ID and the client URL that the main store would have had.
+     */
+    public String comparable(String output) {
+        return keyspace == null ? output : keyspace.asOfMainStore(output);
+    }
+
     public ProcessHandle handle() {
         return process.toHandle();
     }
@@ -166,11 +182,14 @@ public final class ServerProcess implements AutoCloseable {
     public ServerProcess awaitReady() {
         try {
             ready.get(START_LIMIT.toSeconds(), TimeUnit.SECONDS);
+            if (keyspace != null) {
+                keyspace.awaitKeyspace();
+            }
             return this;
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt();
             throw failed("interrupted");
-        } catch (ExecutionException | TimeoutException e) {
+        } catch (ExecutionException | TimeoutException | AssertionError e) {
             process.destroyForcibly();
             throw failed("not ready: " + e);
         }

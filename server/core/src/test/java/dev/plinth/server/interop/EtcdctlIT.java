@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.plinth.server.harness.CommandRun;
 import dev.plinth.server.harness.Http;
+import dev.plinth.server.harness.KeyspaceSwitch;
 import dev.plinth.server.harness.ServerProcess;
 import dev.plinth.walio.peers.Peers;
 import java.nio.file.Files;
@@ -59,7 +60,10 @@ class EtcdctlIT {
         same("get", "kv/absent");
         same("get", "kv/foo", "-w", "json");
         same("get", "kv/foo", "-w", "fields");
-        same("get", "kv/foo", "-w", "protobuf");
+        if (!KeyspaceSwitch.IS_ON) {
+            // A keyspace has its own cluster ID, which cannot be replaced in these bytes.
+            same("get", "kv/foo", "-w", "protobuf");
+        }
         same("put", "kv/foo", "--ignore-value", "--lease=0");
         same("put", "kv/absent", "--ignore-value");
         same("put", "kv/foo", "v", "--lease=1234");
@@ -163,7 +167,7 @@ class EtcdctlIT {
             List<String> watch = new ArrayList<>(List.of("watch", "watch/", "--rev=" + first));
             watch.addAll(flags);
             String ofEtcd = WatchRun.until(etcd, watch, "watch/c");
-            String ofPlinth = WatchRun.until(plinth, watch, "watch/c");
+            String ofPlinth = plinth.comparable(WatchRun.until(plinth, watch, "watch/c"));
             assertThat(ofPlinth).as("%s", watch).isEqualTo(ofEtcd);
         }
     }
@@ -265,7 +269,8 @@ class EtcdctlIT {
         String text =
                 "exit %d\n%s\n--\n%s"
                         .formatted(run.exitCode(), run.stdout(), withoutLogTime(run.stderr()));
-        return text.replace(server.endpoint(), "ENDPOINT")
+        return server.comparable(text)
+                .replace(server.endpoint(), "ENDPOINT")
                 .replaceAll("LocalAddr: '[0-9.:]+'", "LocalAddr")
                 .replaceAll("\"(ID|leader)\":\\d{15,}", "\"$1\":ID")
                 .replaceAll("lease [0-9a-f]{16} granted", "lease ID granted")

@@ -5,6 +5,8 @@ import static org.assertj.core.api.Assertions.assertThat;
 import com.google.gson.JsonElement;
 import com.google.gson.JsonParseException;
 import com.google.gson.JsonParser;
+import dev.plinth.server.harness.KeyspaceSwitch;
+import dev.plinth.server.harness.MainStoreOnly;
 import dev.plinth.server.harness.RawConnection;
 import dev.plinth.server.harness.ServerProcess;
 import java.io.ByteArrayInputStream;
@@ -143,7 +145,10 @@ class GatewayIT {
             String[] words = line.split(" ", 3);
             HttpResponse<String> ours = send(plinth, words[0], words[1], words[2]);
             HttpResponse<String> theirs = send(etcd, words[0], words[1], words[2]);
-            if (!form(ours).equals(form(theirs))) {
+            if (KeyspaceSwitch.IS_ON && words[1].startsWith("/v3/cluster/member/")) {
+                // A keyspace's members are read-only.
+                assertThat(ours.statusCode()).as(line).isEqualTo(403);
+            } else if (!plinth.comparable(form(ours)).equals(form(theirs))) {
                 differences.add(line + "\n  etcd   " + form(theirs) + "\n  plinth " + form(ours));
             }
         }
@@ -288,7 +293,7 @@ class GatewayIT {
                 String[] response = connection.untilClosed().split("\r\n\r\n", 2);
                 assertThat(response[0].lines()).first().isEqualTo("HTTP/1.0 200 OK");
                 assertThat(response[0]).doesNotContainIgnoringCase("transfer-encoding");
-                responses.add(normal(response[1].strip()));
+                responses.add(normal(server.comparable(response[1].strip())));
             }
         }
         assertThat(responses.getFirst()).startsWith("{\"result\":");
@@ -456,6 +461,7 @@ class GatewayIT {
     }
 
     @Test
+    @MainStoreOnly("a tenant has no power over the process")
     void debugEndpointsWork() throws Exception {
         assertThat(debug("GET", "/debug/threads").body()).contains("raft-loop");
         assertThat(debug("GET", "/debug/heap").body()).contains("used").contains("[B");

@@ -104,7 +104,9 @@ class RangeStreamIT {
             return;
         }
         if (refusal == null) {
-            assertThat(whole).as(shown).isEqualTo(outcome(() -> List.of(real.kv.range(request))));
+            assertThat(tested.process.comparable(whole))
+                    .as(shown)
+                    .isEqualTo(outcome(() -> List.of(real.kv.range(request))));
         }
         if (refusal == null && isSpoiledByEtcd(request, real)) {
             return;
@@ -112,7 +114,7 @@ class RangeStreamIT {
         // etcd sends all keys at once if the limit is negative.
         UnaryOperator<List<RangeResponse>> seen =
                 parts -> request.getLimit() < 0 ? List.of(merged(parts)) : parts;
-        assertThat(outcome(() -> seen.apply(tested.parts(request))))
+        assertThat(tested.process.comparable(outcome(() -> seen.apply(tested.parts(request)))))
                 .as(shown)
                 .isEqualTo(outcome(() -> seen.apply(real.parts(request))));
     }

@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import com.google.gson.JsonObject;
 import com.google.gson.JsonParser;
+import dev.plinth.server.harness.KeyspaceSwitch;
 import dev.plinth.server.harness.ServerProcess;
 import java.io.IOException;
 import java.net.URISyntaxException;
@@ -52,12 +53,30 @@ class TranscriptIT {
             for (JsonObject recorded : records.subList(1, records.size())) {
                 JsonObject record =
                         recorded.has("v37") ? VersionDifferences.applied(recorded) : recorded;
+                if (KeyspaceSwitch.IS_ON && changesTheCluster(record)) {
+                    record = refused(record);
+                }
                 for (String difference : transcript.replay(record)) {
                     problems.add(record.get("n") + " " + record.get("name") + ": " + difference);
                 }
             }
         }
         assertThat(problems).isEmpty();
+    }
+
+    private static boolean changesTheCluster(JsonObject record) {
+        return record.has("path")
+                && record.get("path")
+                        .getAsString()
+                        .matches(".*/(member/(add|remove|update|promote)|downgrade)");
+    }
+
+    /** A keyspace's members are read-only. */
+    private static JsonObject refused(JsonObject recorded) {
+        JsonObject record = recorded.deepCopy();
+        record.addProperty("status", 403);
+        record.add("response", JsonParser.parseString("{\"code\": 7}"));
+        return record;
     }
 
     private static String[] flags(JsonObject meta) {

@@ -9,6 +9,8 @@ import java.util.ArrayList;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.stream.IntStream;
+import java.util.stream.Stream;
 
 /**
  * Plinth members on loopback with the flags that kubeadm gives etcd: TLS and client certificates on
@@ -26,13 +28,31 @@ public final class ControlPlaneMembers implements AutoCloseable {
      * @param flags further flags for each member
      */
     public ControlPlaneMembers(Path dir, int count, String... flags) {
+        this(
+                dir,
+                IntStream.rangeClosed(1, count)
+                        .mapToObj(i -> ClusterNode.plinth("m" + i, dir))
+                        .toList(),
+                "localhost",
+                flags);
+    }
+
+    /**
+     * The same with these members.
+     *
+     * @param serverName is in their certificate, beside their addresses
+     */
+    public ControlPlaneMembers(
+            Path dir, List<ClusterNode> nodes, String serverName, String... flags) {
         authority = new TestAuthority(dir, "etcd-ca");
         client = authority.issue("apiserver-etcd-client", "kube-apiserver-etcd-client");
-        TestAuthority.Identity own = authority.issue("member", "member", "127.0.0.1", "localhost");
-        for (int i = 1; i <= count; i++) {
-            metricsEndpoints.put(
-                    ClusterNode.plinth("m" + i, dir).withSecurePeers(),
-                    "127.0.0.1:" + LoopbackPorts.free());
+        String[] hosts =
+                Stream.concat(nodes.stream().map(ClusterNode::host), Stream.of(serverName))
+                        .distinct()
+                        .toArray(String[]::new);
+        TestAuthority.Identity own = authority.issue("member", "member", hosts);
+        for (ClusterNode node : nodes) {
+            metricsEndpoints.put(node.withSecurePeers(), "127.0.0.1:" + LoopbackPorts.free());
         }
         for (ClusterNode node : nodes()) {
             List<String> all = kubeadmFlags(node, own);
@@ -94,10 +114,18 @@ public final class ControlPlaneMembers implements AutoCloseable {
 
     /** The running member that leads. */
     public ClusterNode leader() {
+        return leaderBy("/metrics");
+    }
+
+    /** The running member that leads a keyspace. */
+    public ClusterNode leaderOf(String keyspace) {
+        return leaderBy("/keyspaces/" + keyspace + "/metrics");
+    }
+
+    private ClusterNode leaderBy(String path) {
         for (Map.Entry<ClusterNode, String> member : metricsEndpoints.entrySet()) {
             if (member.getKey().process().handle().isAlive()
-                    && Http.get(member.getValue(), "/metrics")
-                            .contains("\netcd_server_is_leader 1")) {
+                    && Http.get(member.getValue(), path).contains("\netcd_server_is_leader 1")) {
                 return member.getKey();
             }
         }

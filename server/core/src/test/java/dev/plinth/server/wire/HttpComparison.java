@@ -98,7 +98,7 @@ final class HttpComparison {
         report(
                 what,
                 run(pair.etcd().endpoint(), conversation),
-                run(pair.plinth().endpoint(), conversation));
+                pair.plinth().comparable(run(pair.plinth().endpoint(), conversation)));
     }
 
     private void report(String what, String fromEtcd, String actual) {

@@ -4,6 +4,7 @@ import com.google.protobuf.Message;
 import com.google.protobuf.util.JsonFormat;
 import dev.plinth.api.etcdserverpb.CompactionRequest;
 import dev.plinth.server.clients.gateway.Routes;
+import dev.plinth.server.harness.KeyspaceSwitch;
 import dev.plinth.server.harness.ServerProcess;
 import dev.plinth.server.interop.RandomOperations;
 import io.grpc.CallOptions;
@@ -63,6 +64,13 @@ final class MetricComparison {
             Pattern.compile(
                     ".*_version\\{.*|.*=\"(Cluster\\w+Set|unknown)\".*|.*etcd_debugging_store_.*"
                             + "|.*(version=\"v2\"|debugging_mvcc_range_total).*");
+
+    /** A keyspace tells its tenant nothing about the process. */
+    private static final Pattern OF_PROCESS =
+            Pattern.compile("(# TYPE )?(process_|os_|etcd_grpc_proxy_|etcd_server_go_version).*");
+
+    /** Each response has the cluster ID, and a keyspace's may be longer or shorter than etcd's. */
+    private static final String SENT_BYTES = "etcd_network_client_grpc_sent_bytes_total";
 
     private static final List<String> OTHER_CALLS =
             List.of(
@@ -252,6 +260,7 @@ final class MetricComparison {
             if (!line.startsWith("#")
                     && !OWN.matcher(line).matches()
                     && !ACCIDENTS.matcher(line).matches()
+                    && !(KeyspaceSwitch.IS_ON && line.startsWith(SENT_BYTES))
                     && !(pair.isOld() && SINCE_3_6.matcher(line).matches())) {
                 String series = line.substring(0, blank);
                 if (pair.isOld() && series.contains("\"Txn\"")) {
@@ -273,6 +282,9 @@ final class MetricComparison {
         TreeSet<String> missing = new TreeSet<>(names(pair.etcd()));
         missing.removeAll(names(pair.plinth()));
         missing.removeIf(NOT_EXPECTED.asMatchPredicate());
+        if (KeyspaceSwitch.IS_ON) {
+            missing.removeIf(OF_PROCESS.asMatchPredicate());
+        }
         missing.forEach(series -> differences.add("\nmissing: " + series));
     }
 

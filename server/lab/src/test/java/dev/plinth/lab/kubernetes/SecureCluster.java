@@ -25,7 +25,8 @@ final class SecureCluster implements AutoCloseable {
 
     /** Starts all members and waits until they serve. */
     void start() {
-        TestAuthority.Identity server = authority.issue("server", "etcd", "127.0.0.1", "localhost");
+        String[] hosts = members.stream().map(ClusterNode::host).distinct().toArray(String[]::new);
+        TestAuthority.Identity server = authority.issue("server", "etcd", hosts);
         String cluster = ClusterNode.cluster(members);
         for (ClusterNode member : members) {
             member.start(

@@ -19,6 +19,7 @@ import java.time.InstantSource;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.Callable;
+import java.util.concurrent.ExecutionException;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
 import java.util.concurrent.Future;
@@ -95,11 +96,12 @@ abstract class StorageContract {
             creations.add(() -> storage.create(key, VALUE, lease).revision());
         }
         try (ExecutorService users = Executors.newVirtualThreadPerTaskExecutor()) {
-            return users.invokeAll(creations).stream()
-                    .mapToLong(Future::resultNow)
-                    .max()
-                    .orElseThrow();
-        } catch (InterruptedException e) {
+            long last = 0;
+            for (Future<Long> creation : users.invokeAll(creations)) {
+                last = Math.max(last, creation.get());
+            }
+            return last;
+        } catch (InterruptedException | ExecutionException e) {
             throw new AssertionError(e);
         }
     }

@@ -24,6 +24,7 @@ import dev.plinth.client.WatchItem;
 import dev.plinth.client.recipes.Election;
 import dev.plinth.client.recipes.LeaderCursor;
 import dev.plinth.client.recipes.Session;
+import dev.plinth.server.harness.MainStoreOnly;
 import io.grpc.ManagedChannel;
 import io.grpc.ManagedChannelBuilder;
 import java.time.Duration;
@@ -191,6 +192,7 @@ abstract class ListingConformance extends OneMember {
     }
 
     @Test
+    @MainStoreOnly("a keyspace has the version of the cluster")
     void aDowngradeIsAskedFor() {
         int minor = minor();
         assertThat(whole.maintenance().validateDowngrade("3." + (minor - 1)))
