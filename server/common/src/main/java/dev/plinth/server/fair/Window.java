@@ -35,6 +35,9 @@ final class Window {
      */
     private static final long BUSY_OTHERS_NANOS = 128;
 
+    /** Others write this many times more than a starved member. Among equals, none is starved. */
+    private static final int STARVED_RATIO = 8;
+
     private static final int TARGETS_BETWEEN_PROBES = 40;
     private static final int PROBE_TARGETS_MAX = 3;
 
@@ -45,6 +48,9 @@ final class Window {
     private long baseNanos = BASE_NANOS_MIN;
     private long measuredNanos;
     private boolean isProbing;
+
+    /** Whether the base has ever reached what was measured. */
+    private boolean isBaseKnown;
 
     // Since the last review.
     private long periodNanos;
@@ -107,9 +113,20 @@ final class Window {
         }
     }
 
+    private boolean areOthersBusy(long elapsed) {
+        return othersCost > elapsed / BUSY_OTHERS_NANOS;
+    }
+
+    private boolean isStarved(long elapsed) {
+        return hasHeldBack && areOthersBusy(elapsed) && doneCost < othersCost / STARVED_RATIO;
+    }
+
     private void reviewBase(long elapsed, long nowNanos) {
         if (lightCalls > 0) {
-            long highest = othersCost > elapsed / BUSY_OTHERS_NANOS ? baseNanos : 2 * baseNanos;
+            // A distant member that joins a busy cluster must learn its base all the same.
+            boolean mayRise = !areOthersBusy(elapsed) || (!isBaseKnown && isStarved(elapsed));
+            long highest = mayRise ? 2 * baseNanos : baseNanos;
+            isBaseKnown |= lightNanos / lightCalls <= highest;
             long lowest = Math.max(BASE_NANOS_MIN, baseNanos / 2);
             baseNanos = Math.clamp(lightNanos / lightCalls, lowest, highest);
             measuredNanos = nowNanos;
@@ -120,7 +137,10 @@ final class Window {
         double spare = targetNanos() / (weightedNanos / doneCost);
         double inTarget = (double) doneCost / elapsed * targetNanos();
         double next;
-        if (spare < 1) {
+        if (spare < 1 && isBaseKnown && isStarved(elapsed)) {
+            // The delay is not due to these few calls, and fewer of them would not shorten it.
+            next = cost * 1.25;
+        } else if (spare < 1) {
             // The throughput tells the right size even if the last change has had no effect yet.
             next = Math.clamp(inTarget, cost / 2.0, (double) cost);
         } else if (hasHeldBack) {

@@ -134,6 +134,39 @@ final class FairShareTest {
         assertThat(hog.use(MEASURED)).isGreaterThan(0.95);
     }
 
+    /** Such as after a restart: the member has not measured its base, and now it cannot. */
+    @Test
+    void distantMemberIsNotStarvedByBusyOthers() {
+        member.distanceNanos = () -> 50 * MILLI;
+        long[] there = {0};
+        Load others = hog(member.otherMember(there), "", 4 * SMALL, 1, 200);
+        others.memberCost = there;
+        member.run(SECOND);
+        long[] here = {0};
+        Party keyspace = member.otherMember(here);
+        Load own = hog(keyspace, "", 4 * SMALL, 1, 200);
+        own.memberCost = here;
+        polite(keyspace).memberCost = here;
+        measure(5 * SECOND, own, others);
+        assertThat((double) own.doneCost / others.doneCost).isGreaterThan(0.8);
+    }
+
+    @Test
+    void floodThatNobodyHoldsBackLeavesAMemberAPart() {
+        long floodNanos = member.scheduler.nowNanos() + SECOND / 10;
+        int nanosPerCost = 20;
+        Party keyspace =
+                member.scheduler.open(
+                        "main",
+                        () -> Math.max(0, member.scheduler.nowNanos() - floodNanos) / nanosPerCost);
+        Load polite = polite(keyspace);
+        member.run(SECOND / 10);
+        member.distanceNanos = () -> 50 * MILLI;
+        Load own = hog(keyspace, "", SMALL, 1, 200);
+        measure(3 * SECOND, own, polite);
+        assertThat(own.doneCost).isGreaterThan(MEASURED / nanosPerCost / 16);
+    }
+
     @Test
     void membersDoNotRaiseEachOthersTargets() {
         Load[] polite = new Load[3];
