@@ -4,10 +4,7 @@ import dev.plinth.mvcc.buffer.Changes;
 import dev.plinth.pagestore.error.DatabaseException;
 import dev.plinth.walio.io.Check;
 import java.util.ArrayList;
-import java.util.Iterator;
-import java.util.LinkedHashSet;
 import java.util.List;
-import java.util.Set;
 import java.util.concurrent.locks.ReentrantLock;
 import java.util.function.Consumer;
 
@@ -50,7 +47,7 @@ public final class WatchHub {
     private final History history;
     private final ReentrantLock lock = new ReentrantLock();
     private final WatcherIndex synced = new WatcherIndex();
-    private final Set<Watcher> behind = new LinkedHashSet<>();
+    private final Laggards behind = new Laggards();
 
     /** The groups with events in the current commit. */
     private final List<WatcherGroup> concerned = new ArrayList<>();
@@ -65,7 +62,7 @@ public final class WatchHub {
 
     private long revision;
 
-    /** Whether the next round begins at the first watcher in the queue. */
+    /** Whether the next round begins at the first watcher of the next client. */
     private boolean isTurnOfFirst;
 
     private volatile Runnable wakeUp = () -> {};
@@ -79,6 +76,21 @@ public final class WatchHub {
     /** Opens a stream for one client. */
     public WatchStream open(WatchSink sink) {
         return new WatchStream(this, sink);
+    }
+
+    /**
+     * Opens a stream whose watchers take turns with others at reading the history: users do, and
+     * then the connections of each. Any objects may stand for these, compared by {@code equals}.
+     */
+    public WatchStream open(WatchSink sink, Object user, Object connection) {
+        WatchStream stream = open(sink);
+        lock.lock();
+        try {
+            behind.assign(stream, user, connection);
+        } finally {
+            lock.unlock();
+        }
+        return stream;
     }
 
     /**
@@ -351,20 +363,20 @@ public final class WatchHub {
      * Selects the watchers for this round. Returns the position where it begins.
      *
      * <p>Every second round begins at the lowest position, so that watchers at different positions
-     * meet and share the rest of the way. The others begin at the first watcher in the queue,
-     * without those that miss more. So each has its turn, even if such watchers keep arriving.
+     * meet and share the rest of the way. The others belong to one client, and begin at its first
+     * watcher, without those that miss more. So each has its turn, even if such watchers keep
+     * arriving, and however many another client has.
      */
     private long choose(List<Watcher> round, WatcherIndex wanted) {
         long lowest = Long.MAX_VALUE;
         lock.lock();
         try {
-            Iterator<Watcher> all = behind.iterator();
-            while (all.hasNext() && round.size() < WATCHERS_PER_ROUND) {
-                Watcher watcher = all.next();
-                if (!watcher.waitsForRoom || !watcher.stream.isBlocked()) {
-                    round.add(watcher);
-                    lowest = Math.min(lowest, watcher.next);
-                }
+            round.addAll(
+                    isTurnOfFirst
+                            ? behind.ofNextClient(WATCHERS_PER_ROUND)
+                            : behind.first(WATCHERS_PER_ROUND));
+            for (Watcher watcher : round) {
+                lowest = Math.min(lowest, watcher.next);
             }
             if (round.isEmpty()) {
                 return 0;
@@ -403,8 +415,7 @@ public final class WatchHub {
             }
             moved++;
             if (watcher.place == Watcher.Place.BEHIND) {
-                behind.remove(watcher);
-                behind.add(watcher);
+                behind.moveToEnd(watcher);
             }
         }
         return moved;

@@ -124,6 +124,17 @@ final class Account implements Comparable<Account> {
         count(-1, 0, ticket.cost);
     }
 
+    /** Takes all that runs of this keyspace out of the process's account. Nothing may wait. */
+    void writeOff() {
+        if (parent != null && isBusy()) {
+            parent.running -= running;
+            parent.runningCost -= runningCost;
+            parent.busyChildren--;
+            running = 0;
+            runningCost = 0;
+        }
+    }
+
     void enqueue(Ticket ticket) {
         if (tickets == null) {
             tickets = new LinkedHashSet<>();

@@ -6,6 +6,8 @@ public enum Lane {
     WRITES,
     /** The threads that read ranges. */
     READS,
+    /** The threads that send the events of watch streams. */
+    DELIVERIES,
     /** The event loops, which do short work themselves. */
     SOCKETS,
     /** The threads that hash passwords. */

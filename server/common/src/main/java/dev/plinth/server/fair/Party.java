@@ -92,6 +92,11 @@ public final class Party {
         return !above(USER).isGone && above(KEYSPACE).equals(keyspace);
     }
 
+    /** This connection, or its successor if its user was idle for long and has been forgotten. */
+    public Party renewed() {
+        return above(USER).isGone ? above(KEYSPACE).connection(user(), key) : this;
+    }
+
     Party above(int wanted) {
         return level == wanted || parent == null ? this : parent.above(wanted);
     }

@@ -3,9 +3,11 @@ package dev.plinth.server.fair;
 import java.util.ArrayList;
 import java.util.EnumMap;
 import java.util.HashMap;
+import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
+import java.util.Set;
 import java.util.function.LongSupplier;
 
 /**
@@ -45,6 +47,9 @@ public final class Scheduler {
     private static final long GUARD_NANOS_MAX = 30_000_000_000L;
     private static final long IDLE_NANOS = 60_000_000_000L;
 
+    /** How long a request that has its turn may take to arrive. Later, it needs another turn. */
+    private static final long ARRIVAL_NANOS = 500_000_000;
+
     private static final List<Lane> LANES = List.of(Lane.values());
 
     private final LongSupplier clock;
@@ -56,6 +61,9 @@ public final class Scheduler {
     private volatile boolean isGuarding;
     private long guardEndNanos;
     private long sweptNanos;
+
+    /** The running tickets whose requests have yet to arrive. */
+    private final Set<Ticket> arriving = new HashSet<>();
 
     /**
      * @param clock monotonic nanoseconds
@@ -93,15 +101,27 @@ public final class Scheduler {
         return keyspace;
     }
 
-    /** Removes a keyspace, and drops its waiting tickets. Later ones are refused. */
+    /**
+     * Removes a keyspace, and drops its waiting tickets. Later ones are refused. Its running ones
+     * no longer count, because the threads that would end them may have stopped.
+     */
     public void close(Party keyspace) {
+        long now = nowNanos();
         List<Ticket> dropped = new ArrayList<>();
+        List<Ticket> started = new ArrayList<>();
         synchronized (this) {
-            keyspace.remove();
             LANES.forEach(lane -> keyspace.account(lane).collectWaiting(dropped));
-            dropped.forEach(Scheduler::takeOut);
+            dropped.forEach(this::takeOut);
+            keyspace.remove();
+            root.load -= keyspace.load;
+            keyspace.load = 0;
+            for (Lane lane : LANES) {
+                keyspace.account(lane).writeOff();
+                startWaiting(root.account(lane), started, now);
+            }
         }
         dropped.forEach(ticket -> ticket.dropped(/* isLate= */ false));
+        started.forEach(Ticket::started);
     }
 
     /** Whether tickets may have to wait. */
@@ -141,7 +161,10 @@ public final class Scheduler {
     }
 
     private static boolean isFull(Account account, Account all) {
-        return all.waiting >= WAITING_MAX && account.waiting + 1 > account.share() * WAITING_MAX;
+        // A stream has one ticket at most, and its events cannot be refused.
+        return account.lane != Lane.DELIVERIES
+                && all.waiting >= WAITING_MAX
+                && account.waiting + 1 > account.share() * WAITING_MAX;
     }
 
     private static void addLoad(Party connection, Ticket ticket, int sign) {
@@ -198,6 +221,9 @@ public final class Scheduler {
         if (ticket.isWaiting) {
             account.dequeue(ticket);
         }
+        if (ticket.isEarly) {
+            arriving.add(ticket);
+        }
         ticket.sinceNanos = now;
         ticket.lightLoad = isLight ? all.runningCost : 0;
     }
@@ -206,12 +232,20 @@ public final class Scheduler {
         long now = nowNanos();
         synchronized (this) {
             if (ticket.account != null && !ticket.isWaiting && realCost <= 2 * ticket.cost) {
+                endArrival(ticket);
                 ticket.sinceNanos = now;
                 return true;
             }
         }
         leave(ticket, /* isMeasured= */ false);
         return false;
+    }
+
+    private void endArrival(Ticket ticket) {
+        if (ticket.isEarly) {
+            ticket.isEarly = false;
+            arriving.remove(ticket);
+        }
     }
 
     void leave(Ticket ticket, boolean isMeasured) {
@@ -249,14 +283,17 @@ public final class Scheduler {
         window.done(ticket, hasWaiters, now);
     }
 
-    private static void takeOut(Ticket ticket) {
+    private void takeOut(Ticket ticket) {
         Account account = Objects.requireNonNull(ticket.account);
-        if (ticket.isWaiting) {
-            account.dequeue(ticket);
-        } else {
-            account.finish(ticket);
+        endArrival(ticket);
+        if (!account.party.above(Party.KEYSPACE).isGone()) {
+            if (ticket.isWaiting) {
+                account.dequeue(ticket);
+            } else {
+                account.finish(ticket);
+            }
+            addLoad(account.party, ticket, -1);
         }
-        addLoad(account.party, ticket, -1);
         ticket.account = null;
     }
 
@@ -285,13 +322,20 @@ public final class Scheduler {
         List<Ticket> late = new ArrayList<>();
         List<Ticket> started = new ArrayList<>();
         synchronized (this) {
+            for (Ticket ticket : List.copyOf(arriving)) {
+                if (now - ticket.sinceNanos >= ARRIVAL_NANOS) {
+                    Account account = Objects.requireNonNull(ticket.account);
+                    takeOut(ticket);
+                    startWaiting(account, started, now);
+                }
+            }
             root.account(Lane.WRITES).collectWaiting(late);
             if (!late.isEmpty()) {
-                // Clients can stall within their requests. All other work ends by itself.
+                // A log without a quorum finishes nothing. All other work ends soon.
                 windowOf(Lane.WRITES).widenIfStuck(now);
             }
             late.removeIf(ticket -> now - ticket.sinceNanos < patienceNanos);
-            late.forEach(Scheduler::takeOut);
+            late.forEach(this::takeOut);
             reviewGuard(now);
             for (Lane lane : LANES) {
                 startWaiting(root.account(lane), started, now);

@@ -23,6 +23,7 @@ public abstract class Ticket {
     // Guarded by the scheduler's lock.
     boolean isWaiting;
     boolean hasSkipped;
+    boolean isEarly;
     long cost;
 
     /** When it began to wait, or to run. */
@@ -40,6 +41,14 @@ public abstract class Ticket {
      */
     public final Entry enter(Party connection, Lane lane, long cost, boolean isVital) {
         return connection.scheduler.enter(this, connection, lane, cost, isVital);
+    }
+
+    /**
+     * Call this before {@link #enter} if the request has yet to arrive. Its client may freeze, so
+     * the ticket leaves by itself unless {@link #goesOnAt} follows soon after its start.
+     */
+    public final void comesEarly() {
+        isEarly = true;
     }
 
     /**

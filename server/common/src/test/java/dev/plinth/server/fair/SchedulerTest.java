@@ -136,6 +136,7 @@ final class SchedulerTest {
         scheduler.secondPassed();
         assertThat(other.isCurrentIn(main)).isFalse();
         assertThat(hog.isCurrentIn(main)).isTrue();
+        assertThat(other.renewed()).isSameAs(main.connection("other", 1)).isNotSameAs(other);
     }
 
     /** Calls come, finish, are cancelled and time out, and keyspaces are replaced. */
@@ -166,7 +167,11 @@ final class SchedulerTest {
             }
             open.removeIf(work -> work.state != State.RUNS && work.state != State.WAITS);
             assertThat(scheduler.load())
-                    .isEqualTo(open.stream().mapToLong(work -> work.size).sum());
+                    .isEqualTo(
+                            open.stream()
+                                    .filter(work -> !work.party.above(Party.KEYSPACE).isGone())
+                                    .mapToLong(work -> work.size)
+                                    .sum());
             assertThat(open)
                     .allMatch(work -> work.state == State.RUNS || hasRunningNeighbour(work, open));
         }

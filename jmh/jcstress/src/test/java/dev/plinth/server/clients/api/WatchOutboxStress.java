@@ -1,5 +1,6 @@
 package dev.plinth.server.clients.api;
 
+import dev.plinth.server.clients.fair.DeliveryTurn;
 import dev.plinth.api.etcdserverpb.WatchResponse;
 import dev.plinth.server.clients.budget.MemoryBudget;
 import dev.plinth.server.shared.observe.Metrics;
@@ -31,7 +32,7 @@ public class WatchOutboxStress {
                     null,
                     1 << 20,
                     Runnable::run,
-                    Runnable::run,
+                    new DeliveryTurn(Runnable::run, null),
                     MemoryBudget.unbounded(),
                     null,
                     new WatchSendTimes(new Metrics(), new SystemClock()),

@@ -193,7 +193,11 @@ final class Admission {
     /** During a flood, a long request waits for its turn before it takes memory. */
     boolean mayArrive(KvCall call, int bytes) {
         Party party = share.isGuarding() ? share.partyOf(call.call()) : null;
-        return party == null || share.takeTurn(call, party, Lane.WRITES, Costs.ofWrite(bytes));
+        if (party == null) {
+            return true;
+        }
+        call.comesEarly();
+        return share.takeTurn(call, party, Lane.WRITES, Costs.ofWrite(bytes));
     }
 
     private boolean checkLimits(KvCall call) {

@@ -6,6 +6,7 @@ import dev.plinth.api.etcdserverpb.SnapshotRequest;
 import dev.plinth.api.etcdserverpb.SnapshotResponse;
 import dev.plinth.mvcc.backend.Backend;
 import dev.plinth.mvcc.backend.BackendSnapshot;
+import dev.plinth.server.clients.call.Gate;
 import dev.plinth.server.clients.call.Measurements;
 import dev.plinth.server.clients.call.MemberState;
 import dev.plinth.server.clients.call.ServerStreamHandler;
@@ -32,6 +33,7 @@ import java.security.NoSuchAlgorithmException;
 import java.util.Objects;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Supplier;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Sends the database's state at one moment.
@@ -40,8 +42,8 @@ import java.util.function.Supplier;
  *  blob of 32 KiB, remaining = rest | … | last blob, remaining 0 | SHA-256 of all, remaining 0
  * </pre>
  *
- * <p>Reads a pinned version of the file as fast as the receiver accepts it, and has one blob in
- * memory at a time. While clients write, it leaves them processor time, see {@link GivingWay}.
+ * <p>Reads a pinned version of the file as fast as the receiver accepts it, a few blobs in each
+ * turn among the reads. While clients write, it leaves them processor time, see {@link GivingWay}.
  */
 final class SnapshotStream implements ServerStreamHandler.Method<SnapshotRequest> {
     private static final int BLOB_BYTES = 32 << 10;
@@ -52,8 +54,10 @@ final class SnapshotStream implements ServerStreamHandler.Method<SnapshotRequest
     private final Clock clock;
     private final Histogram seconds;
     private final Log log;
+    private final Gate gate;
 
-    SnapshotStream(MemberState state, Measurements measurements) {
+    SnapshotStream(MemberState state, Measurements measurements, Gate gate) {
+        this.gate = gate;
         this.clock = measurements.clock();
         this.seconds =
                 measurements
@@ -75,9 +79,10 @@ final class SnapshotStream implements ServerStreamHandler.Method<SnapshotRequest
         EarlyCommits.caughtUp(member).join();
         String version = Objects.requireNonNullElse(member.storageVersion(), "");
         long startNanos = clock.monotonicNanos();
-        try (BackendSnapshot snapshot = backend.get().snapshot()) {
-            GivingWay pace =
-                    new GivingWay(member::appliedIndex, clock, TimeUnit.NANOSECONDS::sleep);
+        GivingWay pace = new GivingWay(member::appliedIndex, clock, TimeUnit.NANOSECONDS::sleep);
+        try (BackendSnapshot snapshot = backend.get().snapshot();
+                BlobChannel channel =
+                        new BlobChannel(snapshot.sizeBytes(), version, sender, gate, pace)) {
             long bytes = snapshot.sizeBytes();
             String size = ByteSizes.text(bytes);
             log.info(
@@ -88,7 +93,6 @@ final class SnapshotStream implements ServerStreamHandler.Method<SnapshotRequest
                     size,
                     "storage-version",
                     version);
-            BlobChannel channel = new BlobChannel(bytes, version, sender, pace);
             snapshot.writeTo(channel);
             log.info(
                     "sending database sha256 checksum to client",
@@ -121,6 +125,7 @@ final class SnapshotStream implements ServerStreamHandler.Method<SnapshotRequest
     /** Divides the output into blobs. */
     private static final class BlobChannel implements WritableByteChannel {
         private final StreamSender sender;
+        private final Gate gate;
         private final GivingWay pace;
         private final String version;
         private final MessageDigest digest = sha256();
@@ -128,7 +133,14 @@ final class SnapshotStream implements ServerStreamHandler.Method<SnapshotRequest
         private int filled;
         private long remaining;
 
-        BlobChannel(long sizeBytes, String version, StreamSender sender, GivingWay pace) {
+        /** Null between the turns. */
+        private @Nullable Runnable endTurn;
+
+        private int turnBytes;
+
+        BlobChannel(
+                long sizeBytes, String version, StreamSender sender, Gate gate, GivingWay pace) {
+            this.gate = gate;
             this.pace = pace;
             this.remaining = sizeBytes;
             this.version = version;
@@ -162,6 +174,7 @@ final class SnapshotStream implements ServerStreamHandler.Method<SnapshotRequest
                 flush();
             }
             send(ByteString.copyFrom(digest.digest()), 0);
+            leave();
         }
 
         private void send(ByteString bytes, long bytesRemaining) throws IOException {
@@ -172,12 +185,29 @@ final class SnapshotStream implements ServerStreamHandler.Method<SnapshotRequest
                             .setVersion(version)
                             .build();
             try {
-                if (!sender.send(EncodedResponse.withoutHeader(ResponseBody.of(response)))) {
-                    throw new ClosedChannelException();
+                if (endTurn == null) {
+                    // Before the turn, so that a slow receiver holds none.
+                    if (!sender.awaitRoom()) {
+                        throw new ClosedChannelException();
+                    }
+                    endTurn = gate.awaitPiece(sender.call(), GivingWay.BURST_BYTES);
+                    turnBytes = 0;
                 }
-                pace.sent(bytes.size());
+                sender.sendAtOnce(EncodedResponse.withoutHeader(ResponseBody.of(response)));
+                turnBytes += bytes.size();
+                if (turnBytes >= GivingWay.BURST_BYTES) {
+                    leave();
+                    pace.sent(turnBytes);
+                }
             } catch (InterruptedException e) {
                 throw new InterruptedIOException();
+            }
+        }
+
+        private void leave() {
+            if (endTurn != null) {
+                endTurn.run();
+                endTurn = null;
             }
         }
 
@@ -195,6 +225,8 @@ final class SnapshotStream implements ServerStreamHandler.Method<SnapshotRequest
         }
 
         @Override
-        public void close() {}
+        public void close() {
+            leave();
+        }
     }
 }

@@ -8,6 +8,7 @@ import dev.plinth.api.etcdserverpb.WatchRequest;
 import dev.plinth.api.etcdserverpb.WatchResponse;
 import dev.plinth.mvcc.error.MvccException;
 import dev.plinth.mvcc.watch.WatchEvents;
+import dev.plinth.mvcc.watch.WatchHub;
 import dev.plinth.mvcc.watch.WatchSink;
 import dev.plinth.mvcc.watch.WatchStream;
 import dev.plinth.server.clients.activity.ActiveWatcher;
@@ -23,6 +24,7 @@ import dev.plinth.server.clients.encoding.ErrorMapping;
 import dev.plinth.server.clients.encoding.RequestDecoder;
 import dev.plinth.server.error.EtcdError;
 import dev.plinth.server.fair.Costs;
+import dev.plinth.server.fair.Party;
 import dev.plinth.server.key.KeyBytes;
 import dev.plinth.server.rpc.Call;
 import dev.plinth.server.shared.observe.Counter;
@@ -148,8 +150,11 @@ final class WatchHandler implements Call.Handler {
         Stream(Call call) {
             super(call, context.memory());
             this.origin = Client.of(call).origin();
-            this.stream = context.state().store().watchHub().open(this);
-            this.outbox = new WatchOutbox(call, context, sendTimes, stream::resume, this::abort);
+            Party party = context.share().partyOf(call);
+            WatchHub hub = context.state().store().watchHub();
+            this.stream = party == null ? hub.open(this) : hub.open(this, party.user(), party);
+            this.outbox =
+                    new WatchOutbox(call, context, party, sendTimes, stream::resume, this::abort);
             streams.add(1);
         }
 
@@ -431,7 +436,7 @@ final class WatchHandler implements Call.Handler {
         public void ended() {
             super.ended();
             leave();
-            outbox.discard();
+            outbox.ended();
         }
     }
 }

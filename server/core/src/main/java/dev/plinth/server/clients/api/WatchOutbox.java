@@ -9,6 +9,8 @@ import dev.plinth.server.clients.call.CallGuard;
 import dev.plinth.server.clients.context.ServiceContext;
 import dev.plinth.server.clients.encoding.EncodedResponse;
 import dev.plinth.server.clients.encoding.WatchBody;
+import dev.plinth.server.clients.fair.DeliveryTurn;
+import dev.plinth.server.fair.Party;
 import dev.plinth.server.replication.member.LocalMember;
 import dev.plinth.server.rpc.Call;
 import dev.plinth.server.shared.observe.Log;
@@ -32,6 +34,7 @@ import org.jspecify.annotations.Nullable;
  * <p>A task sends messages while the call accepts them. Only one such task runs at a time, so
  * messages are sent in order. It runs on the connection's event loop, which has to write them
  * anyway. Bulk work goes to the delivery pool, so that it does not hold up the loop's other calls.
+ * There, the streams take turns.
  *
  * <p>Any thread may add messages; nothing here blocks.
  */
@@ -47,6 +50,9 @@ final class WatchOutbox {
 
     /** How many bytes one task may send on the event loop. */
     static final int LOOP_BYTES_MAX = 64 << 10;
+
+    /** The same for a turn on the pool, unless its first message is longer. */
+    private static final int TURN_BYTES_MAX = 256 << 10;
 
     /** What looking up a previous pair counts against that. Its size is not known before. */
     private static final int PREVIOUS_PAIR_BYTES = 8 << 10;
@@ -67,9 +73,9 @@ final class WatchOutbox {
     private final KeyValueStore store;
     private final int messageBytesMax;
     private final Executor loop;
-    private final Executor delivery;
+    private final DeliveryTurn delivery;
     private final Runnable onLoop = this::runOnLoop;
-    private final Runnable onPool = this::runOnPool;
+    private final Runnable onPool = this::run;
     private final Runnable room;
     private final Consumer<Status> abort;
     private final MemoryBudget memory;
@@ -93,12 +99,14 @@ final class WatchOutbox {
     private long allowedBytes;
 
     /**
+     * @param party who pays for the work on the pool; null if nobody does
      * @param room called when events are accepted again after a rejection
      * @param abort called after an unexpected error; must call {@link #end} with this status
      */
     WatchOutbox(
             Call call,
             ServiceContext context,
+            @Nullable Party party,
             WatchSendTimes times,
             Runnable room,
             Consumer<Status> abort) {
@@ -108,7 +116,7 @@ final class WatchOutbox {
                 context.state().store(),
                 context.limits().messageBytesMax(),
                 call::later,
-                context.threads().deliveries(),
+                new DeliveryTurn(context.threads().deliveries(), party),
                 context.memory(),
                 context.measurements().log(),
                 times,
@@ -122,7 +130,7 @@ final class WatchOutbox {
             KeyValueStore store,
             int messageBytesMax,
             Executor loop,
-            Executor delivery,
+            DeliveryTurn delivery,
             MemoryBudget memory,
             Log log,
             WatchSendTimes times,
@@ -227,8 +235,13 @@ final class WatchOutbox {
         wake();
     }
 
-    /** Discards the waiting messages, because the receiver has disconnected. */
-    void discard() {
+    /** Call this when the call is over. */
+    void ended() {
+        discard();
+        delivery.leave(/* isMeasured= */ false);
+    }
+
+    private void discard() {
         int events = 0;
         long bytes = 0;
         synchronized (messages) {
@@ -254,32 +267,42 @@ final class WatchOutbox {
     /** The same, if there is probably much to send on this stream or on many others. */
     void wakeForBulk() {
         if (wakeUps.getAndIncrement() == 0) {
-            delivery.execute(onPool);
+            moveToPool();
         }
     }
 
-    private void runOnLoop() {
-        run(LOOP_BYTES_MAX);
+    private void moveToPool() {
+        long bytes;
+        synchronized (messages) {
+            long waiting = Math.min(eventBytes + (long) eventCount * MESSAGE_BYTES, TURN_BYTES_MAX);
+            boolean sendsEvents = eventCount > 0 && call.isReady();
+            bytes = sendsEvents ? Math.max(waiting, cost(messages.peek())) : 0;
+        }
+        // More may come before the task starts.
+        allowedBytes = bytes + LOOP_BYTES_MAX;
+        delivery.execute(onPool, bytes);
     }
 
-    private void runOnPool() {
-        run(Long.MAX_VALUE);
+    private void runOnLoop() {
+        allowedBytes = LOOP_BYTES_MAX;
+        run();
     }
 
     /** Sends until a whole pass is over without another {@link #wake}. */
-    private void run(long bytesMax) {
-        allowedBytes = bytesMax;
+    private void run() {
         int seen;
         do {
             seen = wakeUps.get();
             try {
                 sendWhileReady();
+                delivery.leave(/* isMeasured= */ true);
                 if (allowedBytes < 0) {
                     // The wake-ups stay counted, so no other task starts in between.
-                    delivery.execute(onPool);
+                    moveToPool();
                     return;
                 }
             } catch (RuntimeException | Error fault) {
+                delivery.leave(/* isMeasured= */ false);
                 failed(fault);
             }
         } while (!wakeUps.compareAndSet(seen, 0));

@@ -3,7 +3,6 @@ package dev.plinth.server.clients.call;
 import dev.plinth.server.clients.budget.ArrivingRequest;
 import dev.plinth.server.clients.budget.MemoryBudget;
 import dev.plinth.server.rpc.Call;
-import java.util.function.BooleanSupplier;
 import java.util.function.LongSupplier;
 import org.jspecify.annotations.Nullable;
 
@@ -14,8 +13,8 @@ public abstract class Receiver extends TurnTaker {
     /** Null until a request is large enough to be charged. */
     private @Nullable ArrivingRequest arriving;
 
-    /** Asks for the memory of a request that waits for its turn to arrive; otherwise null. */
-    private @Nullable BooleanSupplier admission;
+    /** Goes on with a request that waits for its turn to arrive; otherwise null. */
+    private @Nullable Runnable arrival;
 
     protected Receiver(Call call, MemoryBudget memory) {
         super(call);
@@ -39,7 +38,7 @@ public abstract class Receiver extends TurnTaker {
             if (request != null) {
                 request.postpone(length);
             }
-            admission = () -> request == null || request.admits(length, connectionBytes);
+            arrival = () -> arriveLate(length, connectionBytes);
             return Call.Memory.AWAITED;
         }
         if (arriving != null && !arriving.admits(length, connectionBytes)) {
@@ -47,6 +46,30 @@ public abstract class Receiver extends TurnTaker {
             return Call.Memory.AWAITED;
         }
         return arriving != null && owner() != null ? Call.Memory.RESERVED : Call.Memory.UNRESERVED;
+    }
+
+    private void arriveLate(int length, @Nullable LongSupplier connectionBytes) {
+        if (arriving == null) {
+            call.memoryChanged(Call.Memory.UNRESERVED);
+        } else if (arriving.admits(length, connectionBytes)) {
+            call.memoryChanged(Call.Memory.RESERVED);
+        } else {
+            leave(/* isMeasured= */ false);
+        }
+    }
+
+    /**
+     * Asks for the turn of a request that the caller has yet to read and to charge. On the loop.
+     *
+     * @param next runs after a wait, unless the call has ended
+     * @return false if the request has been refused, or waits
+     */
+    public final boolean takesTurnFor(int length, Runnable next) {
+        boolean passes = mayArrive(length);
+        if (!passes) {
+            arrival = next;
+        }
+        return passes;
     }
 
     /** Returns false if a request of this length has been refused, or waits for its turn. */
@@ -57,14 +80,12 @@ public abstract class Receiver extends TurnTaker {
     @Override
     protected final void turnCame() {
         waited();
-        BooleanSupplier waiting = admission;
-        admission = null;
+        Runnable waiting = arrival;
+        arrival = null;
         if (waiting == null) {
             resume();
-        } else if (waiting.getAsBoolean()) {
-            call.memoryChanged(arriving == null ? Call.Memory.UNRESERVED : Call.Memory.RESERVED);
         } else {
-            leave(/* isMeasured= */ false);
+            waiting.run();
         }
     }
 

@@ -26,9 +26,14 @@ public final class StreamSender {
         if (!awaitRoom()) {
             return false;
         }
+        sendAtOnce(response);
+        return true;
+    }
+
+    /** Sends a message without waiting, for a sender that holds a turn. */
+    public void sendAtOnce(EncodedResponse response) {
         sentBytes += response.size();
         request.call().sendMessage(response);
-        return true;
     }
 
     public Call call() {

@@ -15,7 +15,7 @@ import dev.plinth.server.state.auth.AuthStore;
 import dev.plinth.server.state.auth.Caller;
 import dev.plinth.server.state.auth.RequestRights;
 import dev.plinth.server.state.result.RefusedException;
-import java.util.function.Predicate;
+import java.util.function.BiPredicate;
 
 /** What the keys of a request mean for its limits. A range counts with its first key. */
 public final class RequestKeys {
@@ -45,14 +45,14 @@ public final class RequestKeys {
                     && (get.getKey().equals(HEALTH) || get.getKey().endsWith(BELOW_HEALTH));
         }
         return request instanceof TxnRequest
-                && hasKey(request, COMPACTION::equals)
-                && !hasKey(request, key -> !key.equals(COMPACTION));
+                && hasKey(request, (key, _) -> key.equals(COMPACTION))
+                && !hasKey(request, (key, end) -> !key.equals(COMPACTION) || !end.isEmpty());
     }
 
     /** A caller without the permission must not use up the limit of those who have it. */
     boolean mayUseKeyBelow(Call call, Message request, String prefix) {
         ByteString start = ByteString.copyFromUtf8(prefix);
-        if (!hasKey(request, key -> key.startsWith(start))) {
+        if (!hasKey(request, (key, _) -> key.startsWith(start))) {
             return false;
         }
         try {
@@ -86,14 +86,18 @@ public final class RequestKeys {
         }
     }
 
-    private static boolean hasKey(Message request, Predicate<ByteString> isWanted) {
+    /**
+     * @param isWanted gets each key with the end of its range
+     */
+    private static boolean hasKey(Message request, BiPredicate<ByteString, ByteString> isWanted) {
         return switch (request) {
-            case RangeRequest range -> isWanted.test(range.getKey());
-            case PutRequest put -> isWanted.test(put.getKey());
-            case DeleteRangeRequest delete -> isWanted.test(delete.getKey());
-            case WatchCreateRequest watch -> isWanted.test(watch.getKey());
+            case RangeRequest range -> isWanted.test(range.getKey(), range.getRangeEnd());
+            case PutRequest put -> isWanted.test(put.getKey(), ByteString.EMPTY);
+            case DeleteRangeRequest delete -> isWanted.test(delete.getKey(), delete.getRangeEnd());
+            case WatchCreateRequest watch -> isWanted.test(watch.getKey(), watch.getRangeEnd());
             case TxnRequest txn ->
-                    txn.getCompareList().stream().anyMatch(one -> isWanted.test(one.getKey()))
+                    txn.getCompareList().stream()
+                                    .anyMatch(one -> isWanted.test(one.getKey(), one.getRangeEnd()))
                             || txn.getSuccessList().stream().anyMatch(one -> hasKey(one, isWanted))
                             || txn.getFailureList().stream().anyMatch(one -> hasKey(one, isWanted));
             case RequestOp operation ->

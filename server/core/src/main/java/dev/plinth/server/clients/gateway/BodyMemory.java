@@ -6,15 +6,15 @@ import dev.plinth.server.clients.encoding.ErrorMapping;
 import dev.plinth.server.clients.http.HttpResponder;
 import dev.plinth.server.state.result.RefusedException;
 import io.grpc.Status;
+import java.util.Objects;
 import java.util.concurrent.Executor;
 import java.util.concurrent.RejectedExecutionException;
-import java.util.function.Consumer;
 import java.util.function.LongSupplier;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The memory for a body with a single request. Like a request over gRPC, it waits for that after
- * its first bytes. Belongs to the connection's event loop.
+ * The memory for a body with a single request. Like a request over gRPC, it waits for its turn and
+ * then for that memory, after its first bytes. Belongs to the connection's event loop.
  */
 final class BodyMemory {
     /** The text is in a buffer that grows by doubling, and later in the decoded request. */
@@ -23,10 +23,15 @@ final class BodyMemory {
     /** A body without a length costs nothing up to this size, and then as much as the longest. */
     private static final int UNDECLARED_BYTES_FREE = 16 << 10;
 
+    /** The length with which such a body takes its turn. */
+    private static final int UNDECLARED_TURN_BYTES = 256 << 10;
+
     private final MemoryBudget memory;
     private final Executor loop;
     private final long freeBytes;
     private final int chargeBytes;
+    private final int turnBytes;
+    private boolean hasBegun;
     private @Nullable ArrivingRequest request;
     private volatile long receivedBytes;
     private boolean isWaiting;
@@ -47,15 +52,27 @@ final class BodyMemory {
                         Math.min(
                                 COPIES * Math.min(bytes, documentBytesMax),
                                 Math.min(bytesMax, Integer.MAX_VALUE));
-        if (!memory.isBounded() || bytes <= ArrivingRequest.SMALL_BYTES) {
+        this.turnBytes =
+                declaredBytes < 0 ? UNDECLARED_TURN_BYTES : (int) Math.min(bytes, documentBytesMax);
+        if (bytes <= ArrivingRequest.SMALL_BYTES) {
             this.freeBytes = Long.MAX_VALUE;
         } else {
             this.freeBytes = declaredBytes < 0 ? UNDECLARED_BYTES_FREE : 0;
         }
     }
 
-    /** What the call does when it has waited. Runs on the event loop, never within another call. */
-    record Outcome(Runnable admitted, Consumer<Status> refused) {}
+    /** The call of the body. All methods run on the event loop. */
+    interface Owner {
+        /** Returns false if it has been refused or waits. {@code next} runs after a wait. */
+        boolean takesTurnFor(int bytes, Runnable next);
+
+        void giveUpTurn();
+
+        /** The wait is over. Like the next method, this never runs within another call. */
+        void admitted();
+
+        void refused(Status status);
+    }
 
     /**
      * Counts a part of the body.
@@ -63,33 +80,58 @@ final class BodyMemory {
      * @param connectionBytes see {@link HttpResponder#connectionBytes}
      */
     @SuppressWarnings("NonAtomicVolatileUpdate") // one writer
-    void received(int bytes, @Nullable LongSupplier connectionBytes, Outcome outcome) {
+    void received(int bytes, @Nullable LongSupplier connectionBytes, Owner owner) {
         receivedBytes += bytes;
         if (request != null) {
             request.received(bytes);
-        } else if (receivedBytes > freeBytes) {
-            ArrivingRequest begun =
-                    new ArrivingRequest(
-                            memory,
-                            new ArrivingRequest.Owner() {
-                                @Override
-                                public void admitted() {
-                                    endWait(outcome.admitted());
-                                }
-
-                                @Override
-                                public void refuse(RefusedException reason) {
-                                    isRefused = true;
-                                    endWait(() ->
-                                            outcome.refused().accept(ErrorMapping.status(reason)));
-                                }
-                            });
-            request = begun;
-            LongSupplier progress = connectionBytes == null ? () -> receivedBytes : connectionBytes;
-
-            isWaiting = !begun.admits(chargeBytes, progress);
-            begun.received(receivedBytes);
+        } else if (!hasBegun && receivedBytes > freeBytes) {
+            hasBegun = true;
+            begin(Objects.requireNonNullElse(connectionBytes, () -> receivedBytes), owner);
         }
+    }
+
+    private void begin(LongSupplier progress, Owner owner) {
+        if (memory.isBounded()) {
+            request = newRequest(owner);
+            request.postpone(chargeBytes);
+        }
+        Runnable afterTurn =
+                () -> {
+                    if (!isRefused && takesMemory(progress, owner)) {
+                        isWaiting = false;
+                        owner.admitted();
+                    }
+                };
+        isWaiting = !owner.takesTurnFor(turnBytes, afterTurn) || !takesMemory(progress, owner);
+        if (request != null) {
+            request.received(receivedBytes);
+        }
+    }
+
+    private boolean takesMemory(LongSupplier progress, Owner owner) {
+        if (request == null || request.admits(chargeBytes, progress)) {
+            return true;
+        }
+        // Those who have the memory may need this turn.
+        owner.giveUpTurn();
+        return false;
+    }
+
+    private ArrivingRequest newRequest(Owner owner) {
+        return new ArrivingRequest(
+                memory,
+                new ArrivingRequest.Owner() {
+                    @Override
+                    public void admitted() {
+                        endWait(owner::admitted);
+                    }
+
+                    @Override
+                    public void refuse(RefusedException reason) {
+                        isRefused = true;
+                        endWait(() -> owner.refused(ErrorMapping.status(reason)));
+                    }
+                });
     }
 
     private void endWait(Runnable next) {

@@ -1,6 +1,7 @@
 package dev.plinth.server.clients.gateway;
 
 import com.google.protobuf.Message;
+import dev.plinth.api.etcdserverpb.KVGrpc;
 import dev.plinth.server.clients.encoding.EncodedResponse;
 import dev.plinth.server.clients.http.Exchange;
 import dev.plinth.server.clients.http.HttpResponder;
@@ -53,8 +54,11 @@ final class GatewayCall implements Exchange {
     private final boolean manyResponses;
     private final ConnectionRoom room;
     private final BodyMemory body;
-    private final BodyMemory.Outcome afterWait =
-            new BodyMemory.Outcome(this::admitted, this::refused);
+    private final BodyMemory.Owner bodyOwner = new BodyOwner();
+
+    /** Whether a long body waits for its turn. Other services may refuse a call at its start. */
+    private final boolean takesTurn;
+
     private @Nullable LocalCall call;
     private @Nullable String document;
     private byte @Nullable [] response;
@@ -71,7 +75,7 @@ final class GatewayCall implements Exchange {
     /** The end of the call, if it arrived while a response was being written. */
     private @Nullable Status statusBehind;
 
-    /** Whether the body ended while the request waited for memory. */
+    /** Whether the body ended while the request waited for its turn or for memory. */
     private boolean isEndBehind;
 
     private boolean over;
@@ -96,6 +100,7 @@ final class GatewayCall implements Exchange {
         this.messageBytesMax = messageBytesMax;
         this.manyRequests = !method.getType().clientSendsOneMessage();
         this.manyResponses = !method.getType().serverSendsOneMessage();
+        this.takesTurn = !manyResponses && KVGrpc.SERVICE_NAME.equals(method.getServiceName());
         this.splitter = new JsonSplitter(documentBytesMax(messageBytesMax), this::document);
         this.requestPrototype =
                 Objects.requireNonNull(
@@ -120,7 +125,7 @@ final class GatewayCall implements Exchange {
             if (manyRequests) {
                 splitter.feed(bytes);
             } else {
-                body.received(bytes.readableBytes(), responder.connectionBytes(), afterWait);
+                body.received(bytes.readableBytes(), responder.connectionBytes(), bodyOwner);
                 splitter.feedFirst(bytes);
             }
         } catch (JsonSyntaxException e) {
@@ -149,16 +154,32 @@ final class GatewayCall implements Exchange {
         return !over && body.isWaiting();
     }
 
-    private void admitted() {
-        if (isEndBehind) {
-            end();
+    private final class BodyOwner implements BodyMemory.Owner {
+        @Override
+        public boolean takesTurnFor(int bytes, Runnable next) {
+            return !takesTurn || started().takesTurnFor(bytes, next);
         }
-        responder.readOn();
-    }
 
-    private void refused(Status status) {
-        fail(status);
-        responder.readOn();
+        @Override
+        public void giveUpTurn() {
+            if (call != null) {
+                call.giveUpTurn();
+            }
+        }
+
+        @Override
+        public void admitted() {
+            if (isEndBehind) {
+                end();
+            }
+            responder.readOn();
+        }
+
+        @Override
+        public void refused(Status status) {
+            fail(status);
+            responder.readOn();
+        }
     }
 
     private void malformed(JsonSyntaxException e) {
@@ -378,6 +399,10 @@ final class GatewayCall implements Exchange {
     private void closed(Status status) {
         body.release();
         if (over) {
+            return;
+        }
+        if (body.isWaiting() && !status.isOk()) {
+            bodyOwner.refused(status);
             return;
         }
         if (isWriting) {

@@ -3,6 +3,7 @@ package dev.plinth.server.clients.local;
 import com.google.protobuf.CodedOutputStream;
 import com.google.protobuf.MessageLite;
 import dev.plinth.server.clients.call.Client;
+import dev.plinth.server.clients.call.Receiver;
 import dev.plinth.server.clients.encoding.EncodedResponse;
 import dev.plinth.server.rpc.Call;
 import dev.plinth.server.rpc.EncodableMessage;
@@ -100,6 +101,18 @@ public final class LocalCall extends Call {
     /** Whether the service waits for a request. */
     public boolean takesRequest() {
         return requests.isEmpty() && wanted.get() > 0;
+    }
+
+    /** See {@link Receiver#takesTurnFor}. */
+    public boolean takesTurnFor(int length, Runnable next) {
+        return !(listener instanceof Receiver receiver) || receiver.takesTurnFor(length, next);
+    }
+
+    /** Gives that turn back before the request is sent. The call then takes another one. */
+    public void giveUpTurn() {
+        if (listener instanceof Receiver receiver) {
+            receiver.leave(/* isMeasured= */ false);
+        }
     }
 
     public void sendRequest(MessageLite request) {

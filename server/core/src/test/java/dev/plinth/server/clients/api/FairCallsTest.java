@@ -1,5 +1,6 @@
 package dev.plinth.server.clients.api;
 
+import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.google.protobuf.ByteString;
@@ -9,11 +10,16 @@ import dev.plinth.api.etcdserverpb.KVGrpc;
 import dev.plinth.api.etcdserverpb.LeaseGrantRequest;
 import dev.plinth.api.etcdserverpb.LeaseGrpc;
 import dev.plinth.api.etcdserverpb.LeaseKeepAliveRequest;
+import dev.plinth.api.etcdserverpb.MaintenanceGrpc;
 import dev.plinth.api.etcdserverpb.PutRequest;
 import dev.plinth.api.etcdserverpb.RangeRequest;
+import dev.plinth.api.etcdserverpb.RequestOp;
+import dev.plinth.api.etcdserverpb.SnapshotRequest;
+import dev.plinth.api.etcdserverpb.TxnRequest;
 import dev.plinth.api.etcdserverpb.WatchCreateRequest;
 import dev.plinth.api.etcdserverpb.WatchGrpc;
 import dev.plinth.api.etcdserverpb.WatchRequest;
+import dev.plinth.mvcc.WriteView;
 import dev.plinth.server.clients.activity.Origin;
 import dev.plinth.server.clients.budget.MemoryBudget;
 import dev.plinth.server.clients.budget.MemoryBudget.Use;
@@ -21,28 +27,45 @@ import dev.plinth.server.clients.call.Client;
 import dev.plinth.server.clients.call.FakeCall;
 import dev.plinth.server.clients.context.ServiceContext;
 import dev.plinth.server.clients.fair.Fairness;
+import dev.plinth.server.clients.gateway.HttpGateway;
+import dev.plinth.server.clients.gateway.HttpOptions;
+import dev.plinth.server.clients.http.CollectedResponse;
+import dev.plinth.server.clients.http.Exchange;
+import dev.plinth.server.clients.local.LocalServices;
+import dev.plinth.server.clients.status.StatusEndpoints;
 import dev.plinth.server.fair.LimitSyntax;
 import dev.plinth.server.rpc.Call;
 import dev.plinth.server.rpc.Headers;
 import dev.plinth.server.rpc.Meter;
 import dev.plinth.server.rpc.MethodTable;
+import dev.plinth.server.shared.observe.Metrics;
 import dev.plinth.server.shared.observe.TextForm;
 import dev.plinth.server.state.result.ApplyResult;
 import dev.plinth.server.state.result.ResponseBody;
+import dev.plinth.server.testing.QuietLog;
 import dev.plinth.server.testing.TestClock;
 import io.grpc.MethodDescriptor;
+import io.netty.buffer.Unpooled;
+import io.netty.handler.codec.http.DefaultHttpRequest;
+import io.netty.handler.codec.http.HttpMethod;
+import io.netty.handler.codec.http.HttpRequest;
+import io.netty.handler.codec.http.HttpUtil;
+import io.netty.handler.codec.http.HttpVersion;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Objects;
+import java.util.Set;
 import java.util.concurrent.ScheduledFuture;
 import java.util.concurrent.ScheduledThreadPoolExecutor;
 import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 
-/** The services with a scheduler, on one thread and with a clock that stands still. */
+/** The services with a scheduler, on one thread and with a clock that only a test moves. */
 @SuppressWarnings("NullAway.Init") // each test begins with start
 final class FairCallsTest {
     private static final int LARGE = 200_000;
@@ -60,6 +83,13 @@ final class FairCallsTest {
                     delays.add(task);
                     return super.schedule(() -> {}, 1, TimeUnit.DAYS);
                 }
+
+                @Override
+                public ScheduledFuture<?> scheduleWithFixedDelay(
+                        Runnable task, long first, long delay, TimeUnit unit) {
+                    eachSecond = task;
+                    return super.schedule(() -> {}, 1, TimeUnit.DAYS);
+                }
             };
 
     @TempDir private Path folder;
@@ -67,6 +97,8 @@ final class FairCallsTest {
     private Fairness fairness;
     private ServiceContext context;
     private MethodTable methods;
+    private Runnable eachSecond;
+    private long nowNanos;
 
     private static Client client(int port, String certificate) {
         return Client.local(new Origin("10.0.0.1", port, certificate), null);
@@ -76,7 +108,7 @@ final class FairCallsTest {
         around = new ServiceSurroundings(folder, memory, pool::add);
         Fairness.Settings settings =
                 new Fairness.Settings(isOn, LimitSyntax.parse(limits), 2, Long.MAX_VALUE);
-        fairness = new Fairness(settings, timer, TestClock.STOPPED, around.metrics);
+        fairness = new Fairness(settings, timer, TestClock.ofNanos(() -> nowNanos), around.metrics);
         context = around.context.sharing(fairness, "shop");
         methods =
                 new MethodTable(
@@ -111,6 +143,24 @@ final class FairCallsTest {
         RangeRequest.Builder range = RangeRequest.newBuilder().setKey(ByteString.copyFromUtf8(key));
         range.setRangeEnd(ByteString.copyFromUtf8(end));
         return call(client, KVGrpc.getRangeMethod(), range.build());
+    }
+
+    private FakeCall watch(Client client, String key, long startRevision) {
+        WatchCreateRequest.Builder create =
+                WatchCreateRequest.newBuilder()
+                        .setKey(ByteString.copyFromUtf8(key))
+                        .setStartRevision(startRevision);
+        WatchRequest request = WatchRequest.newBuilder().setCreateRequest(create).build();
+        return call(client, WatchGrpc.getWatchMethod(), request);
+    }
+
+    /** Changes the store, and returns its revision. */
+    private long store(String key, int bytes) {
+        try (WriteView view = around.store.write()) {
+            view.put(key.getBytes(UTF_8), new byte[bytes], 0);
+            view.end();
+        }
+        return around.store.currentRevision();
     }
 
     private void flood() {
@@ -194,6 +244,7 @@ final class FairCallsTest {
         FakeCall waiting = put(hog, "k", LARGE);
         context.share().close();
         assertThat(waiting.end().getDescription()).isEqualTo("etcdserver: server stopped");
+        assertThat(fairness.load()).as("a stopped log may never respond").isZero();
     }
 
     @Test
@@ -266,5 +317,165 @@ final class FairCallsTest {
         long two = memory.chargedBytes(Use.WATCHES);
         delays.removeFirst().run();
         assertThat(memory.chargedBytes(Use.WATCHES)).isGreaterThan(two);
+    }
+
+    @Test
+    void keyOfCompactionsIsNoWayAroundALimit() {
+        start(true, "user=hog,calls=0.001");
+        var _ = put(hog, "k", 1);
+        RangeRequest.Builder all =
+                RangeRequest.newBuilder()
+                        .setKey(ByteString.copyFromUtf8("compact_rev_key"))
+                        .setRangeEnd(ByteString.copyFromUtf8("z"));
+        TxnRequest list =
+                TxnRequest.newBuilder()
+                        .addSuccess(RequestOp.newBuilder().setRequestRange(all))
+                        .build();
+        FakeCall call = call(hog, KVGrpc.getTxnMethod(), list);
+        finishAll();
+        assertThat(call.end().getDescription()).isEqualTo("etcdserver: too many requests");
+    }
+
+    @Test
+    void requestThatStopsArrivingLosesItsTurn() {
+        start(true, "");
+        flood();
+        finishAll();
+        FakeCall frozen = new FakeCall(KVGrpc.getPutMethod(), Headers.NONE, hog);
+        frozen.listener = handler(frozen.method()).start(frozen);
+        assertThat(frozen.listener.announced(LARGE, () -> 0)).isEqualTo(Call.Memory.RESERVED);
+        assertThat(fairness.load()).isGreaterThan(LARGE);
+        nowNanos += TimeUnit.SECONDS.toNanos(1);
+        eachSecond.run();
+        assertThat(fairness.load()).isZero();
+    }
+
+    @Test
+    void eventsOfAHogWaitInFrontOfThePool() {
+        start(true, "");
+        List<FakeCall> streams = new ArrayList<>();
+        for (int i = 0; i < 100; i++) {
+            streams.add(watch(hog, "large", 0));
+        }
+        FakeCall other = watch(polite, "other", 0);
+        // The first round shows that somebody suffers.
+        for (int round = 0; round < 2; round++) {
+            finishAll();
+            var _ = store("large", LARGE);
+            var _ = store("other", LARGE);
+        }
+        for (int i = 0; i < 20; i++) {
+            pool.removeFirst().run();
+        }
+        assertThat(other.sent).isEqualTo(3);
+        streams.removeLast().cancel();
+        streams.removeFirst().cancel();
+        finishAll();
+        assertThat(streams).allMatch(stream -> stream.sent == 3);
+        assertThat(fairness.load()).isZero();
+    }
+
+    @Test
+    void streamThatIsNotReadHoldsNoTurn() {
+        start(true, "");
+        FakeCall stalled = watch(hog, "k", 0);
+        stalled.receiver = _ -> stalled.isReady = false;
+        var _ = store("k", LARGE);
+        var _ = store("k", LARGE);
+        finishAll();
+        assertThat(stalled.sent).isEqualTo(2);
+        assertThat(fairness.load()).isZero();
+        stalled.isReady = true;
+        stalled.listener.ready();
+        finishAll();
+        assertThat(stalled.sent).isEqualTo(3);
+    }
+
+    @Test
+    void usersTakeTurnsAtTheHistory() {
+        start(true, "");
+        for (int i = 0; i < 20; i++) {
+            var _ = watch(client(100 + i, "hog"), "large", store("large", 2 * LARGE));
+        }
+        FakeCall other = watch(polite, "other", store("other", 1));
+        for (int round = 0; round < 4; round++) {
+            var _ = around.store.watchHub().doWork(0);
+        }
+        finishAll();
+        assertThat(other.sent).isEqualTo(2);
+    }
+
+    @Test
+    void snapshotIsSentInTurns() {
+        start(true, "");
+        var _ = store("k", 3 * LARGE);
+        around.backend.forceCommit();
+        FakeCall snapshot =
+                call(
+                        hog,
+                        MaintenanceGrpc.getSnapshotMethod(),
+                        SnapshotRequest.getDefaultInstance());
+        List<Long> loads = new ArrayList<>();
+        snapshot.receiver = _ -> loads.add(fairness.load());
+        finishAll();
+        assertThat(snapshot.end().isOk()).isTrue();
+        assertThat(loads).hasSizeGreaterThan(16).allMatch(load -> load > 0);
+        assertThat(fairness.load()).isZero();
+    }
+
+    /** Begins a put as JSON. Its event loop is the pool. */
+    private Exchange post(int bodyBytes, CollectedResponse response) {
+        HttpGateway gateway =
+                new HttpGateway(
+                        new LocalServices(methods, timer),
+                        new StatusEndpoints(
+                                context.state(), new Metrics(), () -> null, QuietLog.create()),
+                        new HttpOptions(true, Set.of(), Set.of(), false, 1 << 20, memory),
+                        () -> false,
+                        List.of(),
+                        pool::add);
+        HttpRequest request =
+                new DefaultHttpRequest(HttpVersion.HTTP_1_1, HttpMethod.POST, "/v3/kv/put");
+        HttpUtil.setContentLength(request, bodyBytes);
+        return gateway.dispatch(request, response, pool::add, null);
+    }
+
+    @ParameterizedTest
+    @ValueSource(strings = {"sent", "malformed", "aborted", "dropped"})
+    void gatewayReadsALongBodyOnlyInItsTurn(String fate) {
+        start(true, "");
+        flood();
+        String first = "{\"key\":\"aw==\",\"value\":\"";
+        String rest = "A".repeat(2 * LARGE) + (fate.equals("malformed") ? "\"]" : "\"}");
+        CollectedResponse response = new CollectedResponse();
+        Exchange exchange = post(first.length() + rest.length(), response);
+        exchange.content(Unpooled.copiedBuffer(first, UTF_8));
+        assertThat(exchange.hasRoom()).isFalse();
+        assertThat(memory.chargedBytes(Use.REQUESTS)).isEqualTo(first.length());
+        switch (fate) {
+            case "aborted" -> exchange.aborted();
+            case "dropped" -> context.share().close();
+            default -> {
+                finishAll();
+                assertThat(exchange.hasRoom()).isTrue();
+                long load = fairness.load();
+                exchange.content(Unpooled.copiedBuffer(rest, UTF_8));
+                exchange.end();
+                assertThat(fairness.load())
+                        .as("its only turn")
+                        .isEqualTo(fate.equals("sent") ? load : 0);
+            }
+        }
+        finishAll();
+        assertThat(response.text())
+                .contains(
+                        switch (fate) {
+                            case "sent" -> "revision";
+                            case "malformed" -> "invalid character";
+                            case "dropped" -> "server stopped";
+                            default -> "";
+                        });
+        assertThat(fairness.load()).isZero();
+        assertThat(memory.chargedBytes(Use.REQUESTS)).isZero();
     }
 }

@@ -8,6 +8,7 @@ import dev.plinth.mvcc.watch.SomeEvents;
 import dev.plinth.mvcc.watch.WatchEvents;
 import dev.plinth.server.clients.budget.MemoryBudget;
 import dev.plinth.server.clients.call.FakeCall;
+import dev.plinth.server.clients.fair.DeliveryTurn;
 import dev.plinth.server.shared.observe.Metrics;
 import dev.plinth.server.testing.FakeMember;
 import dev.plinth.server.testing.QuietLog;
@@ -31,7 +32,7 @@ class WatchOutboxTest {
                     null,
                     1 << 20,
                     Runnable::run,
-                    pool::add,
+                    new DeliveryTurn(pool::add, null),
                     new MemoryBudget(BUDGET_BYTES),
                     QuietLog.create(),
                     new WatchSendTimes(new Metrics(), TestClock.STOPPED),
