@@ -20,10 +20,13 @@ import java.util.List;
  */
 public record LoopbackCertificate(Path certificate, Path key) {
     public static LoopbackCertificate make(Path folder) throws IOException {
+        return make(folder, List.of("127.0.0.1"));
+    }
+
+    /** Makes one for these loopback addresses. */
+    public static LoopbackCertificate make(Path folder, List<String> hosts) throws IOException {
         try {
-            SelfSigned made =
-                    SelfSigned.withSmallKey(
-                            List.of("127.0.0.1"), Instant.now(), new SecureRandom());
+            SelfSigned made = SelfSigned.withSmallKey(hosts, Instant.now(), new SecureRandom());
             Path key =
                     Files.createFile(
                             folder.resolve("key.pem"),

@@ -70,9 +70,7 @@ record RoundPlan(
         long trafficSeed = random.nextLong();
         List<Fault.Kind> kinds =
                 choices.faults().stream()
-                        .filter(kind ->
-                                kind.membersMin()
-                                        <= (kind == Fault.Kind.REPLACE ? voters : members))
+                        .filter(kind -> kind.membersMin() <= (kind.losesData() ? voters : members))
                         .sorted()
                         .toList();
         int smallDisk = random.nextInt(members);

@@ -1,32 +1,26 @@
 package dev.plinth.lab.torture;
 
 import dev.plinth.client.CallOptions;
-import dev.plinth.client.EtcdException;
 import dev.plinth.client.PlinthClient;
-import dev.plinth.client.RetryPolicy;
+import dev.plinth.lab.torture.cluster.ActiveKeyspace;
 import dev.plinth.lab.torture.cluster.BackupFolder;
 import dev.plinth.lab.torture.cluster.MemberProgram;
 import dev.plinth.lab.torture.cluster.ProcessGuardian;
+import dev.plinth.lab.torture.cluster.StoreAccess;
 import dev.plinth.lab.torture.cluster.TortureCluster;
 import dev.plinth.lab.torture.cluster.TortureMember;
 import dev.plinth.lab.torture.cluster.Upkeep;
-import dev.plinth.lab.torture.faults.ErrorCheck;
 import dev.plinth.lab.torture.faults.FaultLog;
 import dev.plinth.lab.torture.faults.FaultRunner;
 import dev.plinth.lab.torture.faults.Flood;
 import dev.plinth.lab.torture.faults.Unevenness;
-import dev.plinth.lab.torture.history.ChangeLog;
 import dev.plinth.lab.torture.history.Operation;
-import dev.plinth.lab.torture.history.StoreCheck;
 import dev.plinth.lab.torture.history.Violations;
-import dev.plinth.lab.torture.traffic.ChangeWatcher;
-import dev.plinth.lab.torture.traffic.HandoverTraffic;
+import dev.plinth.lab.torture.keyspaces.KeyspaceRound;
 import dev.plinth.lab.torture.traffic.Housekeeper;
-import dev.plinth.lab.torture.traffic.Itinerary;
-import dev.plinth.lab.torture.traffic.LeaseTraffic;
-import dev.plinth.lab.torture.traffic.RecordingClient;
 import dev.plinth.lab.torture.traffic.Traffic;
 import dev.plinth.lab.torture.traffic.TrafficContext;
+import dev.plinth.lab.torture.traffic.TrafficKind;
 import dev.plinth.lab.torture.upkeep.AutopilotCheck;
 import dev.plinth.lab.torture.upkeep.BackupCheck;
 import java.io.IOException;
@@ -34,10 +28,10 @@ import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
-import java.util.Locale;
+import java.util.Objects;
 import java.util.SplittableRandom;
+import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.Consumer;
-import java.util.function.LongSupplier;
 import org.jspecify.annotations.Nullable;
 
 /** Runs one cluster with traffic and faults, and judges the result. */
@@ -52,19 +46,9 @@ final class TortureRound {
 
     private static final int HANDOVER_CLIENTS = 4;
 
-    /** Deadline for half of the clients, which give up early as most programs do. */
-    private static final Duration CALL_LIMIT = Duration.ofSeconds(2);
+    /** A keyspace has fewer clients, so that several fit on a small machine. */
+    private static final int KEYSPACE_CLIENTS_PER_MEMBER = 2;
 
-    /**
-     * Deadline for the other half, longer than a member's own timeout, so that they get late
-     * responses.
-     */
-    private static final Duration PATIENT_LIMIT = Duration.ofSeconds(20);
-
-    /** A client may take two minutes to reconnect to a server that was down for long. */
-    private static final Duration QUIET_LIMIT = Duration.ofMinutes(3);
-
-    private static final long AFTER_FAILURE_MILLIS = 20;
     private static final long SAMPLE_MILLIS = 500;
 
     private final RoundPlan plan;
@@ -75,10 +59,13 @@ final class TortureRound {
     private final Consumer<String> progress;
     private final Violations violations = new Violations();
     private final FaultLog disturbances = new FaultLog();
-    private final ChangeLog log = new ChangeLog(violations);
-    private final List<RecordingClient> callers = new ArrayList<>();
-    private final List<PlinthClient> clients = new ArrayList<>();
+
+    /** The main store comes first. */
+    private final List<StoreRun> stores = new ArrayList<>();
+
+    private final List<StoreRun.Verdict> verdicts = new ArrayList<>();
     private final SplittableRandom random;
+    private volatile long start = System.nanoTime();
     private volatile boolean isStopping;
 
     /** A bug in this program, not in a member. */
@@ -104,14 +91,24 @@ final class TortureRound {
      * What the user has turned on.
      *
      * @param backupTool the launcher that restores the backup; null for no backup
+     * @param keyspaces null for none
      * @param delayMax of a link between members; zero for even links and disks
      * @param limitsDisks whether disks are uneven too
      */
     record Features(
             boolean hasAutopilot,
             @Nullable String backupTool,
+            @Nullable Keyspaces keyspaces,
             Duration delayMax,
             boolean limitsDisks) {}
+
+    /**
+     * The keyspaces that last for a round, and get traffic like the main store.
+     *
+     * @param shapes each takes the one after that of the previous store
+     * @param launcher the path of {@code plinth}
+     */
+    record Keyspaces(int count, List<TrafficKind> shapes, String launcher) {}
 
     TortureRound(
             RoundPlan plan,
@@ -135,7 +132,7 @@ final class TortureRound {
      * @throws IOException if the cluster does not start
      */
     Result run(List<MemberProgram> programs) throws IOException, InterruptedException {
-        Deaths deaths = new Deaths();
+        Keyspaces wanted = features.keyspaces();
         Upkeep upkeep =
                 new Upkeep(
                         features.hasAutopilot(),
@@ -145,73 +142,152 @@ final class TortureRound {
                         folder,
                         programs,
                         plan.replicas(),
+                        wanted == null ? 0 : wanted.count(),
                         plan.limits(),
                         upkeep,
                         plan.smallDisk(),
                         plan.isSecure(),
                         features.limitsDisks() && programs.size() > 1,
                         guardian,
-                        deaths::died)) {
-            long start = System.nanoTime();
-            LongSupplier clock = () -> System.nanoTime() - start;
-            deaths.clock = clock;
-            List<ChangeWatcher> historians = new ArrayList<>();
-            TrafficContext stage =
-                    new TrafficContext(
-                            cluster.members(),
-                            plan.limits(),
-                            log,
-                            violations,
-                            disturbances,
-                            clock,
-                            (member, client) -> caller(member, client, clock));
-            try (Traffic traffic = plan.shape().traffic(stage);
-                    BackupCheck backup = backupCheck(stage, upkeep)) {
-                for (TortureMember member : cluster.members()) {
-                    historians.add(new ChangeWatcher(member, log, violations, clock));
-                }
-                // Leases must hold under any load.
-                Traffic leases = new LeaseTraffic(stage, LeaseTraffic.Habit.STEADY);
-                List<Thread> threads = startThreads(cluster, traffic, leases, stage);
-                disturb(cluster, traffic, clock);
-                isStopping = true;
-                for (Thread thread : threads) {
-                    thread.join();
-                }
-                if (settle(cluster, List.of(traffic, leases), stage)) {
-                    traffic.check();
-                    leases.check();
-                    checkUpkeep(stage, backup);
-                }
-            } finally {
-                isStopping = true;
-                historians.forEach(ChangeWatcher::close);
-                clients.forEach(PlinthClient::close);
+                        this::died)) {
+            if (wanted == null) {
+                var _ = run(cluster, null, List.of());
+            } else {
+                runWithKeyspaces(cluster, wanted);
             }
         }
         RuntimeException failed = failure;
         if (failed != null) {
             throw new IOException("a client of this tool failed: " + failed, failed);
         }
-        return judge();
+        return result();
+    }
+
+    private long now() {
+        return System.nanoTime() - start;
+    }
+
+    private void runWithKeyspaces(TortureCluster cluster, Keyspaces wanted)
+            throws IOException, InterruptedException {
+        try (KeyspaceRound keyspaces =
+                new KeyspaceRound(
+                        wanted.count(), cluster.members(), folder, violations, this::now)) {
+            // Deleting the keyspaces would destroy the evidence of a violation.
+            if (run(cluster, keyspaces, keyspaces.create()) && violations.count() == 0) {
+                keyspaces.checkLeaks();
+            }
+            keyspaces.checkLogs(disturbances);
+            if (violations.count() > 0) {
+                keyspaces.keepEvidence();
+            }
+            progress.accept("          keyspaces: " + keyspaces.summary());
+        }
+    }
+
+    /** Returns whether the cluster has recovered. */
+    private boolean run(
+            TortureCluster cluster, @Nullable KeyspaceRound keyspaces, List<ActiveKeyspace> lasting)
+            throws IOException, InterruptedException {
+        start = System.nanoTime();
+        StoreRun.Shared shared =
+                new StoreRun.Shared(
+                        plan.limits(),
+                        disturbances,
+                        this::now,
+                        new AtomicInteger(),
+                        e -> failure = e);
+        List<StoreAccess> ways = cluster.members().stream().map(TortureMember::main).toList();
+        StoreRun main = new StoreRun(ways, plan.shape(), shared, violations, random);
+        stores.add(main);
+        boolean hasRecovered;
+        try (BackupCheck backup = backupCheck(main.stage(), cluster.upkeep())) {
+            int clients = Math.max(CLIENTS_MIN, CLIENTS_PER_MEMBER * ways.size());
+            watchMemory(
+                    cluster,
+                    main.traffic(),
+                    main.start(new StoreRun.Crowd(clients, ROAMERS, HANDOVER_CLIENTS)));
+            if (keyspaces != null) {
+                startKeyspaces(keyspaces, lasting, shared);
+            }
+            disturb(cluster, lasting);
+            isStopping = true;
+            stores.forEach(StoreRun::stop);
+            if (keyspaces != null) {
+                keyspaces.stop();
+            }
+            hasRecovered = settle(cluster, keyspaces);
+            if (hasRecovered) {
+                checkUpkeep(main.stage(), backup);
+            }
+        } finally {
+            isStopping = true;
+            stores.forEach(StoreRun::close);
+            stores.stream()
+                    .skip(1)
+                    .forEach(each -> each.stage().members().forEach(StoreAccess::close));
+        }
+        for (StoreRun store : stores) {
+            // Keyspaces refuse writes before the disk is full.
+            verdicts.add(
+                    store.judge(
+                            store == main
+                                    ? features.hasAutopilot()
+                                    : plan.smallDisk() != TortureCluster.NONE));
+        }
+        return hasRecovered;
+    }
+
+    private void startKeyspaces(
+            KeyspaceRound keyspaces, List<ActiveKeyspace> lasting, StoreRun.Shared shared) {
+        Keyspaces wanted = Objects.requireNonNull(features.keyspaces());
+        List<TrafficKind> shapes = wanted.shapes();
+        for (ActiveKeyspace keyspace : lasting) {
+            List<StoreAccess> ways =
+                    keyspace.members().stream().map(each -> each.access(keyspace.port())).toList();
+            TrafficKind shape =
+                    shapes.get((shapes.indexOf(plan.shape()) + stores.size()) % shapes.size());
+            progress.accept("          keyspace %s: %s".formatted(keyspace.name(), shape.word()));
+            StoreRun store =
+                    new StoreRun(
+                            ways,
+                            shape,
+                            shared,
+                            violations.inKeyspace(keyspace.name()),
+                            random.split());
+            stores.add(store);
+            var _ =
+                    store.start(
+                            new StoreRun.Crowd(KEYSPACE_CLIENTS_PER_MEMBER * ways.size(), 2, 1));
+        }
+        keyspaces.start(wanted.launcher(), guardian, random.split(), shared.onBug());
     }
 
     /** Injects the faults, and returns when the round's time is up and all are undone. */
-    private void disturb(TortureCluster cluster, Traffic traffic, LongSupplier clock)
+    private void disturb(TortureCluster cluster, List<ActiveKeyspace> keyspaces)
             throws IOException, InterruptedException {
-        boolean defragments = !features.hasAutopilot();
-        try (Housekeeper _ = new Housekeeper(cluster.members(), log, defragments, random.split());
-                Unevenness _ = new Unevenness(cluster, features.delayMax(), random.split())) {
+        List<Housekeeper> housekeepers =
+                stores.stream()
+                        .map(each -> each.startHousekeeper(!features.hasAutopilot()))
+                        .toList();
+        try (Unevenness _ = new Unevenness(cluster, features.delayMax(), random.split())) {
             FaultRunner faults =
                     new FaultRunner(
-                            cluster, disturbances, violations, clock, progress, length.toNanos());
+                            cluster,
+                            keyspaces,
+                            disturbances,
+                            violations,
+                            this::now,
+                            progress,
+                            length.toNanos());
             faults.run(plan.faults());
-            long left = length.toNanos() - clock.getAsLong();
+            long left = length.toNanos() - now();
             if (left > 0) {
                 Thread.sleep(Duration.ofNanos(left));
             }
-            traffic.endOverload();
+            stores.forEach(each -> each.traffic().endOverload());
             faults.awaitEnd();
+        } finally {
+            housekeepers.forEach(Housekeeper::close);
         }
     }
 
@@ -233,36 +309,11 @@ final class TortureRound {
         }
     }
 
-    /** Reports members that exit on their own. */
-    private final class Deaths {
-        private volatile LongSupplier clock = () -> 0;
-
-        void died(TortureMember member, String log) {
-            violations.addAt(
-                    clock.getAsLong(),
-                    "a member does not exit on its own",
-                    member + " did: " + log);
-        }
+    private void died(TortureMember member, String log) {
+        violations.addAt(now(), "a member does not exit on its own", member + " did: " + log);
     }
 
-    private List<Thread> startThreads(
-            TortureCluster cluster, Traffic traffic, Traffic leases, TrafficContext stage) {
-        LongSupplier clock = stage.clock();
-        int size = cluster.members().size();
-        List<Thread> threads =
-                startCallers(
-                        cluster, traffic, Math.max(CLIENTS_MIN, CLIENTS_PER_MEMBER * size), clock);
-        threads.addAll(startCallers(cluster, leases, size, clock));
-        if (size > 1) {
-            List<Itinerary.Stop> stops = new ArrayList<>();
-            for (TortureMember member : cluster.members()) {
-                stops.add(new Itinerary.Stop(member.name(), connect(member, CALL_LIMIT)));
-            }
-            threads.addAll(startRoamers(stops, traffic, ROAMERS, clock));
-            threads.addAll(
-                    startRoamers(stops, new HandoverTraffic(stage), HANDOVER_CLIENTS, clock));
-        }
-        int callerCount = threads.size();
+    private void watchMemory(TortureCluster cluster, Traffic traffic, int callerCount) {
         for (TortureMember member : cluster.members()) {
             MemoryCheck check =
                     new MemoryCheck(
@@ -273,56 +324,11 @@ final class TortureRound {
                             callerCount,
                             text ->
                                     violations.addAt(
-                                            clock.getAsLong(),
+                                            now(),
                                             "memory stays within its limits",
                                             member + ": " + text));
-            threads.add(Thread.ofVirtual().start(() -> watchMemory(member, check)));
+            var _ = Thread.ofVirtual().start(() -> watchMemory(member, check));
         }
-        return threads;
-    }
-
-    private List<Thread> startCallers(
-            TortureCluster cluster, Traffic traffic, int count, LongSupplier clock) {
-        List<Thread> threads = new ArrayList<>();
-        for (int i = 0; i < count; i++) {
-            TortureMember member = cluster.members().get(i % cluster.members().size());
-            PlinthClient client =
-                    connect(
-                            member,
-                            i / cluster.members().size() % 2 == 0 ? CALL_LIMIT : PATIENT_LIMIT);
-            RecordingClient caller = caller(member, client, clock);
-            threads.add(Thread.ofVirtual().start(() -> call(caller, traffic)));
-        }
-        return threads;
-    }
-
-    private List<Thread> startRoamers(
-            List<Itinerary.Stop> stops, Traffic traffic, int count, LongSupplier clock) {
-        List<Thread> threads = new ArrayList<>();
-        for (int i = 0; i < count; i++) {
-            RecordingClient caller = caller(stops, clock);
-            threads.add(Thread.ofVirtual().start(() -> call(caller, traffic)));
-        }
-        return threads;
-    }
-
-    private PlinthClient connect(TortureMember member, Duration deadline) {
-        PlinthClient client =
-                member.clientBuilder().retry(RetryPolicy.NONE).defaultDeadline(deadline).build();
-        clients.add(client);
-        return client;
-    }
-
-    private RecordingClient caller(TortureMember member, PlinthClient client, LongSupplier clock) {
-        return caller(List.of(new Itinerary.Stop(member.name(), client)), clock);
-    }
-
-    private synchronized RecordingClient caller(List<Itinerary.Stop> stops, LongSupplier clock) {
-        RecordingClient caller =
-                new RecordingClient(
-                        callers.size() + 1, new Itinerary(stops), random.split(), clock);
-        callers.add(caller);
-        return caller;
     }
 
     private void watchMemory(TortureMember member, MemoryCheck check) {
@@ -340,128 +346,49 @@ final class TortureRound {
         }
     }
 
-    private void call(RecordingClient caller, Traffic traffic) {
-        try {
-            while (!isStopping) {
-                if (!traffic.step(caller)) {
-                    Thread.sleep(AFTER_FAILURE_MILLIS);
-                }
-            }
-        } catch (InterruptedException _) {
-            Thread.currentThread().interrupt();
-        } catch (RuntimeException e) {
-            failure = e;
-        }
-    }
-
     /**
-     * Waits until all members serve and all their watchers are up to date, then compares the
-     * members' data.
-     *
-     * @return whether the change log is complete
+     * Checks the stores once all faults are over. Returns whether their change logs are complete.
      */
-    private boolean settle(TortureCluster cluster, List<Traffic> all, TrafficContext stage)
+    private boolean settle(TortureCluster cluster, @Nullable KeyspaceRound keyspaces)
             throws InterruptedException {
-        LongSupplier clock = stage.clock();
-        for (TortureMember member : cluster.members()) {
-            if (!member.awaitServing(QUIET_LIMIT)) {
-                violations.addAt(
-                        clock.getAsLong(),
-                        "every member comes back",
-                        "%s does not serve although all faults are over; its log ends with\n%s"
-                                .formatted(member, member.endOfLog()));
-                return false;
-            }
+        boolean isQuiet = true;
+        for (StoreRun store : stores) {
+            isQuiet &= store.awaitQuiet();
         }
+        if (!isQuiet) {
+            return false;
+        }
+        TrafficContext main = stores.getFirst().stage();
         if (features.hasAutopilot()) {
-            new AutopilotCheck(stage).awaitRoom();
+            new AutopilotCheck(main).awaitRoom();
         }
-        TortureMember first = cluster.members().getFirst();
-        for (Traffic each : all) {
-            each.settle(caller(first, first.client(), clock));
+        boolean isComplete = keyspaces == null || keyspaces.settle();
+        for (StoreRun store : stores) {
+            // The members spread the leaders of keyspaces.
+            isComplete &= store.settle(features.hasAutopilot() || keyspaces != null);
         }
-        // Read everything once more, through each member.
-        long last = 0;
-        for (TortureMember member : cluster.members()) {
-            PlinthClient client =
-                    member.client().with(CallOptions.DEFAULT.withDeadline(QUIET_LIMIT));
-            RecordingClient caller = caller(member, client, clock);
-            // An autopilot may move the leader at any time, which can fail one read.
-            if (caller.list("").isEmpty()
-                    && (!features.hasAutopilot() || caller.list("").isEmpty())) {
-                violations.add(
-                        "every member comes back",
-                        "it did not answer although all faults were over",
-                        caller.history().getLast());
-                return false;
-            }
-            last = Math.max(last, caller.history().getLast().revision());
-        }
-        boolean isComplete = true;
-        for (TortureMember member : cluster.members()) {
-            if (!log.await(member.name(), last, QUIET_LIMIT.toMillis())) {
-                violations.addAt(
-                        clock.getAsLong(),
-                        "a watch reports every change once, in order",
-                        String.format(
-                                Locale.ROOT,
-                                "the watcher at %s reported changes up to revision %d; the store is at %d",
-                                member,
-                                log.position(member.name()),
-                                last));
-                isComplete = false;
-            }
-        }
-        compareHashes(cluster, last, clock);
-        checkReplicas(cluster, stage);
+        checkReplicas(cluster, main);
         return isComplete;
     }
 
     private static void checkReplicas(TortureCluster cluster, TrafficContext stage) {
         for (TortureMember replica : cluster.replicas()) {
             PlinthClient client =
-                    replica.client().with(CallOptions.DEFAULT.withDeadline(QUIET_LIMIT));
+                    replica.client().with(CallOptions.DEFAULT.withDeadline(StoreRun.QUIET_LIMIT));
             if (!client.maintenance().status().isLearner()) {
                 stage.broken("a replica is not promoted", replica + " has a vote");
             }
         }
     }
 
-    private void compareHashes(TortureCluster cluster, long revision, LongSupplier clock) {
-        List<String> hashes = new ArrayList<>();
-        for (TortureMember member : cluster.members()) {
-            try {
-                int hash =
-                        member.client()
-                                .with(CallOptions.DEFAULT.withDeadline(QUIET_LIMIT))
-                                .maintenance()
-                                .hash(revision);
-                hashes.add(Integer.toUnsignedString(hash));
-            } catch (EtcdException e) {
-                hashes.add(String.valueOf(e.getMessage()));
-            }
-        }
-        if (hashes.stream().distinct().count() != 1) {
-            violations.addAt(
-                    clock.getAsLong(),
-                    "all members have the same data",
-                    String.format(Locale.ROOT, "hashes at revision %d: %s", revision, hashes));
-        }
-    }
-
-    private Result judge() {
-        List<Operation> operations = new ArrayList<>();
-        callers.forEach(caller -> operations.addAll(caller.history()));
-        StoreCheck check = new StoreCheck(log, operations, violations);
-        check.run();
-        new ErrorCheck(disturbances, violations, features.hasAutopilot()).run(operations);
+    private Result result() {
         return new Result(
                 plan,
-                operations,
-                log.last(),
+                verdicts.stream().flatMap(each -> each.operations().stream()).toList(),
+                verdicts.stream().mapToLong(StoreRun.Verdict::revisions).sum(),
                 disturbances.all(),
                 violations,
-                check.lateWrites(),
-                check.latestNanos());
+                verdicts.stream().mapToInt(StoreRun.Verdict::lateWrites).sum(),
+                verdicts.stream().mapToLong(StoreRun.Verdict::latestNanos).max().orElse(0));
     }
 }

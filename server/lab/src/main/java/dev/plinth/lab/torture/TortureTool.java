@@ -25,6 +25,7 @@ import java.util.EnumSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
+import org.jspecify.annotations.Nullable;
 
 /** {@code plinth torture}. The launcher passes its own path in PLINTH_LAUNCHER. */
 public final class TortureTool {
@@ -69,6 +70,10 @@ public final class TortureTool {
                                 "replicas",
                                 0,
                                 "Replicas that each cluster has besides its --members"),
+                        Flag.number(
+                                "keyspaces",
+                                0,
+                                "Keyspaces that get traffic too, while others come and go; adds the fault damage"),
                         Flag.texts("traffic", words(TrafficKind.values()), "Kinds of traffic"),
                         Flag.texts("faults", words(Fault.Kind.values()), "Kinds of faults"),
                         Flag.text(
@@ -171,8 +176,23 @@ public final class TortureTool {
         return new TortureRound.Features(
                 flags.isOn("autopilot"),
                 hasBackup ? launcher() : null,
+                keyspaces(flags),
                 delayMax,
                 delayMax.isPositive() && canLimitDisks(folder));
+    }
+
+    private TortureRound.@Nullable Keyspaces keyspaces(ParsedFlags flags) throws ToolFailure {
+        long count = flags.number("keyspaces");
+        if (count < 0 || count > 9) {
+            throw ToolFailure.error("--keyspaces takes a number from 0 to 9");
+        }
+        if (count > 0 && !flags.texts("peer").isEmpty()) {
+            throw ToolFailure.error(
+                    "--keyspaces needs members that all have them, and so excludes --peer");
+        }
+        return count == 0
+                ? null
+                : new TortureRound.Keyspaces((int) count, shapes(flags), launcher());
     }
 
     private boolean canLimitDisks(Path folder) {
@@ -193,7 +213,7 @@ public final class TortureTool {
         }
         Path folder = settings.folder().resolve("small-disk");
         try {
-            new SmallDisk(folder, guardian).close();
+            new SmallDisk(folder, 0, guardian).close();
             Folders.delete(folder);
             return settings;
         } catch (IOException e) {
@@ -214,8 +234,8 @@ public final class TortureTool {
                 text.append(value.contains(" ") ? "'" + value + "'" : value);
             }
         }
-        if (flags.isGiven("replicas")) {
-            text.append(" --replicas ").append(flags.number("replicas"));
+        for (String name : List.of("replicas", "keyspaces")) {
+            text.append(flags.isGiven(name) ? " --" + name + " " + flags.number(name) : "");
         }
         if (flags.isGiven("max-delay")) {
             text.append(" --max-delay ").append(flags.nanos("max-delay") / 1000).append("us");
@@ -280,15 +300,16 @@ public final class TortureTool {
                             .orElseThrow(
                                     () -> unknown("faults", word, words(Fault.Kind.values()))));
         }
-        keepOnlyWith("autopilot", Fault.Kind.FLOOD, kinds, flags);
-        keepOnlyWith("backup", Fault.Kind.BACKUP_OUTAGE, kinds, flags);
+        keepOnlyWith("autopilot", flags.isOn("autopilot"), Fault.Kind.FLOOD, kinds, flags);
+        keepOnlyWith("backup", flags.isOn("backup"), Fault.Kind.BACKUP_OUTAGE, kinds, flags);
+        keepOnlyWith("keyspaces", flags.number("keyspaces") > 0, Fault.Kind.DAMAGE, kinds, flags);
         return kinds;
     }
 
     private static void keepOnlyWith(
-            String flag, Fault.Kind kind, Set<Fault.Kind> kinds, ParsedFlags flags)
+            String flag, boolean isOn, Fault.Kind kind, Set<Fault.Kind> kinds, ParsedFlags flags)
             throws ToolFailure {
-        if (!flags.isOn(flag) && kinds.remove(kind) && flags.isGiven("faults")) {
+        if (!isOn && kinds.remove(kind) && flags.isGiven("faults")) {
             throw ToolFailure.error("--faults: %s needs --%s".formatted(kind.word(), flag));
         }
     }

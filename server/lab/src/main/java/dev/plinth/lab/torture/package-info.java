@@ -8,7 +8,8 @@
  * dev.plinth.lab.torture.RoundPlan}. Clients record each call as an {@link
  * dev.plinth.lab.torture.history.Operation}, watchers fill the {@link
  * dev.plinth.lab.torture.history.ChangeLog}, and {@link dev.plinth.lab.torture.history.StoreCheck}
- * compares the two when the round is over.
+ * compares the two when the round is over. A {@link dev.plinth.lab.torture.StoreRun} does that for
+ * one store: the main one, or a keyspace.
  */
 @NullMarked
 package dev.plinth.lab.torture;

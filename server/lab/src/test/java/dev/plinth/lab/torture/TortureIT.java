@@ -86,6 +86,28 @@ class TortureIT {
     }
 
     @Test
+    @Timeout(value = LIMIT_SECONDS, unit = TimeUnit.SECONDS)
+    void keyspacesComeAndGoWhileOneIsDamaged() throws IOException, InterruptedException {
+        Process process =
+                start(
+                        "--seed=169",
+                        "--round-time=6s",
+                        "--duration=6s",
+                        "--members=3",
+                        "--traffic=counters",
+                        "--faults=damage",
+                        "--keyspaces=1",
+                        "--tls");
+        try {
+            String output = output(process);
+            assertThat(process.waitFor()).as(output).isZero();
+            assertThat(output).contains("of keyspace lasting1)", " create", "no promise was broken");
+        } finally {
+            process.destroyForcibly();
+        }
+    }
+
+    @Test
     void explainsAWrongFlagValue() throws IOException, InterruptedException {
         Process process = start("--traffic=rain");
         assertThat(output(process)).contains("unknown value \"rain\"", "counters");

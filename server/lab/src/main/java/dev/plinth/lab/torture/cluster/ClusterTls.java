@@ -1,6 +1,7 @@
 package dev.plinth.lab.torture.cluster;
 
 import dev.plinth.client.TlsConfig;
+import dev.plinth.client.engine.TlsFiles;
 import dev.plinth.lab.conditions.LoopbackCertificate;
 import dev.plinth.server.pem.PemException;
 import dev.plinth.server.pem.PemKeys;
@@ -23,14 +24,14 @@ import javax.net.ssl.TrustManagerFactory;
  * decrypt, because only the first request tells whose connection it is.
  */
 final class ClusterTls {
-    private static final String HOST = "127.0.0.1";
+    static final String HOST = "127.0.0.1";
 
     private final LoopbackCertificate own;
     private final SSLContext context;
 
     /** Makes a key and its certificate in the folder. */
-    ClusterTls(Path folder) throws IOException {
-        own = LoopbackCertificate.make(folder);
+    ClusterTls(Path folder, List<String> hosts) throws IOException {
+        own = LoopbackCertificate.make(folder, hosts);
         try {
             context = context(own.certificate(), own.key());
         } catch (GeneralSecurityException | PemException e) {
@@ -63,6 +64,17 @@ final class ClusterTls {
 
     TlsConfig forClients() {
         return own.forClients();
+    }
+
+    TlsFiles forTools() {
+        return new TlsFiles(own.certificate(), own.certificate(), own.key(), null, false);
+    }
+
+    List<String> ctlFlags() {
+        return List.of(
+                "--cacert=" + own.certificate(),
+                "--cert=" + own.certificate(),
+                "--key=" + own.key());
     }
 
     /** Puts TLS on a connection of a proxy. Closing the plain socket ends both. */

@@ -18,6 +18,7 @@ import java.util.concurrent.TimeUnit;
  */
 public final class SmallDisk implements AutoCloseable {
     private static final int MEBIBYTES = 400;
+    private static final int KEYSPACE_MEBIBYTES = 150;
     private static final int BLOCK_BYTES = 4096;
     private static final int BLOCKS_AT_ONCE = 256;
     private static final long END_SECONDS = 10;
@@ -31,9 +32,10 @@ public final class SmallDisk implements AutoCloseable {
      * Mounts the file system.
      *
      * @param folder created if missing
+     * @param keyspaces how many busy ones need room beside the main store
      * @throws IOException with the reason if this machine does not allow it
      */
-    public SmallDisk(Path folder, ProcessGuardian guardian) throws IOException {
+    public SmallDisk(Path folder, int keyspaces, ProcessGuardian guardian) throws IOException {
         this.folder = folder;
         this.isRoot = Files.getAttribute(Path.of("/proc/self"), "unix:uid").equals(0);
         Files.createDirectories(folder);
@@ -48,7 +50,7 @@ public final class SmallDisk implements AutoCloseable {
                         String.format(
                                 Locale.ROOT,
                                 "mount -t tmpfs -o size=%dm tmpfs \"$1\" && echo %s && exec cat",
-                                MEBIBYTES,
+                                MEBIBYTES + keyspaces * KEYSPACE_MEBIBYTES,
                                 READY),
                         "holder",
                         folder.toString()));

@@ -1,5 +1,7 @@
 package dev.plinth.lab.torture.cluster;
 
+import dev.plinth.client.CallOptions;
+import dev.plinth.client.Cluster;
 import dev.plinth.client.ClusterMember;
 import dev.plinth.client.EtcdException;
 import dev.plinth.server.ports.FreePorts;
@@ -12,6 +14,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
 import java.util.function.BiConsumer;
+import java.util.stream.IntStream;
 import org.jspecify.annotations.Nullable;
 
 /** A new cluster of processes that reach each other through proxies. */
@@ -22,6 +25,7 @@ public final class TortureCluster implements AutoCloseable {
     private static final int PORTS_PER_MEMBER = 4;
     private static final Duration START_LIMIT = Duration.ofMinutes(3);
     private static final Duration CHANGE_LIMIT = Duration.ofMinutes(1);
+    private static final Duration DEAD_REMOVAL_LIMIT = Duration.ofSeconds(15);
     private static final long RETRY_MILLIS = 200;
 
     private final PeerLinks network = new PeerLinks();
@@ -32,7 +36,9 @@ public final class TortureCluster implements AutoCloseable {
     private final List<String> flags;
     private final Upkeep upkeep;
     private final int voterCount;
+    private final boolean hasKeyspaces;
     private int generation = 1;
+    private volatile String lastRefusal = "";
 
     /**
      * Starts the members and returns when all of them serve.
@@ -40,6 +46,7 @@ public final class TortureCluster implements AutoCloseable {
      * @param folder empty or missing
      * @param programs one for each member
      * @param replicaCount how many of the last members are replicas
+     * @param keyspaces how many busy ones it will have
      * @param smallDisk index of the member whose disk can be filled, or {@link #NONE}
      * @param isSecure whether clients and peers use TLS
      * @param limitsDisks whether {@link TortureMember#limitDiskWrites} shall work
@@ -49,6 +56,7 @@ public final class TortureCluster implements AutoCloseable {
             Path folder,
             List<MemberProgram> programs,
             int replicaCount,
+            int keyspaces,
             MemberLimits limits,
             Upkeep upkeep,
             int smallDisk,
@@ -61,8 +69,18 @@ public final class TortureCluster implements AutoCloseable {
         this.upkeep = upkeep;
         this.voterCount = programs.size() - replicaCount;
         Files.createDirectories(folder);
-        ClusterTls tls = isSecure ? new ClusterTls(folder) : null;
-        disk = smallDisk == NONE ? null : new SmallDisk(folder.resolve("small-disk"), guardian);
+        this.hasKeyspaces = keyspaces > 0;
+        // A keyspace has the same port on all members, so each needs an address of its own.
+        List<String> hosts =
+                IntStream.range(0, programs.size())
+                        .mapToObj(i -> hasKeyspaces ? "127.0.0." + (i + 1) : ClusterTls.HOST)
+                        .toList();
+        ClusterTls tls =
+                isSecure ? new ClusterTls(folder, hosts.stream().distinct().toList()) : null;
+        disk =
+                smallDisk == NONE
+                        ? null
+                        : new SmallDisk(folder.resolve("small-disk"), keyspaces, guardian);
         ports = FreePorts.reserve(programs.size() * PORTS_PER_MEMBER);
         for (int i = 0; i < programs.size(); i++) {
             int index = i;
@@ -70,6 +88,7 @@ public final class TortureCluster implements AutoCloseable {
                     new TortureMember(
                             "m" + (i + 1),
                             folder,
+                            hosts.get(i),
                             ports.get(i * PORTS_PER_MEMBER),
                             programs.get(i),
                             guardian,
@@ -202,6 +221,9 @@ public final class TortureCluster implements AutoCloseable {
      * place. Retries until that succeeds, since other faults may be in the way.
      */
     public void replace(TortureMember member) throws IOException, InterruptedException {
+        if (hasKeyspaces) {
+            removeFromKeyspaces(member);
+        }
         List<ClusterMember> now = changedMembers(member, false);
         List<String> urls = now.stream().flatMap(each -> each.peerUrls().stream()).toList();
         // A member that was just replaced has no name in the list yet, so compare the URLs.
@@ -220,6 +242,34 @@ public final class TortureCluster implements AutoCloseable {
         }
         member.forget(++generation);
         member.start(cluster, "existing", flags(member));
+        if (hasKeyspaces && !replicas().contains(member)) {
+            while (tryChange(member, Wish.VOTER) == null) {
+                Thread.sleep(RETRY_MILLIS);
+            }
+        }
+    }
+
+    /**
+     * A keyspace that has not yet followed an earlier change may need the dead member for its
+     * majority. The cluster then refuses, and an operator starts the member again.
+     */
+    private void removeFromKeyspaces(TortureMember member)
+            throws IOException, InterruptedException {
+        long end = System.nanoTime() + DEAD_REMOVAL_LIMIT.toNanos();
+        while (tryChange(member, Wish.ABSENT) == null) {
+            if (System.nanoTime() - end > 0) {
+                member.startToLeave();
+                var _ = changedMembers(member, false);
+                member.kill();
+                return;
+            }
+            Thread.sleep(RETRY_MILLIS);
+        }
+    }
+
+    /** Why the last change of the members has failed; empty if the next one has succeeded. */
+    public String lastRefusal() {
+        return lastRefusal;
     }
 
     /**
@@ -249,32 +299,61 @@ public final class TortureCluster implements AutoCloseable {
     private List<ClusterMember> changedMembers(TortureMember member, boolean isWanted)
             throws InterruptedException {
         while (true) {
-            for (TortureMember asked : members) {
-                if (asked == member) {
-                    continue;
-                }
-                try {
-                    List<ClusterMember> now = asked.client().cluster().members();
-                    Optional<ClusterMember> found =
-                            now.stream()
-                                    .filter(each -> each.peerUrls().contains(member.peerUrl()))
-                                    .findFirst();
-                    if (found.isPresent() == isWanted) {
-                        return now;
-                    }
-                    if (isWanted && replicas().contains(member)) {
-                        var _ = asked.client().cluster().addLearner(List.of(member.peerUrl()));
-                    } else if (isWanted) {
-                        var _ = asked.client().cluster().add(List.of(member.peerUrl()));
-                    } else {
-                        var _ = asked.client().cluster().remove(found.orElseThrow().id());
-                    }
-                } catch (EtcdException _) {
-                    // Retry, perhaps through another member.
-                }
+            List<ClusterMember> now = tryChange(member, isWanted ? Wish.PRESENT : Wish.ABSENT);
+            if (now != null) {
+                return now;
             }
             Thread.sleep(RETRY_MILLIS);
         }
+    }
+
+    private enum Wish {
+        ABSENT,
+        PRESENT,
+        VOTER
+    }
+
+    /** Asks each other member once. Returns the list of members if it shows the change. */
+    private @Nullable List<ClusterMember> tryChange(TortureMember member, Wish wish) {
+        List<String> urls = List.of(member.peerUrl());
+        for (TortureMember asked : members) {
+            if (asked == member) {
+                continue;
+            }
+            try {
+                Cluster cluster = asked.client().cluster();
+                List<ClusterMember> now = cluster.members();
+                ClusterMember found =
+                        now.stream()
+                                .filter(each -> each.peerUrls().containsAll(urls))
+                                .findFirst()
+                                .orElse(null);
+                if (found == null && wish != Wish.ABSENT) {
+                    var _ =
+                            hasKeyspaces || replicas().contains(member)
+                                    ? cluster.addLearner(urls)
+                                    : cluster.add(urls);
+                } else if (found != null && wish == Wish.ABSENT) {
+                    // A removal from keyspaces takes a while to say why it does not go on.
+                    var _ = (hasKeyspaces ? patient(asked) : cluster).remove(found.id());
+                } else if (found != null && wish == Wish.VOTER && found.isLearner()) {
+                    var _ = patient(asked).promote(found.id());
+                } else {
+                    lastRefusal = "";
+                    return now;
+                }
+            } catch (EtcdException e) {
+                // Retry, perhaps through another member.
+                lastRefusal = "%s, asked about %s: %s".formatted(asked, member, e.getMessage());
+            }
+        }
+        return null;
+    }
+
+    private static Cluster patient(TortureMember asked) {
+        return asked.client()
+                .with(CallOptions.DEFAULT.withDeadline(TortureMember.VISIT_LIMIT))
+                .cluster();
     }
 
     @Override

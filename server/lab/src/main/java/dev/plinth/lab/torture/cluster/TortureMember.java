@@ -1,11 +1,9 @@
 package dev.plinth.lab.torture.cluster;
 
-import dev.plinth.client.Bytes;
-import dev.plinth.client.CallOptions;
 import dev.plinth.client.EtcdException;
 import dev.plinth.client.PlinthClient;
-import dev.plinth.client.Range;
 import dev.plinth.client.RetryPolicy;
+import dev.plinth.client.engine.TlsFiles;
 import dev.plinth.lab.conditions.Conditions;
 import dev.plinth.lab.conditions.ResourceLimits;
 import dev.plinth.tools.cluster.Folders;
@@ -29,12 +27,8 @@ public final class TortureMember extends MemberProcess implements AutoCloseable 
     /** More writes per second than any disk takes. */
     private static final int FULL_SPEED = 100_000_000;
 
-    private static final Duration RESPONSE_LIMIT = Duration.ofSeconds(2);
-
-    /** Includes connecting, and perhaps a handshake with a member that has just started. */
-    private static final Duration FIRST_RESPONSE_LIMIT = Duration.ofSeconds(8);
-
-    private static final long RETRY_MILLIS = 250;
+    /** For each call of a {@link #visit}. */
+    public static final Duration VISIT_LIMIT = Duration.ofSeconds(8);
 
     /** What the kernel, Plinth and etcd call it. */
     private static final String DISK_IS_FULL = "no space left on device";
@@ -50,6 +44,8 @@ public final class TortureMember extends MemberProcess implements AutoCloseable 
     public final ReentrantLock lock = new ReentrantLock();
 
     private final String name;
+    private final String host;
+    private final StoreAccess main;
     private final MemberProgram program;
     private final ProcessGuardian guardian;
     private final Consumer<String> onDeath;
@@ -58,9 +54,6 @@ public final class TortureMember extends MemberProcess implements AutoCloseable 
 
     /** Null if the speed of the disk cannot be changed. */
     private volatile @Nullable ResourceLimits diskLimit;
-
-    /** Replaced each time the member comes back. */
-    private volatile PlinthClient client;
 
     /** The process that should be running; null if it was stopped on purpose or has exited. */
     private @Nullable Process expected;
@@ -74,6 +67,7 @@ public final class TortureMember extends MemberProcess implements AutoCloseable 
     /**
      * Creates a member that does not run yet.
      *
+     * @param host the loopback address for clients
      * @param firstPort for clients. The next port is the one where the member listens for peers,
      *     the third is where the peers connect, and the fourth serves metrics.
      * @param disk for the data; null to keep it in the cluster's folder
@@ -83,6 +77,7 @@ public final class TortureMember extends MemberProcess implements AutoCloseable 
     TortureMember(
             String name,
             Path folder,
+            String host,
             int firstPort,
             MemberProgram program,
             ProcessGuardian guardian,
@@ -100,22 +95,51 @@ public final class TortureMember extends MemberProcess implements AutoCloseable 
         this.onDeath = onDeath;
         this.disk = disk;
         this.tls = tls;
-        this.client = newClient();
+        this.host = host;
+        this.main = access(firstPort);
     }
 
-    /** Begins a client that talks to this member only. */
-    public PlinthClient.Builder clientBuilder() {
-        PlinthClient.Builder builder = PlinthClient.builder(endpoint()).checksHealth(false);
+    /** The way to the main store. */
+    public StoreAccess main() {
+        return main;
+    }
+
+    /** Opens the way to the keyspace at a port. */
+    public StoreAccess access(int port) {
+        return new StoreAccess(this, () -> clientBuilder(port));
+    }
+
+    /** A new client for a few calls at a port. */
+    public PlinthClient visit(int port) {
+        return clientBuilder(port).retry(RetryPolicy.NONE).defaultDeadline(VISIT_LIMIT).build();
+    }
+
+    private PlinthClient.Builder clientBuilder(int port) {
+        PlinthClient.Builder builder = PlinthClient.builder(host + ":" + port).checksHealth(false);
         return tls == null ? builder : builder.tls(tls.forClients());
     }
 
     @Override
     protected String url(int port) {
-        return tls == null ? super.url(port) : "https://127.0.0.1:" + port;
+        return (tls == null ? "http://" : "https://")
+                + (port == clientPort() ? host : ClusterTls.HOST)
+                + ":"
+                + port;
     }
 
-    private PlinthClient newClient() {
-        return clientBuilder().retry(RetryPolicy.NONE).defaultDeadline(RESPONSE_LIMIT).build();
+    String clientUrl() {
+        return url(clientPort());
+    }
+
+    @Nullable TlsFiles tlsFiles() {
+        return tls == null ? null : tls.forTools();
+    }
+
+    /** The flags that lead {@code plinth ctl} to this member. */
+    public List<String> ctlFlags() {
+        List<String> flags = new ArrayList<>(List.of("--endpoints=" + clientUrl()));
+        flags.addAll(tls == null ? List.of() : tls.ctlFlags());
+        return flags;
     }
 
     public String name() {
@@ -146,7 +170,7 @@ public final class TortureMember extends MemberProcess implements AutoCloseable 
 
     /** A client that talks to this member only, for administration. */
     public PlinthClient client() {
-        return client;
+        return main.client();
     }
 
     /**
@@ -287,32 +311,12 @@ public final class TortureMember extends MemberProcess implements AutoCloseable 
      * too long.
      */
     public boolean awaitServing(Duration most) throws InterruptedException {
-        long limit = System.nanoTime() + most.toNanos();
-        while (true) {
-            // A client that has failed for long waits up to two minutes before it reconnects.
-            PlinthClient fresh = newClient();
-            try {
-                var _ =
-                        fresh.with(CallOptions.DEFAULT.withDeadline(FIRST_RESPONSE_LIMIT))
-                                .kv()
-                                .range(Range.key(Bytes.of("ready")));
-                PlinthClient old = client;
-                client = fresh;
-                old.close();
-                return true;
-            } catch (EtcdException _) {
-                fresh.close();
-                if (!runs() || System.nanoTime() > limit) {
-                    return false;
-                }
-                Thread.sleep(RETRY_MILLIS);
-            }
-        }
+        return main.awaitServing(most);
     }
 
     boolean isLeader() {
         try {
-            return runs() && client.maintenance().status().isLeader();
+            return runs() && client().maintenance().status().isLeader();
         } catch (EtcdException _) {
             return false;
         }
@@ -320,8 +324,30 @@ public final class TortureMember extends MemberProcess implements AutoCloseable 
 
     /** Deletes all data. The next process gets another name. */
     void forget(int generation) throws IOException {
-        Folders.delete(disk == null ? dataDir() : disk.seenFromOutside(dataDir()));
+        Folders.delete(files());
         rename(name + "-" + generation);
+    }
+
+    /** The data directory, as this process can open it. */
+    private Path files() {
+        return disk == null ? dataDir() : disk.seenFromOutside(dataDir());
+    }
+
+    public Path keyspacesFolder() {
+        return files().resolve("keyspaces");
+    }
+
+    /** Starts a member that exits when it has been removed. */
+    synchronized void startToLeave() throws IOException {
+        startAgain();
+        expectExit();
+    }
+
+    /** Makes a JVM write the stacks of its threads to the log. */
+    public void logThreads() throws IOException, InterruptedException {
+        if (runs()) {
+            var _ = new ProcessBuilder("kill", "-QUIT", "" + pid()).start().waitFor();
+        }
     }
 
     /** The log of all its processes. */
@@ -335,7 +361,7 @@ public final class TortureMember extends MemberProcess implements AutoCloseable 
 
     @Override
     public void close() {
-        client.close();
+        main.close();
         kill();
         ResourceLimits limit = diskLimit;
         try {

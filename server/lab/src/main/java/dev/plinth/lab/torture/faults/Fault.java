@@ -44,7 +44,9 @@ public record Fault(Kind kind, Duration at, int victim, Duration length, Directi
         /** Write through the member until the quota is reached, and delete it all after a while. */
         FLOOD("flood", 1),
         /** Let the target of the backup fail for a while. It hits no member. */
-        BACKUP_OUTAGE("backup-outage", 1);
+        BACKUP_OUTAGE("backup-outage", 1),
+        /** Kill the process, ruin its files of one keyspace, restart it and have them repaired. */
+        DAMAGE("damage", 3);
 
         private final String word;
         private final int membersMin;
@@ -61,6 +63,11 @@ public record Fault(Kind kind, Duration at, int victim, Duration length, Directi
         /** The smallest cluster for which the fault makes sense. */
         public int membersMin() {
             return membersMin;
+        }
+
+        /** Whether data is lost, so that only voters count towards {@link #membersMin}. */
+        public boolean losesData() {
+            return this == REPLACE || this == DAMAGE;
         }
     }
 
@@ -80,7 +87,7 @@ public record Fault(Kind kind, Duration at, int victim, Duration length, Directi
                     case OUTGOING -> " (outgoing connections)";
                 };
         return switch (kind) {
-            case ROLLING_RESTART, REPLACE -> "%s: %s".formatted(kind.word(), name);
+            case ROLLING_RESTART, REPLACE, DAMAGE -> "%s: %s".formatted(kind.word(), name);
             case KILL, PAUSE, PARTITION, FULL_DISK, RESET, FLOOD, BACKUP_OUTAGE ->
                     String.format(
                             Locale.ROOT,

@@ -1,5 +1,6 @@
 package dev.plinth.lab.torture.faults;
 
+import dev.plinth.lab.torture.cluster.ActiveKeyspace;
 import dev.plinth.lab.torture.cluster.BackupFolder;
 import dev.plinth.lab.torture.cluster.TortureCluster;
 import dev.plinth.lab.torture.cluster.TortureMember;
@@ -23,6 +24,7 @@ public final class FaultRunner {
     private static final String MEMBERS_COME_BACK = "every member comes back";
 
     private final TortureCluster cluster;
+    private final List<ActiveKeyspace> keyspaces;
     private final FaultLog disturbances;
     private final Violations violations;
     private final LongSupplier clock;
@@ -34,18 +36,21 @@ public final class FaultRunner {
     /**
      * Creates a runner that has not started yet.
      *
+     * @param keyspaces those that may be damaged
      * @param clock nanoseconds since the start of the round
      * @param progress receives a line for each fault
      * @param end when to start undoing the last faults, on the same clock
      */
     public FaultRunner(
             TortureCluster cluster,
+            List<ActiveKeyspace> keyspaces,
             FaultLog disturbances,
             Violations violations,
             LongSupplier clock,
             Consumer<String> progress,
             long end) {
         this.cluster = cluster;
+        this.keyspaces = keyspaces;
         this.disturbances = disturbances;
         this.violations = violations;
         this.clock = clock;
@@ -84,8 +89,9 @@ public final class FaultRunner {
                         MEMBERS_COME_BACK,
                         String.format(
                                 Locale.ROOT,
-                                "a fault could not be undone in %d s",
-                                2 * RECOVERY_LIMIT.toSeconds()));
+                                "a fault could not be undone in %d s. %s",
+                                2 * RECOVERY_LIMIT.toSeconds(),
+                                cluster.lastRefusal()));
             }
         }
     }
@@ -136,6 +142,9 @@ public final class FaultRunner {
             return;
         }
         String what = fault.describe(victim.name());
+        if (fault.kind() == Fault.Kind.DAMAGE) {
+            what += Damage.of(fault, keyspaces).describe();
+        }
         progress.accept(String.format(Locale.ROOT, "%7.1f s  %s", begin / 1e9, what));
         int number = disturbances.began(victim.name(), what, fault.kind(), begin);
         try {
@@ -213,6 +222,18 @@ public final class FaultRunner {
                     waitOut(fault);
                 } finally {
                     backup.mend();
+                }
+            }
+            case DAMAGE -> {
+                replaceLock.lockInterruptibly();
+                try {
+                    if (clock.getAsLong() < end) {
+                        Damage.of(fault, keyspaces)
+                                .inflict(victim, cluster.upkeep().hasAutopilot());
+                        awaitServing(victim);
+                    }
+                } finally {
+                    replaceLock.unlock();
                 }
             }
             case REPLACE -> {

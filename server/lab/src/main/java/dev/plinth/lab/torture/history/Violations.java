@@ -2,15 +2,37 @@ package dev.plinth.lab.torture.history;
 
 import java.util.ArrayList;
 import java.util.List;
+import java.util.function.Consumer;
 
 /** The violations of a round. The first ones are kept, the others only counted. Thread-safe. */
 public final class Violations {
     private static final int KEPT_MAX = 50;
 
     private final List<Violation> kept = new ArrayList<>();
+    private final Consumer<Violation> onAdd;
     private int count;
 
+    public Violations() {
+        this(_ -> {});
+    }
+
+    private Violations(Consumer<Violation> onAdd) {
+        this.onAdd = onAdd;
+    }
+
+    /** The violations in one keyspace. They are added here too, with its name. */
+    public Violations inKeyspace(String name) {
+        return new Violations(each ->
+                add(
+                        new Violation(
+                                each.promise(),
+                                "in keyspace " + name + ": " + each.text(),
+                                each.time(),
+                                each.operations())));
+    }
+
     public synchronized void add(Violation violation) {
+        onAdd.accept(violation);
         count++;
         if (kept.size() < KEPT_MAX) {
             kept.add(violation);

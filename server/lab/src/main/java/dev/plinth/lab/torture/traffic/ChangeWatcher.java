@@ -7,7 +7,7 @@ import dev.plinth.client.WatchCursor;
 import dev.plinth.client.WatchItem;
 import dev.plinth.client.WatchSignal;
 import dev.plinth.client.WatchSpec;
-import dev.plinth.lab.torture.cluster.TortureMember;
+import dev.plinth.lab.torture.cluster.StoreAccess;
 import dev.plinth.lab.torture.history.ChangeLog;
 import dev.plinth.lab.torture.history.KeyVersion;
 import dev.plinth.lab.torture.history.LongKeys;
@@ -33,7 +33,7 @@ public final class ChangeWatcher implements AutoCloseable {
     private volatile boolean isClosing;
 
     public ChangeWatcher(
-            TortureMember member, ChangeLog log, Violations violations, LongSupplier clock) {
+            StoreAccess member, ChangeLog log, Violations violations, LongSupplier clock) {
         this.member = member.name();
         this.log = log;
         this.violations = violations;

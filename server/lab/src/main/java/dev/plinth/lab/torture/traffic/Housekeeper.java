@@ -3,7 +3,7 @@ package dev.plinth.lab.torture.traffic;
 import dev.plinth.client.CallOptions;
 import dev.plinth.client.EtcdException;
 import dev.plinth.client.PlinthClient;
-import dev.plinth.lab.torture.cluster.TortureMember;
+import dev.plinth.lab.torture.cluster.StoreAccess;
 import dev.plinth.lab.torture.history.ChangeLog;
 import java.time.Duration;
 import java.util.List;
@@ -19,7 +19,7 @@ public final class Housekeeper implements AutoCloseable {
     private static final int DEFRAGMENT_ONE_IN = 6;
     private static final Duration DEFRAGMENT_LIMIT = Duration.ofSeconds(20);
 
-    private final List<TortureMember> members;
+    private final List<StoreAccess> members;
     private final ChangeLog log;
     private final boolean defragments;
     private final RandomGenerator random;
@@ -30,10 +30,7 @@ public final class Housekeeper implements AutoCloseable {
      * @param defragments false to leave that to the members' autopilots
      */
     public Housekeeper(
-            List<TortureMember> members,
-            ChangeLog log,
-            boolean defragments,
-            RandomGenerator random) {
+            List<StoreAccess> members, ChangeLog log, boolean defragments, RandomGenerator random) {
         this.defragments = defragments;
         this.members = members;
         this.log = log;

@@ -7,7 +7,7 @@ import dev.plinth.client.WatchCursor;
 import dev.plinth.client.WatchItem;
 import dev.plinth.client.WatchSignal;
 import dev.plinth.client.WatchSpec;
-import dev.plinth.lab.torture.cluster.TortureMember;
+import dev.plinth.lab.torture.cluster.StoreAccess;
 import dev.plinth.lab.torture.history.ChangeLog;
 import dev.plinth.lab.torture.history.KeyVersion;
 import java.time.Duration;
@@ -36,7 +36,7 @@ final class Informer implements AutoCloseable {
     private static final int CATCH_UP_ENTRIES_MIN = 1_000;
 
     private final TrafficContext stage;
-    private final TortureMember member;
+    private final StoreAccess member;
     private final String prefix;
     private final PlinthClient client;
     private final RecordingClient caller;
@@ -44,7 +44,7 @@ final class Informer implements AutoCloseable {
     private final Thread thread;
     private volatile boolean isClosing;
 
-    Informer(TrafficContext stage, TortureMember member, String prefix) {
+    Informer(TrafficContext stage, StoreAccess member, String prefix) {
         this.stage = stage;
         this.member = member;
         this.prefix = prefix;

@@ -1,6 +1,6 @@
 package dev.plinth.lab.torture.traffic;
 
-import dev.plinth.lab.torture.cluster.TortureMember;
+import dev.plinth.lab.torture.cluster.StoreAccess;
 import dev.plinth.lab.torture.history.KeyVersion;
 import java.util.ArrayList;
 import java.util.List;
@@ -30,7 +30,7 @@ final class KubernetesTraffic implements Traffic {
     private final List<Informer> informers = new ArrayList<>();
 
     KubernetesTraffic(TrafficContext stage) {
-        for (TortureMember member : stage.members()) {
+        for (StoreAccess member : stage.members()) {
             informers.add(new Informer(stage, member, ROOT));
             informers.add(new Informer(stage, member, namespace(0)));
             for (int i = 0; i < SETTINGS; i++) {

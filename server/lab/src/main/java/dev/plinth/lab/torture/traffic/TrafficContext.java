@@ -2,7 +2,7 @@ package dev.plinth.lab.torture.traffic;
 
 import dev.plinth.client.PlinthClient;
 import dev.plinth.lab.torture.cluster.MemberLimits;
-import dev.plinth.lab.torture.cluster.TortureMember;
+import dev.plinth.lab.torture.cluster.StoreAccess;
 import dev.plinth.lab.torture.faults.FaultLog;
 import dev.plinth.lab.torture.history.ChangeLog;
 import dev.plinth.lab.torture.history.Violations;
@@ -17,13 +17,13 @@ import java.util.function.LongSupplier;
  * @param callers creates a caller whose calls are checked together with all others
  */
 public record TrafficContext(
-        List<TortureMember> members,
+        List<StoreAccess> members,
         MemberLimits limits,
         ChangeLog log,
         Violations violations,
         FaultLog disturbances,
         LongSupplier clock,
-        BiFunction<TortureMember, PlinthClient, RecordingClient> callers) {
+        BiFunction<StoreAccess, PlinthClient, RecordingClient> callers) {
     /** Reports a violation that was noticed just now. */
     public void broken(String promise, String text) {
         violations.addAt(clock.getAsLong(), promise, text);

@@ -4,7 +4,7 @@ import dev.plinth.client.Bytes;
 import dev.plinth.client.EtcdException;
 import dev.plinth.client.PlinthClient;
 import dev.plinth.client.Put;
-import dev.plinth.lab.torture.cluster.TortureMember;
+import dev.plinth.lab.torture.cluster.StoreAccess;
 import dev.plinth.lab.torture.history.StoreCheck;
 import dev.plinth.lab.torture.traffic.TrafficContext;
 import java.io.IOException;
@@ -30,7 +30,7 @@ public final class AutopilotCheck {
      */
     public void awaitRoom() throws InterruptedException {
         long end = stage.clock().getAsLong() + LIMIT.toNanos();
-        for (TortureMember member : stage.members()) {
+        for (StoreAccess member : stage.members()) {
             while (true) {
                 try {
                     compact(member.client());
@@ -47,7 +47,10 @@ public final class AutopilotCheck {
                         stage.broken(
                                 "a cluster with --autopilot needs no person",
                                 "%s accepts no write although all faults are over: %s; its log ends with\n%s"
-                                        .formatted(member, e.getMessage(), member.endOfLog()));
+                                        .formatted(
+                                                member,
+                                                e.getMessage(),
+                                                member.member().endOfLog()));
                         return;
                     }
                     Thread.sleep(RETRY_MILLIS);
@@ -67,11 +70,12 @@ public final class AutopilotCheck {
     /** Reads the members' logs. Returns what the autopilots have done, for people. */
     public String checkTurns() throws IOException {
         ActionLog actions = new ActionLog();
-        for (TortureMember member : stage.members()) {
+        for (StoreAccess member : stage.members()) {
             // A killed process may have left half a character.
             try (Stream<String> lines =
-                    Files.lines(member.logFile(), StandardCharsets.ISO_8859_1)) {
-                actions.read(member.name(), lines);
+                    Files.lines(member.member().logFile(), StandardCharsets.ISO_8859_1)) {
+                // The autopilots of different keyspaces do not wait for each other.
+                actions.read(member.name(), lines.filter(line -> !line.contains("\"keyspace\":")));
             }
         }
         actions.overlaps().forEach(text -> stage.broken("autopilots act one at a time", text));

@@ -10,7 +10,7 @@ import dev.plinth.client.PlinthClient;
 import dev.plinth.client.Put;
 import dev.plinth.lab.torture.cluster.BackupFolder;
 import dev.plinth.lab.torture.cluster.ProcessGuardian;
-import dev.plinth.lab.torture.cluster.TortureMember;
+import dev.plinth.lab.torture.cluster.StoreAccess;
 import dev.plinth.lab.torture.history.StoreCheck;
 import dev.plinth.lab.torture.traffic.TrafficContext;
 import java.io.File;
@@ -86,7 +86,7 @@ public final class BackupCheck implements AutoCloseable {
     }
 
     private void sample() {
-        List<TortureMember> members = stage.members();
+        List<StoreAccess> members = stage.members();
         boolean hasKey = false;
         try {
             while (true) {
@@ -161,9 +161,10 @@ public final class BackupCheck implements AutoCloseable {
     }
 
     private boolean isReported(long revision) {
-        for (TortureMember member : stage.members()) {
+        for (StoreAccess member : stage.members()) {
             try {
-                if (member.metrics().getOrDefault("plinth_backup_revision", 0.0) >= revision) {
+                if (member.member().metrics().getOrDefault("plinth_backup_revision", 0.0)
+                        >= revision) {
                     return true;
                 }
             } catch (IOException _) {

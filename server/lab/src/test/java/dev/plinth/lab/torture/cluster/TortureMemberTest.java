@@ -43,7 +43,15 @@ class TortureMemberTest {
         int port = LoopbackPorts.free(4);
         member =
                 new TortureMember(
-                        "m1", folder, port, program, guardian, null, null, death::complete);
+                        "m1",
+                        folder,
+                        "127.0.0.1",
+                        port,
+                        program,
+                        guardian,
+                        null,
+                        null,
+                        death::complete);
         member.start(List.of(member), "new", List.of());
     }
 

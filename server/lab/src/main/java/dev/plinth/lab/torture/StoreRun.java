@@ -1,0 +1,313 @@
+package dev.plinth.lab.torture;
+
+import dev.plinth.client.CallOptions;
+import dev.plinth.client.EtcdException;
+import dev.plinth.client.PlinthClient;
+import dev.plinth.client.RetryPolicy;
+import dev.plinth.lab.torture.cluster.MemberLimits;
+import dev.plinth.lab.torture.cluster.StoreAccess;
+import dev.plinth.lab.torture.faults.ErrorCheck;
+import dev.plinth.lab.torture.faults.FaultLog;
+import dev.plinth.lab.torture.history.ChangeLog;
+import dev.plinth.lab.torture.history.Operation;
+import dev.plinth.lab.torture.history.StoreCheck;
+import dev.plinth.lab.torture.history.Violations;
+import dev.plinth.lab.torture.traffic.ChangeWatcher;
+import dev.plinth.lab.torture.traffic.HandoverTraffic;
+import dev.plinth.lab.torture.traffic.Housekeeper;
+import dev.plinth.lab.torture.traffic.Itinerary;
+import dev.plinth.lab.torture.traffic.LeaseTraffic;
+import dev.plinth.lab.torture.traffic.RecordingClient;
+import dev.plinth.lab.torture.traffic.Traffic;
+import dev.plinth.lab.torture.traffic.TrafficContext;
+import dev.plinth.lab.torture.traffic.TrafficKind;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Locale;
+import java.util.SplittableRandom;
+import java.util.concurrent.atomic.AtomicInteger;
+import java.util.function.Consumer;
+import java.util.function.LongSupplier;
+
+/** The clients of one store during a round, and the checks of what they saw. */
+final class StoreRun implements AutoCloseable {
+    /** Deadline for half of the clients, which give up early as most programs do. */
+    private static final Duration CALL_LIMIT = Duration.ofSeconds(2);
+
+    /**
+     * Deadline for the other half, longer than a member's own timeout, so that they get late
+     * responses.
+     */
+    private static final Duration PATIENT_LIMIT = Duration.ofSeconds(20);
+
+    /** A client may take two minutes to reconnect to a server that was down for long. */
+    static final Duration QUIET_LIMIT = Duration.ofMinutes(3);
+
+    private static final long AFTER_FAILURE_MILLIS = 20;
+
+    /**
+     * What the stores of a round have in common.
+     *
+     * @param clock nanoseconds since the start of the round
+     * @param callers counts them, so that no two stores get the same value
+     * @param onBug gets a failure of this program
+     */
+    record Shared(
+            MemberLimits limits,
+            FaultLog disturbances,
+            LongSupplier clock,
+            AtomicInteger callers,
+            Consumer<RuntimeException> onBug) {}
+
+    /**
+     * How many clients a store has.
+     *
+     * @param steady those that stay with one member
+     * @param roamers those that change members after each call
+     */
+    record Crowd(int steady, int roamers, int handovers) {}
+
+    private final List<StoreAccess> members;
+    private final Shared shared;
+    private final LongSupplier clock;
+    private final Violations violations;
+    private final SplittableRandom random;
+    private final ChangeLog log;
+    private final TrafficContext stage;
+    private final List<RecordingClient> callers = new ArrayList<>();
+    private final List<PlinthClient> clients = new ArrayList<>();
+    private final List<ChangeWatcher> historians = new ArrayList<>();
+    private final List<Thread> threads = new ArrayList<>();
+    private final Traffic traffic;
+    private final Traffic leases;
+    private volatile boolean isStopping;
+
+    StoreRun(
+            List<StoreAccess> members,
+            TrafficKind shape,
+            Shared shared,
+            Violations violations,
+            SplittableRandom random) {
+        this.members = members;
+        this.shared = shared;
+        this.clock = shared.clock();
+        this.violations = violations;
+        this.random = random;
+        this.log = new ChangeLog(violations);
+        this.stage =
+                new TrafficContext(
+                        members,
+                        shared.limits(),
+                        log,
+                        violations,
+                        shared.disturbances(),
+                        clock,
+                        this::caller);
+        this.traffic = shape.traffic(stage);
+        // Leases must hold under any load.
+        this.leases = new LeaseTraffic(stage, LeaseTraffic.Habit.STEADY);
+    }
+
+    TrafficContext stage() {
+        return stage;
+    }
+
+    Traffic traffic() {
+        return traffic;
+    }
+
+    /** Starts the watchers and the clients. Returns the number of clients. */
+    int start(Crowd crowd) {
+        for (StoreAccess member : members) {
+            historians.add(new ChangeWatcher(member, log, violations, clock));
+        }
+        startCallers(traffic, crowd.steady());
+        startCallers(leases, members.size());
+        if (members.size() > 1) {
+            List<Itinerary.Stop> stops = new ArrayList<>();
+            for (StoreAccess member : members) {
+                stops.add(new Itinerary.Stop(member.name(), connect(member, CALL_LIMIT)));
+            }
+            startRoamers(stops, traffic, crowd.roamers());
+            startRoamers(stops, new HandoverTraffic(stage), crowd.handovers());
+        }
+        return threads.size();
+    }
+
+    private void startCallers(Traffic traffic, int count) {
+        for (int i = 0; i < count; i++) {
+            StoreAccess member = members.get(i % members.size());
+            PlinthClient client =
+                    connect(member, i / members.size() % 2 == 0 ? CALL_LIMIT : PATIENT_LIMIT);
+            RecordingClient caller = caller(member, client);
+            threads.add(Thread.ofVirtual().start(() -> call(caller, traffic)));
+        }
+    }
+
+    private void startRoamers(List<Itinerary.Stop> stops, Traffic traffic, int count) {
+        for (int i = 0; i < count; i++) {
+            RecordingClient caller = caller(stops);
+            threads.add(Thread.ofVirtual().start(() -> call(caller, traffic)));
+        }
+    }
+
+    private PlinthClient connect(StoreAccess member, Duration deadline) {
+        PlinthClient client =
+                member.clientBuilder().retry(RetryPolicy.NONE).defaultDeadline(deadline).build();
+        clients.add(client);
+        return client;
+    }
+
+    private RecordingClient caller(StoreAccess member, PlinthClient client) {
+        return caller(List.of(new Itinerary.Stop(member.name(), client)));
+    }
+
+    private synchronized RecordingClient caller(List<Itinerary.Stop> stops) {
+        RecordingClient caller =
+                new RecordingClient(
+                        shared.callers().incrementAndGet(),
+                        new Itinerary(stops),
+                        random.split(),
+                        clock);
+        callers.add(caller);
+        return caller;
+    }
+
+    private void call(RecordingClient caller, Traffic traffic) {
+        try {
+            while (!isStopping) {
+                if (!traffic.step(caller)) {
+                    Thread.sleep(AFTER_FAILURE_MILLIS);
+                }
+            }
+        } catch (InterruptedException _) {
+            Thread.currentThread().interrupt();
+        } catch (RuntimeException e) {
+            shared.onBug().accept(e);
+        }
+    }
+
+    synchronized Housekeeper startHousekeeper(boolean defragments) {
+        return new Housekeeper(members, log, defragments, random.split());
+    }
+
+    /** The clients make no further call. */
+    void stop() {
+        isStopping = true;
+    }
+
+    /** Waits for the last calls, and until all members serve. Returns false if one does not. */
+    boolean awaitQuiet() throws InterruptedException {
+        for (Thread thread : threads) {
+            thread.join();
+        }
+        for (StoreAccess member : members) {
+            if (!member.awaitServing(QUIET_LIMIT)) {
+                stage.broken(
+                        "every member comes back",
+                        "%s does not serve although all faults are over; its log ends with\n%s"
+                                .formatted(member, member.member().endOfLog()));
+                return false;
+            }
+        }
+        return true;
+    }
+
+    /**
+     * Waits until all watchers are up to date, compares the members' data, and runs the traffic's
+     * own checks.
+     *
+     * @param leaderMayMove whether that can happen at any time, which can fail one read
+     * @return whether the change log is complete
+     */
+    boolean settle(boolean leaderMayMove) throws InterruptedException {
+        StoreAccess first = members.getFirst();
+        for (Traffic each : List.of(traffic, leases)) {
+            each.settle(caller(first, first.client()));
+        }
+        // Read everything once more, through each member.
+        long last = 0;
+        for (StoreAccess member : members) {
+            PlinthClient client =
+                    member.client().with(CallOptions.DEFAULT.withDeadline(QUIET_LIMIT));
+            RecordingClient caller = caller(member, client);
+            if (caller.list("").isEmpty() && (!leaderMayMove || caller.list("").isEmpty())) {
+                violations.add(
+                        "every member comes back",
+                        "it did not answer although all faults were over",
+                        caller.history().getLast());
+                return false;
+            }
+            last = Math.max(last, caller.history().getLast().revision());
+        }
+        boolean isComplete = true;
+        for (StoreAccess member : members) {
+            if (!log.await(member.name(), last, QUIET_LIMIT.toMillis())) {
+                violations.addAt(
+                        clock.getAsLong(),
+                        "a watch reports every change once, in order",
+                        String.format(
+                                Locale.ROOT,
+                                "the watcher at %s reported changes up to revision %d; the store is at %d",
+                                member,
+                                log.position(member.name()),
+                                last));
+                isComplete = false;
+            }
+        }
+        compareHashes(last);
+        if (isComplete) {
+            traffic.check();
+            leases.check();
+        }
+        return isComplete;
+    }
+
+    private void compareHashes(long revision) {
+        List<String> hashes = new ArrayList<>();
+        for (StoreAccess member : members) {
+            try {
+                int hash =
+                        member.client()
+                                .with(CallOptions.DEFAULT.withDeadline(QUIET_LIMIT))
+                                .maintenance()
+                                .hash(revision);
+                hashes.add(Integer.toUnsignedString(hash));
+            } catch (EtcdException e) {
+                hashes.add(String.valueOf(e.getMessage()));
+            }
+        }
+        if (hashes.stream().distinct().count() != 1) {
+            violations.addAt(
+                    clock.getAsLong(),
+                    "all members have the same data",
+                    String.format(Locale.ROOT, "hashes at revision %d: %s", revision, hashes));
+        }
+    }
+
+    /** What {@link #judge} has looked at. */
+    record Verdict(List<Operation> operations, long revisions, int lateWrites, long latestNanos) {}
+
+    /**
+     * Checks the history. Call it after {@link #close}.
+     *
+     * @param mayBeFull whether writes may be refused for lack of space without a fault
+     */
+    Verdict judge(boolean mayBeFull) {
+        List<Operation> operations = new ArrayList<>();
+        callers.forEach(caller -> operations.addAll(caller.history()));
+        StoreCheck check = new StoreCheck(log, operations, violations);
+        check.run();
+        new ErrorCheck(shared.disturbances(), violations, mayBeFull).run(operations);
+        return new Verdict(operations, log.last(), check.lateWrites(), check.latestNanos());
+    }
+
+    @Override
+    public void close() {
+        isStopping = true;
+        traffic.close();
+        historians.forEach(ChangeWatcher::close);
+        clients.forEach(PlinthClient::close);
+    }
+}

@@ -1,0 +1,58 @@
+package dev.plinth.lab.torture.cluster;
+
+import dev.plinth.client.ClusterMember;
+import dev.plinth.client.PlinthClient;
+import dev.plinth.keyspaces.admin.KeyspaceEntry;
+import dev.plinth.keyspaces.catalog.ReplicaIds;
+import java.util.List;
+import org.jspecify.annotations.Nullable;
+
+/** A keyspace that should serve on all these members. */
+public record ActiveKeyspace(KeyspaceEntry entry, List<TortureMember> members) {
+    public String name() {
+        return entry.name();
+    }
+
+    public int port() {
+        return entry.address().port();
+    }
+
+    /**
+     * Waits until it has exactly the cluster's members, and each of them knows that. No member may
+     * be added or removed meanwhile.
+     *
+     * @return what is still wrong when the {@link Patience} ends; otherwise null
+     */
+    public @Nullable String awaitWhole() throws InterruptedException {
+        for (TortureMember member : members) {
+            String complaint = Patience.await(() -> flawAt(member));
+            if (complaint != null) {
+                return "keyspace %s at %s: %s".formatted(name(), member, complaint);
+            }
+        }
+        return null;
+    }
+
+    /** Null if this member serves it, and lists the cluster's members for it. */
+    public @Nullable String flawAt(TortureMember member) {
+        try (PlinthClient main = member.visit(member.clientPort());
+                PlinthClient own = member.visit(port())) {
+            List<ClusterMember> replicas = own.cluster().members();
+            List<ClusterMember> cluster = main.cluster().members();
+            return follows(replicas, cluster)
+                    ? null
+                    : "it has the members %s, and the cluster %s".formatted(replicas, cluster);
+        }
+    }
+
+    static boolean follows(List<ClusterMember> replicas, List<ClusterMember> cluster) {
+        return replicas.size() == cluster.size()
+                && cluster.stream()
+                        .allMatch(member -> replicas.stream().anyMatch(each -> isOn(each, member)));
+    }
+
+    private static boolean isOn(ClusterMember replica, ClusterMember member) {
+        return ReplicaIds.isOn(replica.id(), member.id())
+                && replica.isLearner() == member.isLearner();
+    }
+}

@@ -1,0 +1,93 @@
+package dev.plinth.lab.torture.cluster;
+
+import dev.plinth.client.Bytes;
+import dev.plinth.client.CallOptions;
+import dev.plinth.client.EtcdException;
+import dev.plinth.client.PlinthClient;
+import dev.plinth.client.Range;
+import dev.plinth.client.RetryPolicy;
+import java.time.Duration;
+import java.util.function.Supplier;
+
+/** The way to one store through one member: to the main store, or to a keyspace. */
+public final class StoreAccess implements AutoCloseable {
+    private static final Duration RESPONSE_LIMIT = Duration.ofSeconds(2);
+
+    /** Includes connecting, and perhaps a handshake with a member that has just started. */
+    private static final Duration FIRST_RESPONSE_LIMIT = Duration.ofSeconds(8);
+
+    private static final long RETRY_MILLIS = 250;
+
+    private final TortureMember member;
+    private final Supplier<PlinthClient.Builder> builders;
+
+    /** Replaced each time the member comes back. */
+    private volatile PlinthClient client;
+
+    StoreAccess(TortureMember member, Supplier<PlinthClient.Builder> builders) {
+        this.member = member;
+        this.builders = builders;
+        this.client = newClient();
+    }
+
+    public TortureMember member() {
+        return member;
+    }
+
+    /** The member's name. */
+    public String name() {
+        return member.name();
+    }
+
+    /** Begins a client that talks to this member only. */
+    public PlinthClient.Builder clientBuilder() {
+        return builders.get();
+    }
+
+    /** A client that talks to this member only, for administration. */
+    public PlinthClient client() {
+        return client;
+    }
+
+    private PlinthClient newClient() {
+        return clientBuilder().retry(RetryPolicy.NONE).defaultDeadline(RESPONSE_LIMIT).build();
+    }
+
+    /**
+     * Waits until the member responds to a linearizable read. Returns false if it exits or takes
+     * too long.
+     */
+    public boolean awaitServing(Duration most) throws InterruptedException {
+        long limit = System.nanoTime() + most.toNanos();
+        while (true) {
+            // A client that has failed for long waits up to two minutes before it reconnects.
+            PlinthClient fresh = newClient();
+            try {
+                var _ =
+                        fresh.with(CallOptions.DEFAULT.withDeadline(FIRST_RESPONSE_LIMIT))
+                                .kv()
+                                .range(Range.key(Bytes.of("ready")));
+                PlinthClient old = client;
+                client = fresh;
+                old.close();
+                return true;
+            } catch (EtcdException _) {
+                fresh.close();
+                if (!member.runs() || System.nanoTime() > limit) {
+                    return false;
+                }
+                Thread.sleep(RETRY_MILLIS);
+            }
+        }
+    }
+
+    @Override
+    public void close() {
+        client.close();
+    }
+
+    @Override
+    public String toString() {
+        return name();
+    }
+}

@@ -1,0 +1,112 @@
+package dev.plinth.lab.torture.faults;
+
+import dev.plinth.keyspaces.admin.MemberReport;
+import dev.plinth.keyspaces.admin.ReplicaReport;
+import dev.plinth.lab.torture.cluster.ActiveKeyspace;
+import dev.plinth.lab.torture.cluster.KeyspaceApi;
+import dev.plinth.lab.torture.cluster.Patience;
+import dev.plinth.lab.torture.cluster.TortureMember;
+import dev.plinth.tools.cluster.Folders;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.nio.file.StandardOpenOption;
+import java.util.Arrays;
+import java.util.List;
+import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
+
+/** Ruins the files of one replica of a keyspace while its member is down, and has it repaired. */
+record Damage(ActiveKeyspace keyspace, Harm harm) {
+    /** Covers both meta pages of a database. */
+    private static final int RUINED_BYTES = 8 << 10;
+
+    enum Harm {
+        FOLDER,
+        DATABASE,
+        LOG
+    }
+
+    /** Takes the choices from the fault's time, so that a seed repeats them. */
+    static Damage of(Fault fault, List<ActiveKeyspace> keyspaces) {
+        int number = Math.toIntExact(fault.at().toMillis());
+        Harm[] harms = Harm.values();
+        return new Damage(
+                keyspaces.get(number / harms.length % keyspaces.size()),
+                harms[number % harms.length]);
+    }
+
+    String describe() {
+        String part =
+                switch (harm) {
+                    case FOLDER -> "folder";
+                    case DATABASE -> "database";
+                    case LOG -> "log";
+                };
+        return " (the %s of keyspace %s)".formatted(part, keyspace.name());
+    }
+
+    /**
+     * Returns when the keyspace is whole again. No other member may lose data meanwhile.
+     *
+     * @param repairsItself whether the member needs no operator
+     * @throws IOException if the keyspace does not recover
+     */
+    void inflict(TortureMember victim, boolean repairsItself)
+            throws IOException, InterruptedException {
+        // A group that is still taking in a new member may need this copy for its majority.
+        require(keyspace.awaitWhole());
+        victim.kill();
+        try {
+            ruin(victim.keyspacesFolder().resolve(keyspace.name() + "." + keyspace.entry().id()));
+        } finally {
+            victim.startAgain();
+        }
+        KeyspaceApi api = new KeyspaceApi(victim);
+        require(
+                Patience.await(() -> {
+                    ReplicaReport replica = replica(api);
+                    if (replica.role() == ReplicaReport.Role.STOPPED && !repairsItself) {
+                        var _ = api.repair(keyspace.name());
+                    }
+                    return replica.isRunning() ? keyspace.flawAt(victim) : replica.toString();
+                }));
+        require(keyspace.awaitWhole());
+    }
+
+    private ReplicaReport replica(KeyspaceApi api) throws IOException {
+        return api.report(MemberReport.Detail.REPLICAS).replicas().stream()
+                .filter(each -> each.keyspaceId().equals(keyspace.entry().id()))
+                .findFirst()
+                .orElseThrow(() -> new IOException("the member does not list the keyspace"));
+    }
+
+    private void require(@Nullable String complaint) throws IOException {
+        if (complaint != null) {
+            throw new IOException(
+                    "keyspace %s has not recovered: %s".formatted(keyspace.name(), complaint));
+        }
+    }
+
+    private void ruin(Path folder) throws IOException {
+        switch (harm) {
+            case FOLDER -> Folders.delete(folder);
+            case DATABASE -> overwriteHead(folder.resolve("member/snap/db"));
+            case LOG -> {
+                try (Stream<Path> files = Files.list(folder.resolve("member/wal"))) {
+                    for (Path file : files.toList()) {
+                        if (file.toString().endsWith(".wal")) {
+                            overwriteHead(file);
+                        }
+                    }
+                }
+            }
+        }
+    }
+
+    private static void overwriteHead(Path file) throws IOException {
+        byte[] junk = new byte[RUINED_BYTES];
+        Arrays.fill(junk, (byte) 0x5a);
+        Files.write(file, junk, StandardOpenOption.WRITE);
+    }
+}

@@ -1,0 +1,71 @@
+package dev.plinth.lab.torture.keyspaces;
+
+import dev.plinth.lab.torture.history.KeyVersion;
+import dev.plinth.lab.torture.history.StoreCheck;
+import java.util.List;
+import java.util.Set;
+import java.util.TreeSet;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * What a keyspace with a single client must contain. Each write has its own key, so one that takes
+ * effect late hides no other.
+ */
+final class Contents {
+    private final Set<Long> certain = new TreeSet<>();
+    private final Set<Long> possible = new TreeSet<>();
+    private long revision;
+
+    static String key(long number) {
+        return "value/" + number;
+    }
+
+    /** What a snapshot contains. */
+    Contents copy() {
+        Contents copy = new Contents();
+        copy.certain.addAll(certain);
+        copy.possible.addAll(possible);
+        copy.revision = revision;
+        return copy;
+    }
+
+    /** What this snapshot gives when it replaces a keyspace, whose revision must not go back. */
+    Contents replacing(Contents former) {
+        Contents copy = copy();
+        copy.revision = Math.max(revision, former.revision) + 1;
+        return copy;
+    }
+
+    void sending(long number) {
+        possible.add(number);
+    }
+
+    void acknowledged(long number, long atRevision) {
+        certain.add(number);
+        revision = Math.max(revision, atRevision);
+    }
+
+    /** Judges a linearizable read of all keys. Returns null if it is right. */
+    @Nullable String contradiction(long atRevision, List<KeyVersion> items) {
+        Set<Long> seen = new TreeSet<>();
+        for (KeyVersion item : items) {
+            if (item.key().startsWith(StoreCheck.UNRECORDED)) {
+                continue;
+            }
+            if (!possible.contains(item.value()) || !item.key().equals(key(item.value()))) {
+                return "nobody wrote this to it: " + item;
+            }
+            seen.add(item.value());
+        }
+        List<Long> lost = certain.stream().filter(each -> !seen.contains(each)).toList();
+        if (!lost.isEmpty()) {
+            return "it has lost the writes " + lost;
+        }
+        if (atRevision < revision) {
+            return "its revision is %s, and should be at least %s".formatted(atRevision, revision);
+        }
+        certain.addAll(seen);
+        revision = atRevision;
+        return null;
+    }
+}

@@ -1,0 +1,54 @@
+package dev.plinth.lab.torture.keyspaces;
+
+import dev.plinth.client.Bytes;
+import dev.plinth.client.Header;
+import dev.plinth.client.PlinthClient;
+import dev.plinth.client.Range;
+import dev.plinth.lab.torture.cluster.ActiveKeyspace;
+import dev.plinth.lab.torture.cluster.Patience;
+import dev.plinth.lab.torture.cluster.TortureMember;
+import dev.plinth.lab.torture.history.StoreCheck;
+import dev.plinth.server.state.cluster.MemberIds;
+import java.util.ArrayList;
+import java.util.List;
+import org.jspecify.annotations.Nullable;
+
+/** Checks that an active keyspace has the cluster's members, and works alike on all of them. */
+record EndCheck(ActiveKeyspace keyspace) {
+    private static final Bytes KEY = Bytes.of(StoreCheck.UNRECORDED + "end");
+
+    /** Returns null if all is well. All faults must be over. */
+    @Nullable String run() throws InterruptedException {
+        String flaw = keyspace.awaitWhole();
+        if (flaw != null) {
+            return flaw;
+        }
+        String complaint = Patience.await(this::writeAndCompare);
+        return complaint == null ? null : "keyspace " + keyspace.name() + ": " + complaint;
+    }
+
+    private @Nullable String writeAndCompare() {
+        long revision = 0;
+        for (TortureMember member : keyspace.members()) {
+            try (PlinthClient client = member.visit(keyspace.port())) {
+                Header header = client.kv().put(KEY, Bytes.EMPTY).header();
+                String id = MemberIds.text(header.clusterId());
+                if (!id.equals(keyspace.entry().id())) {
+                    return "%s serves %s at its port".formatted(member, id);
+                }
+                revision = header.revision();
+            }
+        }
+        List<String> hashes = new ArrayList<>();
+        for (TortureMember member : keyspace.members()) {
+            try (PlinthClient client = member.visit(keyspace.port())) {
+                // The member has applied the revision once this returns.
+                var _ = client.kv().range(Range.key(KEY));
+                hashes.add(Integer.toUnsignedString(client.maintenance().hash(revision)));
+            }
+        }
+        return hashes.stream().distinct().count() == 1
+                ? null
+                : "hashes at revision %s: %s".formatted(revision, hashes);
+    }
+}

@@ -1,0 +1,259 @@
+package dev.plinth.lab.torture.keyspaces;
+
+import dev.plinth.keyspaces.admin.KeyspaceEntry;
+import dev.plinth.keyspaces.admin.MemberReport;
+import dev.plinth.keyspaces.catalog.Keyspace;
+import dev.plinth.lab.torture.cluster.ActiveKeyspace;
+import dev.plinth.lab.torture.cluster.KeyspaceApi;
+import dev.plinth.lab.torture.cluster.Patience;
+import dev.plinth.lab.torture.cluster.ProcessGuardian;
+import dev.plinth.lab.torture.cluster.TortureMember;
+import dev.plinth.lab.torture.faults.FaultLog;
+import dev.plinth.lab.torture.history.Violations;
+import dev.plinth.server.ports.FreePorts;
+import java.io.IOException;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Instant;
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.SplittableRandom;
+import java.util.concurrent.CountDownLatch;
+import java.util.concurrent.TimeUnit;
+import java.util.function.Consumer;
+import java.util.function.LongSupplier;
+import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
+
+/** The keyspaces of a round: those that last and get traffic, and those that come and go. */
+public final class KeyspaceRound implements AutoCloseable {
+    private static final int MORE_TENANTS = 2;
+    private static final int LOG_LINES_MAX = 5;
+    private static final String RECOVERS = "every keyspace serves on every member";
+
+    private final int count;
+    private final List<TortureMember> members;
+    private final Path folder;
+    private final LongSupplier clock;
+    private final Journal journal;
+    private final FreePorts ports;
+    private final List<ActiveKeyspace> lasting = new ArrayList<>();
+    private final Map<TortureMember, Footprint> footprints = new HashMap<>();
+    private final List<Tenant> tenants = new ArrayList<>();
+    private final List<Thread> threads = new ArrayList<>();
+    private final CountDownLatch stop = new CountDownLatch(1);
+
+    /**
+     * Creates nothing yet.
+     *
+     * @param count of the keyspaces that last
+     * @param clock nanoseconds since the start of the round
+     */
+    public KeyspaceRound(
+            int count,
+            List<TortureMember> members,
+            Path folder,
+            Violations violations,
+            LongSupplier clock)
+            throws IOException {
+        this.count = count;
+        this.members = members;
+        this.folder = folder;
+        this.clock = clock;
+        this.journal = new Journal(folder, violations, clock);
+        this.ports = FreePorts.reserve(count + (count + MORE_TENANTS) * Tenant.PORTS);
+    }
+
+    /**
+     * Creates the keyspaces that last, and returns when they serve.
+     *
+     * @throws IOException if they do not
+     */
+    public List<ActiveKeyspace> create() throws IOException, InterruptedException {
+        for (int i = 0; i < count; i++) {
+            String name = "lasting" + (i + 1);
+            int port = ports.get(i);
+            String complaint = Patience.await(() -> create(name, port));
+            complaint = complaint == null ? lasting.getLast().awaitWhole() : complaint;
+            if (complaint != null) {
+                throw new IOException("cannot create keyspace " + name + ": " + complaint);
+            }
+        }
+        for (TortureMember member : members) {
+            footprints.put(member, Footprint.of(member));
+        }
+        return List.copyOf(lasting);
+    }
+
+    private @Nullable String create(String name, int port) throws IOException {
+        KeyspaceApi api = new KeyspaceApi(members.getFirst());
+        for (KeyspaceEntry entry : api.currentReport().keyspaces()) {
+            if (entry.name().equals(name) && entry.state() == Keyspace.State.ACTIVE) {
+                lasting.add(new ActiveKeyspace(entry, members));
+                return null;
+            }
+        }
+        var _ = api.create(name, port);
+        return "it is not listed";
+    }
+
+    /**
+     * Starts the tenants.
+     *
+     * @param launcher the path of {@code plinth}
+     * @param onBug gets a failure of this program
+     */
+    public void start(
+            String launcher,
+            ProcessGuardian guardian,
+            SplittableRandom random,
+            Consumer<RuntimeException> onBug) {
+        SnapshotCommands commands = new SnapshotCommands(launcher, guardian);
+        for (int i = 0; i < count + MORE_TENANTS; i++) {
+            int port = ports.get(count + i * Tenant.PORTS);
+            Tenant tenant =
+                    new Tenant(i + 1, port, members, commands, folder, journal, random.split());
+            tenants.add(tenant);
+            threads.add(Thread.ofVirtual().start(() -> run(tenant, onBug)));
+        }
+    }
+
+    private void run(Tenant tenant, Consumer<RuntimeException> onBug) {
+        try {
+            boolean isOver = false;
+            while (!isOver) {
+                isOver = stop.await(tenant.step().toMillis(), TimeUnit.MILLISECONDS);
+            }
+        } catch (InterruptedException _) {
+            Thread.currentThread().interrupt();
+        } catch (RuntimeException e) {
+            onBug.accept(e);
+        }
+    }
+
+    /** Lets each tenant end its step. */
+    public void stop() throws InterruptedException {
+        stop.countDown();
+        for (Thread thread : threads) {
+            thread.join();
+        }
+    }
+
+    /** Checks all keyspaces, once all faults are over. Returns whether they serve. */
+    public boolean settle() throws InterruptedException {
+        for (Tenant tenant : tenants) {
+            if (!holds(RECOVERS, Patience.await(tenant::finish))) {
+                return false;
+            }
+        }
+        List<KeyspaceEntry> active = new ArrayList<>();
+        if (!holds(RECOVERS, Patience.await(() -> listActive(active)))) {
+            return false;
+        }
+        for (KeyspaceEntry entry : active) {
+            if (!holds(RECOVERS, new EndCheck(new ActiveKeyspace(entry, members)).run())) {
+                return false;
+            }
+        }
+        return true;
+    }
+
+    private @Nullable String listActive(List<KeyspaceEntry> into) throws IOException {
+        List<KeyspaceEntry> listed = listed();
+        if (listed.stream().anyMatch(each -> each.state() == Keyspace.State.CREATING)) {
+            return "a creation does not end: " + listed;
+        }
+        if (!lasting.stream().map(ActiveKeyspace::entry).allMatch(listed::contains)) {
+            return "a lasting keyspace is missing or has changed: " + listed;
+        }
+        listed.stream().filter(each -> !each.isDeleted()).forEach(into::add);
+        return null;
+    }
+
+    private List<KeyspaceEntry> listed() throws IOException {
+        return new KeyspaceApi(members.getFirst()).currentReport().keyspaces();
+    }
+
+    /**
+     * Deletes the tenants' keyspaces, and checks that nothing of them stays. Clients must be gone.
+     */
+    public void checkLeaks() throws InterruptedException {
+        String complaint =
+                Patience.await(() -> {
+                    if (listed().size() > lasting.size()) {
+                        for (Tenant tenant : tenants) {
+                            tenant.leave();
+                        }
+                    }
+                    return leak();
+                });
+        var _ = holds("a member frees what it no longer needs", complaint);
+    }
+
+    private @Nullable String leak() throws IOException {
+        List<String> ids = lasting.stream().map(each -> each.entry().id()).toList();
+        for (Map.Entry<TortureMember, Footprint> before : footprints.entrySet()) {
+            String leak =
+                    Footprint.of(before.getKey()).leakSince(before.getValue(), ids, members.size());
+            if (leak != null) {
+                return before.getKey() + ": " + leak;
+            }
+        }
+        return null;
+    }
+
+    /** Reports the errors in the members' logs that no fault explains. */
+    public void checkLogs(FaultLog disturbances) throws IOException {
+        LogCheck check =
+                new LogCheck(Instant.now().minusNanos(clock.getAsLong()), disturbances.all());
+        for (TortureMember member : members) {
+            // A killed process may have left half a character.
+            try (Stream<String> lines =
+                    Files.lines(member.logFile(), StandardCharsets.ISO_8859_1)) {
+                lines.filter(line -> check.isUnexpected(member.name(), line))
+                        .limit(LOG_LINES_MAX)
+                        .forEach(line ->
+                                journal.broken(
+                                        "a member logs no error without a reason",
+                                        member + ": " + line));
+            }
+        }
+    }
+
+    private boolean holds(String promise, @Nullable String complaint) {
+        if (complaint != null) {
+            journal.broken(promise, complaint);
+        }
+        return complaint == null;
+    }
+
+    /** Keeps what ends with the processes: each one's view, and its threads in its log. */
+    public void keepEvidence() throws IOException, InterruptedException {
+        for (TortureMember member : members) {
+            member.logThreads();
+            try {
+                MemberReport report = new KeyspaceApi(member).report(MemberReport.Detail.PROOF);
+                journal.note(member + " is " + report.member() + " among " + report.members());
+                report.keyspaces().forEach(each -> journal.note(member + " lists " + each));
+                report.replicas().forEach(each -> journal.note(member + " runs " + each));
+            } catch (IOException e) {
+                journal.note("no report: " + e.getMessage());
+            }
+        }
+    }
+
+    /** The operator's changes, for people. */
+    public String summary() {
+        return journal.summary();
+    }
+
+    @Override
+    public void close() {
+        stop.countDown();
+        threads.forEach(Thread::interrupt);
+        ports.close();
+    }
+}

@@ -1,0 +1,51 @@
+package dev.plinth.lab.torture.keyspaces;
+
+import dev.plinth.lab.torture.faults.Fault;
+import dev.plinth.lab.torture.faults.FaultLog.Disturbance;
+import java.time.Duration;
+import java.time.Instant;
+import java.time.OffsetDateTime;
+import java.util.List;
+import java.util.Set;
+import java.util.regex.Matcher;
+import java.util.regex.Pattern;
+
+/**
+ * Finds the lines of a member's log that no fault explains.
+ *
+ * @param start the zero of the faults' times
+ */
+record LogCheck(Instant start, List<Disturbance> disturbances) {
+    private static final Pattern ERROR =
+            Pattern.compile(
+                    "\"level\":\"(?:error|dpanic|panic|fatal)\",\"ts\":\"([^\"]+?)(Z|[+-]\\d\\d)(\\d\\d)?\"");
+
+    /** No fault explains these, at any level. */
+    private static final Pattern BUG =
+            Pattern.compile(
+                    "Exception in thread|AssertionError|OutOfMemoryError|StackOverflowError"
+                            + "|(?:NullPointer|ClassCast|IndexOutOfBounds|ConcurrentModification)Exception");
+
+    /** Faults after which a member may fail to write, to read its files, or to join. */
+    private static final Set<Fault.Kind> HARMFUL =
+            Set.of(Fault.Kind.FULL_DISK, Fault.Kind.DAMAGE, Fault.Kind.REPLACE);
+
+    private static final long AFTERMATH_NANOS = Duration.ofSeconds(30).toNanos();
+
+    boolean isUnexpected(String member, String line) {
+        if (BUG.matcher(line).find()) {
+            return true;
+        }
+        Matcher error = ERROR.matcher(line);
+        if (!error.find()) {
+            return false;
+        }
+        // The log writes an offset as +0100.
+        String minutes = error.group(3) == null ? "" : ":" + error.group(3);
+        Instant time = OffsetDateTime.parse(error.group(1) + error.group(2) + minutes).toInstant();
+        long nanos = Duration.between(start, time).toNanos();
+        return disturbances.stream()
+                .filter(each -> each.member().equals(member) && HARMFUL.contains(each.kind()))
+                .noneMatch(each -> each.begin() <= nanos && nanos - AFTERMATH_NANOS <= each.end());
+    }
+}

@@ -1,0 +1,58 @@
+package dev.plinth.lab.torture.keyspaces;
+
+import com.google.protobuf.StringValue;
+import dev.plinth.keyspaces.admin.Outcome;
+import dev.plinth.lab.torture.cluster.ProcessGuardian;
+import dev.plinth.lab.torture.cluster.TortureMember;
+import dev.plinth.server.clients.api.InsightCalls;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
+
+/**
+ * Makes keyspaces from a snapshot with {@code plinth ctl}, because the tool does part of that work.
+ * A command that fails throws an {@link IOException} with its words.
+ */
+record SnapshotCommands(String launcher, ProcessGuardian guardian) {
+    private static final Duration LIMIT = Duration.ofMinutes(1);
+
+    Outcome create(TortureMember member, String name, Path snapshot, int port)
+            throws IOException, InterruptedException {
+        return run(member, snapshot, List.of("create", name, "--port=" + port));
+    }
+
+    Outcome restore(TortureMember member, String name, Path snapshot)
+            throws IOException, InterruptedException {
+        return run(member, snapshot, List.of("restore", name, "--confirm=" + name));
+    }
+
+    private Outcome run(TortureMember member, Path snapshot, List<String> words)
+            throws IOException, InterruptedException {
+        List<String> command = new ArrayList<>(List.of(launcher, "ctl", "keyspace"));
+        command.addAll(words);
+        command.addAll(List.of("--from=" + snapshot, "--timeout=20s", "--write-out=json"));
+        command.addAll(member.ctlFlags());
+        Path out = Path.of(snapshot + ".out");
+        Path errors = Path.of(snapshot + ".errors");
+        ProcessBuilder builder =
+                new ProcessBuilder(command)
+                        .redirectOutput(out.toFile())
+                        .redirectError(errors.toFile());
+        // The user's own settings are meant for another cluster.
+        builder.environment().keySet().removeIf(name -> name.startsWith("ETCDCTL_"));
+        builder.environment().put("TMPDIR", String.valueOf(snapshot.getParent()));
+        Process process = guardian.start(builder);
+        try {
+            if (!process.waitFor(LIMIT) || process.exitValue() != 0) {
+                throw new IOException("ctl: " + Files.readString(errors).strip());
+            }
+        } finally {
+            process.destroyForcibly();
+        }
+        // The tool prints the keyspaces under the same names as an outcome has.
+        return InsightCalls.decode(StringValue.of(Files.readString(out)), Outcome.class);
+    }
+}

@@ -1,0 +1,323 @@
+package dev.plinth.lab.torture.keyspaces;
+
+import dev.plinth.client.EtcdException;
+import dev.plinth.keyspaces.admin.KeyspaceEntry;
+import dev.plinth.keyspaces.admin.Outcome;
+import dev.plinth.keyspaces.catalog.Keyspace;
+import dev.plinth.lab.torture.cluster.KeyspaceApi;
+import dev.plinth.lab.torture.cluster.TortureMember;
+import dev.plinth.lab.torture.keyspaces.Expectations.Group;
+import java.io.IOException;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.List;
+import java.util.Objects;
+import java.util.random.RandomGenerator;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * One keyspace after another on the same two ports. It is created, used, left idle, changed,
+ * restored, deleted and brought back, one step at a time.
+ *
+ * <p>A change whose outcome is unknown may take effect at any later time. So the tenant checks what
+ * has become of it, deletes all its keyspaces, and goes on under a new name. Not thread-safe.
+ */
+final class Tenant {
+    static final int PORTS = 2;
+    static final String CHANGES_HOLD = "an acknowledged change of a keyspace holds";
+
+    /** The words of the refusals that are known to change nothing. */
+    private static final List<String> REFUSALS =
+            List.of(
+                    "a new keyspace needs all members",
+                    "nothing was changed",
+                    "so no keyspace can be changed",
+                    "a learner cannot create",
+                    "is leaving the cluster",
+                    "are still in the cluster");
+
+    private static final Duration KEEP = Duration.ofHours(24);
+    private static final int WRITES_MAX = 12;
+    private static final int PAUSE_MILLIS_MAX = 400;
+    private static final int IDLE_MILLIS_MAX = 12_000;
+
+    private enum Step {
+        VISIT,
+        IDLE,
+        UPDATE,
+        RESTORE,
+        DELETE,
+        PURGE
+    }
+
+    /** Visits are the most frequent. */
+    private static final List<Step> STEPS =
+            List.of(
+                    Step.VISIT,
+                    Step.VISIT,
+                    Step.VISIT,
+                    Step.VISIT,
+                    Step.IDLE,
+                    Step.UPDATE,
+                    Step.RESTORE,
+                    Step.DELETE,
+                    Step.DELETE,
+                    Step.PURGE);
+
+    /**
+     * A change whose outcome is unknown.
+     *
+     * @param fresh what a group contains if the change has made one
+     * @param keepsServing whether the name must have an active group in any case
+     */
+    private record Doubt(Contents fresh, boolean keepsServing) {}
+
+    @FunctionalInterface
+    private interface Call {
+        Outcome make() throws IOException, InterruptedException;
+    }
+
+    private final String prefix;
+    private final int firstPort;
+    private final List<TortureMember> members;
+    private final SnapshotCommands commands;
+    private final Path snapshotFile;
+    private final Journal journal;
+    private final RandomGenerator random;
+    private final TenantClient client;
+    private final Expectations expected = new Expectations();
+    private int generation = 1;
+    private @Nullable Doubt doubt;
+    private boolean mustClear;
+
+    /** What {@link #snapshotFile} contains; null if it is unusable. */
+    private @Nullable Contents saved;
+
+    /**
+     * @param number 1 for the first
+     */
+    Tenant(
+            int number,
+            int firstPort,
+            List<TortureMember> members,
+            SnapshotCommands commands,
+            Path folder,
+            Journal journal,
+            RandomGenerator random) {
+        this.prefix = "tenant" + number + "-";
+        this.firstPort = firstPort;
+        this.members = members;
+        this.commands = commands;
+        this.snapshotFile = folder.resolve(prefix + "snapshot.db");
+        this.journal = journal;
+        this.random = random;
+        this.client = new TenantClient(number, journal);
+    }
+
+    private String name() {
+        return prefix + generation;
+    }
+
+    /** Takes one step through any member. Returns how long to wait before the next. */
+    Duration step() throws InterruptedException {
+        KeyspaceApi api = anyMember();
+        Step step = STEPS.get(random.nextInt(STEPS.size()));
+        try {
+            Group live = prepare(api);
+            if (live != null) {
+                take(step, api, live);
+            }
+        } catch (IOException | EtcdException e) {
+            journal.note("%s at %s: %s".formatted(name(), api.member(), e.getMessage()));
+        }
+        boolean idles = step == Step.IDLE && doubt == null && expected.live() != null;
+        return Duration.ofMillis(random.nextInt(idles ? IDLE_MILLIS_MAX : PAUSE_MILLIS_MAX));
+    }
+
+    /** Works towards a keyspace that has proved its contents. Returns null once there is one. */
+    @Nullable String finish() throws IOException, InterruptedException {
+        KeyspaceApi api = anyMember();
+        Group live = prepare(api);
+        if (live == null) {
+            return name() + " does not become active";
+        }
+        client.visit(api.member(), live, 1);
+        return null;
+    }
+
+    /** Deletes all its keyspaces for good. */
+    void leave() throws IOException {
+        KeyspaceApi api = anyMember();
+        clear(api, api.currentReport().keyspaces());
+    }
+
+    private KeyspaceApi anyMember() {
+        return new KeyspaceApi(members.get(random.nextInt(members.size())));
+    }
+
+    /** Checks the list of keyspaces. Returns the live group, or takes a step towards one. */
+    private @Nullable Group prepare(KeyspaceApi api) throws IOException, InterruptedException {
+        List<KeyspaceEntry> listed = api.currentReport().keyspaces();
+        if (doubt != null) {
+            resolve(doubt, api.member(), listed);
+            return null;
+        }
+        String contradiction = expected.contradiction(listed);
+        if (contradiction != null) {
+            journal.broken(
+                    CHANGES_HOLD,
+                    "the list at %s is %s; %s".formatted(api.member(), listed, contradiction));
+            abandon();
+        }
+        Group live = expected.live();
+        if (mustClear) {
+            clear(api, listed);
+        } else if (live == null) {
+            begin(api);
+        }
+        return live;
+    }
+
+    private void begin(KeyspaceApi api) throws InterruptedException {
+        List<Group> kept = expected.kept();
+        Contents snapshot = saved;
+        int port = anyPort();
+        if (!kept.isEmpty() && random.nextBoolean()) {
+            Group group = kept.get(random.nextInt(kept.size()));
+            activate(
+                    "undelete",
+                    api,
+                    group.contents(),
+                    () -> api.undelete(name(), group.entry().id()));
+        } else if (snapshot != null && random.nextBoolean()) {
+            activate(
+                    "create --from",
+                    api,
+                    snapshot.copy(),
+                    () -> commands.create(api.member(), name(), snapshotFile, port));
+        } else {
+            activate("create", api, new Contents(), () -> api.create(name(), port));
+        }
+    }
+
+    private int anyPort() {
+        return firstPort + random.nextInt(PORTS);
+    }
+
+    private void take(Step step, KeyspaceApi api, Group live)
+            throws IOException, InterruptedException {
+        TortureMember member = api.member();
+        Contents snapshot = saved;
+        switch (step) {
+            case VISIT, IDLE -> client.visit(member, live, random.nextInt(WRITES_MAX));
+            case UPDATE -> {
+                int port = anyPort();
+                long quota = KeyspaceApi.QUOTA_BYTES - random.nextInt(1 << 30);
+                activate(
+                        "update",
+                        api,
+                        live.contents(),
+                        () -> api.update(name(), live.entry().address(), port, quota));
+            }
+            case RESTORE -> {
+                if (snapshot == null) {
+                    save(member, live);
+                } else {
+                    activate(
+                            "restore",
+                            api,
+                            snapshot.replacing(live.contents()),
+                            () -> commands.restore(member, name(), snapshotFile));
+                }
+            }
+            case DELETE, PURGE -> delete(api, live, step == Step.DELETE);
+        }
+        if (step == Step.VISIT && random.nextInt(4) == 0) {
+            save(member, live);
+        }
+    }
+
+    private void save(TortureMember member, Group live) throws IOException {
+        saved = null;
+        saved = client.save(member, live, snapshotFile);
+    }
+
+    private void activate(String what, KeyspaceApi api, Contents contents, Call call)
+            throws InterruptedException {
+        Outcome outcome = change(what, api, new Doubt(contents, expected.live() != null), call);
+        if (outcome != null) {
+            expected.activated(new Group(Objects.requireNonNull(outcome.keyspace()), contents));
+        }
+    }
+
+    private void delete(KeyspaceApi api, Group live, boolean isKept) throws InterruptedException {
+        Duration keep = isKept ? KEEP : Duration.ZERO;
+        Call call = () -> api.delete(name(), live.entry().id(), keep);
+        if (change("delete", api, new Doubt(live.contents(), false), call) != null) {
+            expected.deleted(live, isKept);
+            client.checkGone(api.member(), live);
+        }
+    }
+
+    /** Returns null unless the change is acknowledged. */
+    private @Nullable Outcome change(String what, KeyspaceApi api, Doubt ifUnknown, Call call)
+            throws InterruptedException {
+        String subject = "%s: %s at %s".formatted(name(), what, api.member());
+        journal.note(subject + " begins");
+        try {
+            Outcome outcome = call.make();
+            journal.note(subject + " is done: " + outcome);
+            journal.count(what);
+            return outcome;
+        } catch (IOException e) {
+            String reason = String.valueOf(e.getMessage());
+            boolean isRefused = REFUSALS.stream().anyMatch(reason::contains);
+            String verdict = isRefused ? "refused" : "in doubt";
+            journal.note("%s is %s: %s".formatted(subject, verdict, reason));
+            journal.count(verdict);
+            doubt = isRefused ? null : ifUnknown;
+            return null;
+        }
+    }
+
+    /** A change has happened whole or not at all. A creation that has begun gets its time. */
+    private void resolve(Doubt open, TortureMember member, List<KeyspaceEntry> listed)
+            throws IOException {
+        List<KeyspaceEntry> own =
+                listed.stream()
+                        .filter(each -> each.name().equals(name()) && !each.isDeleted())
+                        .toList();
+        if (own.stream().anyMatch(each -> each.state() == Keyspace.State.CREATING)) {
+            throw new IOException("it is still being created: " + own);
+        }
+        if (own.size() > 1 || (own.isEmpty() && open.keepsServing())) {
+            journal.broken(CHANGES_HOLD, "%s has %s for %s".formatted(member, own, name()));
+        } else if (!own.isEmpty()) {
+            KeyspaceEntry entry = own.getFirst();
+            Group live = expected.live();
+            Contents contents =
+                    live != null && live.entry().id().equals(entry.id())
+                            ? live.contents()
+                            : open.fresh();
+            client.visit(member, new Group(entry, contents), 0);
+        }
+        abandon();
+    }
+
+    private void abandon() {
+        doubt = null;
+        expected.forget();
+        generation++;
+        mustClear = true;
+    }
+
+    private void clear(KeyspaceApi api, List<KeyspaceEntry> listed) throws IOException {
+        for (KeyspaceEntry entry : listed) {
+            if (entry.name().startsWith(prefix)) {
+                journal.note("%s: deleting %s for good".formatted(entry.name(), entry.id()));
+                var _ = api.delete(entry.name(), entry.id(), Duration.ZERO);
+            }
+        }
+        mustClear = false;
+    }
+}

@@ -1,0 +1,126 @@
+package dev.plinth.lab.torture.keyspaces;
+
+import dev.plinth.client.Bytes;
+import dev.plinth.client.CallOptions;
+import dev.plinth.client.EtcdException;
+import dev.plinth.client.Header;
+import dev.plinth.client.PlinthClient;
+import dev.plinth.client.Range;
+import dev.plinth.client.RangeResult;
+import dev.plinth.lab.torture.cluster.TortureMember;
+import dev.plinth.lab.torture.history.KeyVersion;
+import dev.plinth.lab.torture.history.NumberedValues;
+import dev.plinth.lab.torture.keyspaces.Expectations.Group;
+import dev.plinth.server.state.cluster.MemberIds;
+import java.io.IOException;
+import java.io.OutputStream;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Duration;
+
+/**
+ * The only client of a tenant's keyspaces. Each visit has a new connection, and begins with a read
+ * of everything. A failed call throws an {@link IOException} or an {@link EtcdException}.
+ */
+final class TenantClient {
+    /** Above the numbers of the recorded clients, so that no two stores have the same value. */
+    private static final long TENANT_STEP = 100_000_000_000_000_000L;
+
+    private static final Duration REFUSAL_LIMIT = Duration.ofMillis(500);
+
+    private final Journal journal;
+    private long lastValue;
+
+    /**
+     * @param tenant 1 for the first
+     */
+    TenantClient(int tenant, Journal journal) {
+        this.journal = journal;
+        this.lastValue = tenant * TENANT_STEP;
+    }
+
+    void visit(TortureMember member, Group group, int writes) throws IOException {
+        try (PlinthClient client = member.visit(group.entry().address().port())) {
+            read(client, member, group);
+            for (int i = 0; i < writes; i++) {
+                long number = ++lastValue;
+                group.contents().sending(number);
+                Header header =
+                        client.kv()
+                                .put(Bytes.of(Contents.key(number)), NumberedValues.of(number))
+                                .header();
+                requireSame(header, member, group);
+                group.contents().acknowledged(number, header.revision());
+                journal.note(
+                        "%s: %s has acknowledged #%s at revision %s"
+                                .formatted(name(group), member, number, header.revision()));
+            }
+        }
+    }
+
+    /** Saves a snapshot, and returns what it contains. */
+    Contents save(TortureMember member, Group group, Path file) throws IOException {
+        try (PlinthClient client = member.visit(group.entry().address().port());
+                OutputStream out = Files.newOutputStream(file)) {
+            read(client, member, group);
+            var _ =
+                    client.with(CallOptions.DEFAULT.withDeadline(TortureMember.VISIT_LIMIT))
+                            .maintenance()
+                            .snapshot(out);
+            journal.note("%s: saved a snapshot at %s".formatted(name(group), member));
+            return group.contents().copy();
+        }
+    }
+
+    /** The other members may learn of a deletion later than the one that has acknowledged it. */
+    void checkGone(TortureMember acknowledger, Group group) {
+        try (PlinthClient client = acknowledger.visit(group.entry().address().port())) {
+            Header header =
+                    client.with(CallOptions.DEFAULT.withDeadline(REFUSAL_LIMIT))
+                            .kv()
+                            .range(Range.key(Bytes.of("gone")))
+                            .header();
+            if (isOf(header, group)) {
+                journal.broken(
+                        Tenant.CHANGES_HOLD,
+                        "%s serves %s after it has deleted it"
+                                .formatted(acknowledger, name(group)));
+            }
+        } catch (EtcdException _) {
+            // That is right.
+        }
+    }
+
+    private void read(PlinthClient client, TortureMember member, Group group) throws IOException {
+        RangeResult result = client.kv().range(Range.prefix(Bytes.EMPTY));
+        requireSame(result.header(), member, group);
+        String contradiction =
+                group.contents()
+                        .contradiction(
+                                result.header().revision(),
+                                result.items().stream().map(KeyVersion::of).toList());
+        if (contradiction != null) {
+            journal.broken(
+                    "a keyspace has its own writes, and no others",
+                    "%s at %s: %s".formatted(name(group), member, contradiction));
+        }
+    }
+
+    /** A member that lags behind may still have the port's previous keyspace. */
+    private static void requireSame(Header header, TortureMember member, Group group)
+            throws IOException {
+        if (!isOf(header, group)) {
+            throw new IOException(
+                    "%s serves %s at the port of %s"
+                            .formatted(member, MemberIds.text(header.clusterId()), name(group)));
+        }
+    }
+
+    private static boolean isOf(Header header, Group group) {
+        return header.clusterId() == MemberIds.parse(group.entry().id());
+    }
+
+    static String name(Group group) {
+        return group.entry().name() + "." + group.entry().id();
+    }
+}
