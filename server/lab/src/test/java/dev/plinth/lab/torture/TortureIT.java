@@ -101,7 +101,8 @@ class TortureIT {
         try {
             String output = output(process);
             assertThat(process.waitFor()).as(output).isZero();
-            assertThat(output).contains("of keyspace lasting1)", " create", "no promise was broken");
+            assertThat(output)
+                    .contains("of keyspace lasting1)", " create", "no promise was broken");
         } finally {
             process.destroyForcibly();
         }
