@@ -1,6 +1,7 @@
 package dev.plinth.lab.bench;
 
 import dev.plinth.lab.compare.PeerCommands;
+import dev.plinth.lab.keyspaces.KeyspacesCommand;
 import dev.plinth.server.handshake.JdkSettings;
 import dev.plinth.tools.cli.Command;
 import dev.plinth.tools.cli.CommandLine;
@@ -58,6 +59,7 @@ public final class BenchTool {
                 watches.get(),
                 new StoreCommand(context, new LinuxDisk()).command());
         return root.add(PeerCommands.of(console))
+                .add(KeyspacesCommand.command(console))
                 .add(
                         new CompletionCommand(root, console).command(),
                         new ManualCommand(root, console).command(),

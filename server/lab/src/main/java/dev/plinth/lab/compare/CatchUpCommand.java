@@ -69,7 +69,7 @@ final class CatchUpCommand extends PeerMeasurement {
     }
 
     @Override
-    void run() throws IOException, InterruptedException {
+    protected void run() throws IOException, InterruptedException {
         Map<String, List<CatchUp>> results = new LinkedHashMap<>();
         for (String name : contest.names()) {
             List<CatchUp> measured = new ArrayList<>();

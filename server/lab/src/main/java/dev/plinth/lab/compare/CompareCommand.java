@@ -125,7 +125,7 @@ final class CompareCommand extends PeerMeasurement {
     }
 
     @Override
-    void run() throws IOException, InterruptedException, ToolFailure {
+    protected void run() throws IOException, InterruptedException, ToolFailure {
         List<ComparisonTable<FirstRequests>> firstRequests = new ArrayList<>();
         List<ComparisonTable<ThroughputRound>> tables = new ArrayList<>();
         if (isCold && !conditions.isSecure()) {

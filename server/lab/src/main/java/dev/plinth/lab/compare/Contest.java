@@ -14,8 +14,8 @@ import java.util.List;
 import java.util.Map;
 import org.jspecify.annotations.Nullable;
 
-/** The flags that name the servers to compare, common to all commands of this package. */
-final class Contest {
+/** The flags that name the servers to compare, common to all commands that start them. */
+public final class Contest {
     static final Flag PEER =
             Flag.repeated(
                     "peer",
@@ -29,8 +29,9 @@ final class Contest {
     private final Map<String, String> peers;
     private final @Nullable Path folder;
     private final Conditions conditions;
+    private boolean hasOwnHosts;
 
-    Contest(ParsedFlags flags) throws CommandFailure {
+    public Contest(ParsedFlags flags) throws CommandFailure {
         this(flags, Conditions.IDEAL);
     }
 
@@ -55,7 +56,7 @@ final class Contest {
     }
 
     /** The running servers. Closing stops them and deletes their data. */
-    record Running(Path data, List<PeerCluster> peers) implements AutoCloseable {
+    public record Running(Path data, List<PeerCluster> peers) implements AutoCloseable {
         PeerCluster peer(String name) {
             return peers.stream().filter(peer -> peer.name().equals(name)).findAny().orElseThrow();
         }
@@ -80,8 +81,13 @@ final class Contest {
         peers.replaceAll((_, command) -> "env " + name + "=" + value + " " + command);
     }
 
+    /** Gives each member a loopback address of its own, so that all can open the same port. */
+    public void separateHosts() {
+        hasOwnHosts = true;
+    }
+
     /** Names of the servers. Ratios refer to the first one. */
-    List<String> names() {
+    public List<String> names() {
         return List.copyOf(peers.keySet());
     }
 
@@ -91,14 +97,17 @@ final class Contest {
     }
 
     /** Starts some of the servers without data. */
-    Running start(List<String> names, int members) throws IOException, InterruptedException {
+    public Running start(List<String> names, int members) throws IOException, InterruptedException {
         Path parent = folder == null ? Path.of("").toAbsolutePath() : folder;
         Path data = Files.createTempDirectory(Files.createDirectories(parent), "plinth-bench-");
         Running running = new Running(data, new ArrayList<>());
         try {
             for (String name : names) {
                 String command = peers.getOrDefault(name, "");
-                running.peers().add(PeerCluster.start(name, command, data, members, conditions));
+                running.peers()
+                        .add(
+                                PeerCluster.start(
+                                        name, command, data, members, conditions, hasOwnHosts));
             }
             return running;
         } catch (IOException | InterruptedException | RuntimeException e) {

@@ -95,7 +95,7 @@ final class CountsCommand extends PeerMeasurement {
     }
 
     @Override
-    void run() throws IOException, InterruptedException, ToolFailure {
+    protected void run() throws IOException, InterruptedException, ToolFailure {
         Map<String, List<PutCounts>> results = new LinkedHashMap<>();
         try (Counters counters = new Counters(System.getenv().getOrDefault(JAVA_OPTIONS, ""))) {
             contest.setVariable(JAVA_OPTIONS, counters.javaOption());

@@ -60,7 +60,7 @@ final class CtlCommand extends PeerMeasurement {
     }
 
     @Override
-    void run() throws IOException, InterruptedException {
+    protected void run() throws IOException, InterruptedException {
         for (String name : contest.names()) {
             progress(name + " starts");
             try (Contest.Running running = contest.start(List.of(name), 1)) {

@@ -99,7 +99,7 @@ final class DisturbanceCommand extends PeerMeasurement {
     }
 
     @Override
-    void run() throws IOException, InterruptedException {
+    protected void run() throws IOException, InterruptedException {
         List<Cause> maintenance = causes.stream().filter(cause -> cause != Cause.CATCH_UP).toList();
         if (!maintenance.isEmpty()) {
             measureMaintenance(maintenance);

@@ -101,7 +101,7 @@ final class FootprintCommand extends PeerMeasurement {
     }
 
     @Override
-    void run() throws IOException, InterruptedException {
+    protected void run() throws IOException, InterruptedException {
         try (Contest.Running running = contest.start(1)) {
             List<Measured> all = new ArrayList<>();
             for (PeerCluster peer : running.peers()) {

@@ -188,7 +188,7 @@ final class GoClientCommand extends PeerMeasurement {
     }
 
     @Override
-    void run() throws IOException, InterruptedException, ToolFailure {
+    protected void run() throws IOException, InterruptedException, ToolFailure {
         List<Measurement<?>> measurements = measurements();
         if (runs == 0) {
             measureTogether(measurements);

@@ -50,7 +50,7 @@ final class IdleCommand extends PeerMeasurement {
     }
 
     @Override
-    void run() throws IOException, InterruptedException {
+    protected void run() throws IOException, InterruptedException {
         Map<String, List<Resident>> results = new LinkedHashMap<>();
         for (int round = 1; round <= rounds; round++) {
             progress("round " + round + " of " + rounds);

@@ -133,7 +133,7 @@ final class KubernetesCommand extends PeerMeasurement {
             List<KubernetesRound> rounds) {}
 
     @Override
-    void run() throws IOException, InterruptedException, CommandFailure {
+    protected void run() throws IOException, InterruptedException, CommandFailure {
         if (running == null) {
             measurePeers();
         } else {

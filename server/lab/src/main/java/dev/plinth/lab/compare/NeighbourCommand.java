@@ -116,7 +116,7 @@ final class NeighbourCommand extends PeerMeasurement {
     }
 
     @Override
-    void run() throws IOException, InterruptedException {
+    protected void run() throws IOException, InterruptedException {
         for (Hog hog : hogs) {
             Map<String, List<Round>> results = new LinkedHashMap<>();
             for (int round = 1; round <= rounds; round++) {

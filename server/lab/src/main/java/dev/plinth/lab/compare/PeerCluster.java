@@ -22,7 +22,7 @@ import org.jspecify.annotations.Nullable;
 /**
  * A cluster under test, with all members on this machine. Resource usage is the sum of all members.
  */
-final class PeerCluster implements AutoCloseable {
+public final class PeerCluster implements AutoCloseable {
     /** For clients, for peers, and for the delayed link in front of that one. */
     private static final int PORTS_PER_MEMBER = 3;
 
@@ -37,6 +37,7 @@ final class PeerCluster implements AutoCloseable {
     private final Path folder;
     private final Conditions conditions;
     private final ProcessGuardian guardian;
+    private boolean hasOwnHosts;
     private List<String> command = List.of();
     private @Nullable DelayedLinks links;
     private @Nullable LoopbackCertificate certificate;
@@ -68,6 +69,21 @@ final class PeerCluster implements AutoCloseable {
     static PeerCluster start(
             String name, String command, Path folder, int members, Conditions conditions)
             throws IOException, InterruptedException {
+        return start(name, command, folder, members, conditions, false);
+    }
+
+    /**
+     * @param hasOwnHosts gives each member a loopback address of its own, which needs ideal
+     *     conditions
+     */
+    static PeerCluster start(
+            String name,
+            String command,
+            Path folder,
+            int members,
+            Conditions conditions,
+            boolean hasOwnHosts)
+            throws IOException, InterruptedException {
         // The last ones are for a replica.
         FreePorts ports = FreePorts.reserve(PORTS_PER_MEMBER * (members + 1));
         // In memory, so that a server's log does not count as bytes that it wrote to the disk.
@@ -76,6 +92,7 @@ final class PeerCluster implements AutoCloseable {
                 Files.createTempDirectory(
                         Files.isWritable(memory) ? memory : folder, "plinth-bench-");
         PeerCluster cluster = new PeerCluster(name, ports, logs, folder, conditions);
+        cluster.hasOwnHosts = hasOwnHosts;
         try {
             cluster.prepare(members);
             cluster.launch(List.of(command.strip().split("\\s+")));
@@ -107,9 +124,18 @@ final class PeerCluster implements AutoCloseable {
         if (links != null) {
             links.forward(advertised, clientPort + 1);
         }
+        String host = "127.0.0." + (hasOwnHosts ? i + 1 : 1);
         members.add(
                 new PeerProcess(
-                        name, i + 1, folder, logs, clientPort, advertised, clientTls, guardian));
+                        name,
+                        i + 1,
+                        folder,
+                        logs,
+                        host,
+                        clientPort,
+                        advertised,
+                        clientTls,
+                        guardian));
         limits.add(
                 ResourceLimits.create(
                         ResourceLimits.MOUNT, conditions, ResourceLimits.deviceOf(folder)));
@@ -160,7 +186,7 @@ final class PeerCluster implements AutoCloseable {
         return name;
     }
 
-    List<PeerProcess> members() {
+    public List<PeerProcess> members() {
         return members;
     }
 
@@ -220,7 +246,7 @@ final class PeerCluster implements AutoCloseable {
     }
 
     /** CPU time of all members so far, user and system. */
-    double cpuSeconds() throws IOException {
+    public double cpuSeconds() throws IOException {
         return sum(PeerProcess::cpuSeconds);
     }
 
@@ -230,8 +256,13 @@ final class PeerCluster implements AutoCloseable {
     }
 
     /** Resident memory without mapped files. */
-    double anonymousBytes() throws IOException {
+    public double anonymousBytes() throws IOException {
         return sum(PeerProcess::anonymousBytes);
+    }
+
+    /** Resident memory with mapped files, in which a page that processes share counts once. */
+    public double proportionalBytes() throws IOException {
+        return sum(PeerProcess::proportionalBytes);
     }
 
     /** Bytes written to the device of the data directories, by any process. */
@@ -251,7 +282,7 @@ final class PeerCluster implements AutoCloseable {
      * Stops all members at the same time, because a member that remains alone would wait for the
      * others.
      */
-    void stop() {
+    public void stop() {
         members.forEach(PeerProcess::askToStop);
         members.forEach(PeerProcess::stop);
     }

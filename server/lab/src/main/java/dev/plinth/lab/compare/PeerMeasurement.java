@@ -21,21 +21,21 @@ import java.util.Map;
  * A measurement of servers, which it calls peers. It prints tables to the standard output and
  * progress to the standard error.
  */
-abstract class PeerMeasurement {
+public abstract class PeerMeasurement {
     private final Console console;
 
-    PeerMeasurement(Console console) {
+    protected PeerMeasurement(Console console) {
         this.console = console;
     }
 
     /** Creates a measurement from the flags of its command. */
     @FunctionalInterface
-    interface Kind {
+    public interface Kind {
         PeerMeasurement of(Console console, ParsedFlags flags) throws CommandFailure;
     }
 
     /** A command that starts its peers itself. Its help ends with an example. */
-    static Command withPeers(String name, String summary, String help) {
+    public static Command withPeers(String name, String summary, String help) {
         String peers = " --peer etcd=/usr/bin/etcd --peer 'plinth=./plinth server'";
         return new Command(name, summary)
                 .describe(help + "\nExample:\n  plinth bench " + name + peers)
@@ -43,7 +43,7 @@ abstract class PeerMeasurement {
     }
 
     /** Lets a command run a measurement. The exit code is 1 after an I/O error. */
-    static Command runs(Command command, Console console, Kind kind) {
+    public static Command runs(Command command, Console console, Kind kind) {
         return command.plinthVersion()
                 .arguments(ArgumentCount.exactly(0))
                 .does(
@@ -54,7 +54,8 @@ abstract class PeerMeasurement {
                                 flags -> kind.of(console, flags).run()));
     }
 
-    abstract void run() throws IOException, InterruptedException, ToolFailure, CommandFailure;
+    protected abstract void run()
+            throws IOException, InterruptedException, ToolFailure, CommandFailure;
 
     @FunctionalInterface
     interface PeerAction<T> {
@@ -76,12 +77,12 @@ abstract class PeerMeasurement {
     }
 
     /** Waits while the servers and their load continue. */
-    static void runFor(Duration time) throws InterruptedException {
+    public static void runFor(Duration time) throws InterruptedException {
         Thread.sleep(time);
     }
 
     /** How a choice is written on the command line. */
-    static String word(Enum<?> choice) {
+    public static String word(Enum<?> choice) {
         return choice.name().toLowerCase(Locale.ROOT).replace('_', '-');
     }
 
@@ -93,12 +94,12 @@ abstract class PeerMeasurement {
         return table;
     }
 
-    final void print(String text) {
+    protected final void print(String text) {
         console.println(text);
         console.flush();
     }
 
-    final void progress(String text) {
+    protected final void progress(String text) {
         console.error(text);
     }
 }

@@ -20,7 +20,7 @@ import org.jspecify.annotations.Nullable;
 /**
  * A server under test: a new member on loopback, with its resource usage according to the kernel.
  */
-final class PeerProcess extends MemberProcess {
+public final class PeerProcess extends MemberProcess {
     private static final String READY = "ready to serve client requests";
 
     /** A start with ten million keys may take minutes. */
@@ -35,6 +35,7 @@ final class PeerProcess extends MemberProcess {
     private static final int SECTOR_BYTES = 512;
 
     private final String name;
+    private final String host;
     private final Path deviceStatistics;
     private final int advertisedPeerPort;
     private final @Nullable SslContext clientTls;
@@ -54,6 +55,7 @@ final class PeerProcess extends MemberProcess {
             int number,
             Path folder,
             Path logs,
+            String host,
             int clientPort,
             int advertisedPeerPort,
             @Nullable SslContext clientTls,
@@ -65,6 +67,7 @@ final class PeerProcess extends MemberProcess {
                 logs.resolve(name + number + ".log"),
                 clientPort);
         this.name = name;
+        this.host = host;
         this.deviceStatistics = ResourceLimits.deviceOf(folder).resolve("stat");
         this.advertisedPeerPort = advertisedPeerPort;
         this.clientTls = clientTls;
@@ -77,8 +80,13 @@ final class PeerProcess extends MemberProcess {
     }
 
     @Override
+    public String host() {
+        return host;
+    }
+
+    @Override
     protected String url(int port) {
-        return clientTls == null ? super.url(port) : "https://127.0.0.1:" + port;
+        return clientTls == null ? super.url(port) : "https://" + host + ":" + port;
     }
 
     String clientUrl() {
@@ -181,6 +189,11 @@ final class PeerProcess extends MemberProcess {
         return (statusKilobytes("RssAnon:") + statusKilobytes("RssShmem:")) * 1024;
     }
 
+    /** Current resident memory, with pages divided among the processes that share them. */
+    long proportionalBytes() throws IOException {
+        return kilobytes("smaps_rollup", "Pss:") * 1024;
+    }
+
     /**
      * Bytes written to the device of the data directory, by any process; 0 if the device has no
      * statistics.
@@ -194,7 +207,11 @@ final class PeerProcess extends MemberProcess {
     }
 
     private long statusKilobytes(String label) throws IOException {
-        for (String line : Files.readAllLines(proc("status"))) {
+        return kilobytes("status", label);
+    }
+
+    private long kilobytes(String file, String label) throws IOException {
+        for (String line : Files.readAllLines(proc(file))) {
             if (line.startsWith(label)) {
                 return Long.parseLong(line.substring(label.length()).replaceAll("[^0-9]", ""));
             }

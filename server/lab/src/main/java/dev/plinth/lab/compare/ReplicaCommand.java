@@ -95,7 +95,7 @@ final class ReplicaCommand extends PeerMeasurement {
     }
 
     @Override
-    void run() throws IOException, InterruptedException {
+    protected void run() throws IOException, InterruptedException {
         for (String name : contest.names()) {
             try (Contest.Running running = contest.start(List.of(name), VOTERS)) {
                 measure(running.peer(name));

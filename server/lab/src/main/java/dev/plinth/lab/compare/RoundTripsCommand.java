@@ -77,7 +77,7 @@ final class RoundTripsCommand extends PeerMeasurement {
     }
 
     @Override
-    void run() throws IOException, InterruptedException {
+    protected void run() throws IOException, InterruptedException {
         Map<String, List<Sample>> samples = new LinkedHashMap<>();
         progress("starting the clusters");
         try (Contest.Running running = contest.start(members);

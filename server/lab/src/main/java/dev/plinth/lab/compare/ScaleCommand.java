@@ -180,7 +180,7 @@ final class ScaleCommand extends PeerMeasurement {
     }
 
     @Override
-    void run() throws IOException, InterruptedException {
+    protected void run() throws IOException, InterruptedException {
         if (!Collections.disjoint(cases, List.of(Case.RATES, Case.COMPACTION, Case.RESTARTS))) {
             measureOneMember();
         }

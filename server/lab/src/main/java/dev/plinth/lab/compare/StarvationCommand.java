@@ -61,7 +61,7 @@ final class StarvationCommand extends PeerMeasurement {
     }
 
     @Override
-    void run() throws IOException, InterruptedException {
+    protected void run() throws IOException, InterruptedException {
         Map<String, List<Starvation>> results = new LinkedHashMap<>();
         try (Contest.Running running = contest.start(1)) {
             // Store the keys that the lists will return.

@@ -105,7 +105,7 @@ final class WatchesCommand extends PeerMeasurement {
     }
 
     @Override
-    void run() throws IOException, InterruptedException {
+    protected void run() throws IOException, InterruptedException {
         try (Contest.Running running = contest.start(1)) {
             for (Case each : cases) {
                 switch (each) {

@@ -99,6 +99,11 @@ final class LoadConnection {
         stream.finish();
     }
 
+    /** Whether all further calls fail. */
+    boolean isLost() {
+        return refusal != null;
+    }
+
     EventLoop thread() {
         return channel.eventLoop();
     }

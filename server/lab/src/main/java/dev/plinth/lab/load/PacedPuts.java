@@ -33,7 +33,7 @@ public final class PacedPuts implements AutoCloseable {
     private static final int KEYS = 1000;
 
     private final LoopThread loop = new LoopThread();
-    private final LoadConnection connection;
+    private final List<LoadConnection> connections;
     private final LongFunction<PutRequest> requests;
     private final LoadRun run;
 
@@ -61,13 +61,18 @@ public final class PacedPuts implements AutoCloseable {
 
     /** Likewise, with any requests. They are numbered from 0. */
     public PacedPuts(String endpoint, int perSecond, LongFunction<PutRequest> requests) {
+        this(List.of(endpoint), perSecond, requests);
+    }
+
+    /** Likewise, to several stores in turn. The rate is that of all; each has its own numbers. */
+    public PacedPuts(List<String> endpoints, int perSecond, LongFunction<PutRequest> requests) {
         this.requests = requests;
 
-        this.connection = loop.open(endpoint);
+        this.connections = endpoints.stream().map(loop::open).toList();
         this.run =
                 LoadRun.open(
                         new SystemClock(),
-                        connection.thread(),
+                        connections.getFirst().thread(),
                         perSecond,
                         LoadRun.ENDLESS,
                         this::put);
@@ -84,7 +89,13 @@ public final class PacedPuts implements AutoCloseable {
 
     private void put(long number, long due) {
         phase.pending++;
-        connection.call(KVGrpc.getPutMethod(), requests.apply(number), new Response(due, phase));
+        int stores = connections.size();
+        connections
+                .get((int) (number % stores))
+                .call(
+                        KVGrpc.getPutMethod(),
+                        requests.apply(number / stores),
+                        new Response(due, phase));
     }
 
     private record Response(long due, Phase phase) implements LoadStream.Listener {

@@ -10,8 +10,8 @@ import java.util.function.ToDoubleFunction;
  *
  * @param sorted the results that are not NaN
  */
-record Spread(double[] sorted) {
-    static <T> Spread of(List<T> results, ToDoubleFunction<T> figure) {
+public record Spread(double[] sorted) {
+    public static <T> Spread of(List<T> results, ToDoubleFunction<T> figure) {
         return new Spread(
                 results.stream()
                         .mapToDouble(figure)
@@ -21,7 +21,7 @@ record Spread(double[] sorted) {
     }
 
     /** Returns NaN if there are no results. */
-    double median() {
+    public double median() {
         if (sorted.length == 0) {
             return Double.NaN;
         }
@@ -55,7 +55,8 @@ record Spread(double[] sorted) {
         return String.format(Locale.ROOT, "%.2f", value);
     }
 
-    private static String number(double value) {
+    /** Formats a figure with at least three digits. */
+    public static String number(double value) {
         return value >= 1000
                 ? String.format(Locale.ROOT, "%,.0f", value)
                 : String.format(Locale.ROOT, value >= 10 ? "%.1f" : "%.3f", value);

@@ -95,8 +95,13 @@ public class MemberProcess {
         return clientPort;
     }
 
+    /** The address that it listens on. */
+    public String host() {
+        return "127.0.0.1";
+    }
+
     public final String endpoint() {
-        return "127.0.0.1:" + clientPort;
+        return host() + ":" + clientPort;
     }
 
     public String peerUrl() {
@@ -104,7 +109,7 @@ public class MemberProcess {
     }
 
     protected String url(int port) {
-        return "http://127.0.0.1:" + port;
+        return "http://" + host() + ":" + port;
     }
 
     /**
@@ -325,7 +330,7 @@ public class MemberProcess {
     /** Reads the member's metrics: the value for each name, summed over its labels. */
     public final Map<String, Double> metrics() throws IOException {
         URLConnection page =
-                URI.create("http://127.0.0.1:" + metricsPort() + "/metrics")
+                URI.create("http://" + host() + ":" + metricsPort() + "/metrics")
                         .toURL()
                         .openConnection();
         page.setConnectTimeout(METRICS_LIMIT_MILLIS);

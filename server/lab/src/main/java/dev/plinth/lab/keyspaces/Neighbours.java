@@ -1,0 +1,129 @@
+package dev.plinth.lab.keyspaces;
+
+import dev.plinth.api.etcdserverpb.KVGrpc;
+import dev.plinth.client.Bytes;
+import dev.plinth.client.PlinthClient;
+import dev.plinth.lab.compare.PeerMeasurement;
+import dev.plinth.lab.load.ClosedLoop;
+import dev.plinth.lab.load.PacedPuts;
+import dev.plinth.lab.load.Workload.Requests;
+import dev.plinth.tools.load.Latencies;
+import dev.plinth.tools.load.LoadResult;
+import java.io.IOException;
+import java.time.Duration;
+import java.util.function.Consumer;
+
+/** Measures a polite client in one keyspace, while another keyspace is kept busy. */
+final class Neighbours implements AutoCloseable {
+    /** Enough for a p99 within a few seconds. */
+    private static final int PUTS_PER_SECOND = 200;
+
+    private static final double P99_TIMES_MAX = 5;
+    private static final int CONNECTIONS = 4;
+    private static final int SMALL_CLIENTS = 2000;
+    private static final int LARGE_CLIENTS = 64;
+    private static final int LARGE_BYTES = 400_000;
+    private static final int REVISIONS_PER_SECOND = 20_000;
+    private static final int COMPACTIONS = 3;
+    private static final Requests SMALL = Requests.of(1000, PacedPuts.VALUE_BYTES);
+
+    private final SharedCluster cluster;
+    private final int busy;
+    private final Duration time;
+    private final Consumer<String> progress;
+    private final PacedPuts polite;
+
+    /**
+     * Starts the polite client in the first keyspace. The busy one is the newest.
+     *
+     * @param time of each phase
+     */
+    Neighbours(SharedCluster cluster, Duration time, Consumer<String> progress) {
+        this.cluster = cluster;
+        this.busy = cluster.size() - 1;
+        this.time = time;
+        this.progress = progress;
+        this.polite = new PacedPuts(cluster.endpoint(0), PUTS_PER_SECOND, SMALL.value());
+    }
+
+    Report measure() throws IOException, InterruptedException {
+        progress.accept("neighbour: alone");
+        // A cold start would make the p99 alone large, and the target easy.
+        PeerMeasurement.runFor(time);
+        var _ = polite.nextPhase();
+        polite.startPhase();
+        PeerMeasurement.runFor(time);
+        Latencies alone = polite.nextPhase();
+        Report report =
+                new Report(
+                        PUTS_PER_SECOND + " puts a second in one keyspace, while another one is",
+                        "beside it",
+                        "alone");
+        // Each phase makes the busy keyspace larger, so the restores go first.
+        add(report, "restored", restores(), alone);
+        try (ClosedLoop load = new ClosedLoop(cluster.endpoint(busy), CONNECTIONS)) {
+            add(report, "compacted", compactions(load), alone);
+            flood(report, "flooded with small puts", load, SMALL, SMALL_CLIENTS, alone);
+            Requests large = Requests.of(LARGE_CLIENTS, LARGE_BYTES);
+            flood(report, "flooded with 400 KB puts", load, large, LARGE_CLIENTS, alone);
+        }
+        return report;
+    }
+
+    private static void add(Report report, String what, Latencies beside, Latencies alone) {
+        report.ratioAtMost(
+                        what + ": p99, ms", beside.millisAt(99), alone.millisAt(99), P99_TIMES_MAX)
+                .figure("  p50, ms", beside.millisAt(50), alone.millisAt(50))
+                .figure("  puts measured", (double) beside.count())
+                .atMost("  puts that failed", (double) beside.failures(), 0);
+    }
+
+    private Latencies restores() throws IOException, InterruptedException {
+        progress.accept("neighbour: restores");
+        Operator operator = cluster.operator(busy);
+        Operator.Snapshot snapshot = operator.save(SharedCluster.name(busy));
+        polite.startPhase();
+        long begin = System.nanoTime();
+        do {
+            operator.restore(SharedCluster.name(busy), snapshot);
+        } while (System.nanoTime() - begin < time.toNanos());
+        return polite.nextPhase();
+    }
+
+    /** Counts only the puts during the compactions, not those while the history is written. */
+    private Latencies compactions(ClosedLoop load) throws IOException, InterruptedException {
+        Latencies all = new Latencies();
+        try (PlinthClient client = PlinthClient.builder(cluster.endpoint(busy)).build()) {
+            for (int round = 1; round <= COMPACTIONS; round++) {
+                progress.accept("neighbour: compaction " + round + " of " + COMPACTIONS);
+                load.load(SMALL, REVISIONS_PER_SECOND * time.toSeconds());
+                Bytes key = Bytes.of("compacted");
+                long revision = client.kv().put(key, key).header().revision();
+                polite.startPhase();
+                load.compact(revision);
+                all.add(polite.nextPhase());
+            }
+        }
+        return all;
+    }
+
+    private void flood(
+            Report report,
+            String what,
+            ClosedLoop load,
+            Requests requests,
+            int clients,
+            Latencies alone)
+            throws IOException, InterruptedException {
+        progress.accept("neighbour: " + what);
+        polite.startPhase();
+        LoadResult flood = load.runFor(KVGrpc.getPutMethod(), requests::put, clients, time);
+        add(report, what, polite.nextPhase(), alone);
+        report.figure("  the flood, puts/s", flood.perSecond());
+    }
+
+    @Override
+    public void close() {
+        polite.close();
+    }
+}

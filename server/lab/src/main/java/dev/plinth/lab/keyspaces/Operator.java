@@ -1,0 +1,134 @@
+package dev.plinth.lab.keyspaces;
+
+import com.google.protobuf.StringValue;
+import dev.plinth.keyspaces.admin.Change;
+import dev.plinth.keyspaces.admin.KeyspaceCalls;
+import dev.plinth.keyspaces.admin.MemberReport;
+import dev.plinth.keyspaces.admin.Outcome;
+import dev.plinth.keyspaces.admin.ReplicaReport;
+import dev.plinth.keyspaces.admin.Transfer;
+import dev.plinth.keyspaces.catalog.Address;
+import dev.plinth.server.clients.api.InsightCalls;
+import io.grpc.CallOptions;
+import io.grpc.ManagedChannel;
+import io.grpc.MethodDescriptor;
+import io.grpc.Status;
+import io.grpc.StatusRuntimeException;
+import io.grpc.netty.NettyChannelBuilder;
+import io.grpc.stub.ClientCalls;
+import java.io.IOException;
+import java.util.ArrayList;
+import java.util.Base64;
+import java.util.List;
+import java.util.concurrent.TimeUnit;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Manages keyspaces through one member. It makes the calls of {@code plinth ctl keyspace}, whose
+ * process would take CPU time from the members.
+ */
+final class Operator implements AutoCloseable {
+    /** Nothing compacts during a flood, which fills the default quota within seconds. */
+    private static final long QUOTA_BYTES = 32L << 30;
+
+    private static final long LIMIT_MINUTES = 2;
+
+    private final String endpoint;
+    private final ManagedChannel channel;
+
+    /** A snapshot file in memory, as the pieces of its transfer. */
+    record Snapshot(long bytes, List<Piece> pieces) {}
+
+    record Piece(long offset, String base64) {}
+
+    Operator(String endpoint) {
+        this.endpoint = endpoint;
+        this.channel = NettyChannelBuilder.forTarget(endpoint).usePlaintext().build();
+    }
+
+    void create(String keyspace, int port) throws IOException {
+        Address address = new Address(port, List.of(), List.of());
+        Change.Settings settings = new Change.Settings(Address.NONE, address, QUOTA_BYTES);
+        change(Change.Action.CREATE, keyspace, settings, null);
+    }
+
+    /** Deletes a keyspace with its files. */
+    void delete(String keyspace) throws IOException {
+        change(Change.Action.DELETE, keyspace, null, null);
+    }
+
+    Snapshot save(String keyspace) throws IOException {
+        Transfer.Progress begun = step(Transfer.Action.DOWNLOAD, keyspace, "", 0, "");
+        List<Piece> pieces = new ArrayList<>();
+        for (long offset = 0; offset < begun.totalBytes(); ) {
+            String data = step(Transfer.Action.READ_PIECE, keyspace, begun.id(), offset, "").data();
+            pieces.add(new Piece(offset, data));
+            offset += Base64.getDecoder().decode(data).length;
+        }
+        return new Snapshot(begun.totalBytes(), pieces);
+    }
+
+    /** Restores without a jump of the revision, which only clients with a cache need. */
+    void restore(String keyspace, Snapshot snapshot) throws IOException {
+        String id = step(Transfer.Action.UPLOAD, keyspace, "", snapshot.bytes(), "").id();
+        for (Piece piece : snapshot.pieces()) {
+            var _ = step(Transfer.Action.WRITE_PIECE, keyspace, id, piece.offset(), piece.base64());
+        }
+        Change.Content content = new Change.Content(id, snapshot.bytes(), Long.MAX_VALUE);
+        change(Change.Action.RESTORE, keyspace, null, content);
+    }
+
+    /** How many keyspaces this member leads. Asking wakes none of them. */
+    long leaderships() throws IOException {
+        var request = new MemberReport.Request("", MemberReport.Detail.REPLICAS);
+        return call(KeyspaceCalls.REPORT, request, MemberReport.class).replicas().stream()
+                .filter(replica -> replica.role() == ReplicaReport.Role.LEADER)
+                .count();
+    }
+
+    private void change(
+            Change.Action action,
+            String keyspace,
+            Change.@Nullable Settings settings,
+            Change.@Nullable Content content)
+            throws IOException {
+        Change change = new Change(action, keyspace, "", settings, 0, content, List.of(""), false);
+        var _ = call(KeyspaceCalls.CHANGE, change, Outcome.class);
+    }
+
+    private Transfer.Progress step(
+            Transfer.Action action, String keyspace, String id, long bytes, String data)
+            throws IOException {
+        Transfer step = new Transfer(action, keyspace, id, bytes, data);
+        return call(KeyspaceCalls.TRANSFER, step, Transfer.Progress.class);
+    }
+
+    private <T> T call(
+            MethodDescriptor<StringValue, StringValue> method, Object request, Class<T> type)
+            throws IOException {
+        CallOptions options =
+                CallOptions.DEFAULT
+                        .withWaitForReady()
+                        .withDeadlineAfter(LIMIT_MINUTES, TimeUnit.MINUTES);
+        try {
+            StringValue document = InsightCalls.encode(request);
+            return InsightCalls.decode(
+                    ClientCalls.blockingUnaryCall(channel, method, options, document), type);
+        } catch (StatusRuntimeException e) {
+            throw new IOException(
+                    e.getStatus().getCode() == Status.Code.UNIMPLEMENTED
+                            ? "the last --peer has no keyspaces; it must be Plinth"
+                            : method.getFullMethodName()
+                                    + " at "
+                                    + endpoint
+                                    + ": "
+                                    + e.getMessage(),
+                    e);
+        }
+    }
+
+    @Override
+    public void close() {
+        channel.shutdownNow();
+    }
+}

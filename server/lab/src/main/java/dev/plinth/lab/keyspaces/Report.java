@@ -1,0 +1,76 @@
+package dev.plinth.lab.keyspaces;
+
+import dev.plinth.lab.tables.Spread;
+import java.math.BigDecimal;
+import java.util.Locale;
+
+/** A table with each target beside its figure. A figure that was not measured is NaN. */
+final class Report {
+    private static final String LINE = "  %-44s %12s %12s %8s  %s";
+
+    private final StringBuilder text = new StringBuilder();
+
+    /**
+     * @param reference the heading of the figures that the measured ones are compared with; empty
+     *     for none
+     */
+    Report(String title, String measured, String reference) {
+        text.append(title).append('\n');
+        line("", measured, reference, reference.isEmpty() ? "" : "ratio", "target");
+    }
+
+    Report figure(String name, double value) {
+        return figure(name, value, Double.NaN);
+    }
+
+    Report figure(String name, double value, double reference) {
+        return row(name, value, reference, "");
+    }
+
+    /** A figure that must not exceed a limit. */
+    Report atMost(String name, double value, double reference, double limit) {
+        return row(name, value, reference, verdict("at most ", limit, value));
+    }
+
+    Report atMost(String name, double value, double limit) {
+        return atMost(name, value, Double.NaN, limit);
+    }
+
+    /** A figure whose ratio to the reference must not exceed a limit. */
+    Report ratioAtMost(String name, double value, double reference, double limit) {
+        return row(
+                name, value, reference, verdict("ratio at most ", limit, ratio(value, reference)));
+    }
+
+    private static double ratio(double value, double reference) {
+        return reference > 0 ? value / reference : Double.NaN;
+    }
+
+    private static String verdict(String words, double limit, double value) {
+        return words
+                + BigDecimal.valueOf(limit).stripTrailingZeros().toPlainString()
+                + (Double.isNaN(value) ? ": not measured" : value <= limit ? ": met" : ": MISSED");
+    }
+
+    private Report row(String name, double value, double reference, String target) {
+        line(name, number(value), number(reference), number(ratio(value, reference)), target);
+        return this;
+    }
+
+    private static String number(double value) {
+        if (Double.isNaN(value)) {
+            return "";
+        }
+        return value == Math.rint(value)
+                ? String.format(Locale.ROOT, "%,.0f", value)
+                : Spread.number(value);
+    }
+
+    private void line(Object... cells) {
+        text.append(String.format(Locale.ROOT, LINE, cells).stripTrailing()).append('\n');
+    }
+
+    String text() {
+        return text.toString();
+    }
+}

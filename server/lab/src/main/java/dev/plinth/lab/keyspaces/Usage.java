@@ -1,0 +1,73 @@
+package dev.plinth.lab.keyspaces;
+
+import dev.plinth.lab.compare.PeerCluster;
+import dev.plinth.lab.compare.PeerMeasurement;
+import dev.plinth.lab.compare.PeerProcess;
+import java.io.File;
+import java.io.IOException;
+import java.time.Duration;
+import java.util.List;
+
+/**
+ * What members need. A megabyte is 10^6 bytes.
+ *
+ * @param memory resident megabytes with mapped files; a page that processes share counts once
+ * @param anonymous resident megabytes without mapped files
+ * @param disk megabytes in the data directories
+ * @param cpu milliseconds per second
+ */
+record Usage(double memory, double anonymous, double disk, double cpu) {
+    private static final double MEGA = 1e6;
+
+    /** The sum of all members: their CPU time during a wait, and the rest at its end. */
+    static Usage of(List<PeerCluster> clusters, Duration time)
+            throws IOException, InterruptedException {
+        double cpuBefore = cpuSeconds(clusters);
+        long begin = System.nanoTime();
+        PeerMeasurement.runFor(time);
+        double cpuNanos = (cpuSeconds(clusters) - cpuBefore) * 1e9;
+        double cpu = 1000 * cpuNanos / (System.nanoTime() - begin);
+        double memory = 0;
+        double anonymous = 0;
+        double disk = 0;
+        for (PeerCluster cluster : clusters) {
+            memory += cluster.proportionalBytes();
+            anonymous += cluster.anonymousBytes();
+            for (PeerProcess member : cluster.members()) {
+                disk += bytes(member.dataDir().toFile());
+            }
+        }
+        return new Usage(memory / MEGA, anonymous / MEGA, disk / MEGA, cpu);
+    }
+
+    private static double cpuSeconds(List<PeerCluster> clusters) throws IOException {
+        double sum = 0;
+        for (PeerCluster cluster : clusters) {
+            sum += cluster.cpuSeconds();
+        }
+        return sum;
+    }
+
+    /** A file that a member deletes meanwhile counts as empty. */
+    private static double bytes(File file) {
+        File[] children = file.listFiles();
+        if (children == null) {
+            return (double) file.length();
+        }
+        double sum = 0;
+        for (File child : children) {
+            sum += bytes(child);
+        }
+        return sum;
+    }
+
+    Usage times(double factor) {
+        return new Usage(memory * factor, anonymous * factor, disk * factor, cpu * factor);
+    }
+
+    /** Takes off memory and disk, but no CPU time, of which a new process needs more. */
+    Usage above(Usage empty) {
+        return new Usage(
+                memory - empty.memory, anonymous - empty.anonymous, disk - empty.disk, cpu);
+    }
+}

@@ -1,0 +1,152 @@
+package dev.plinth.lab.load;
+
+import com.google.protobuf.ByteString;
+import dev.plinth.api.etcdserverpb.KVGrpc;
+import dev.plinth.api.etcdserverpb.PutRequest;
+import dev.plinth.tools.load.Latencies;
+import io.grpc.Status;
+import io.netty.buffer.ByteBuf;
+import java.io.IOException;
+import java.time.Duration;
+import java.util.ArrayDeque;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Queue;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ExecutionException;
+import java.util.concurrent.Future;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.TimeoutException;
+
+/**
+ * Finds out when each of many stores acknowledges a put. Only stores that have not done so get
+ * further puts, and all of them together at most 1,000 a second, so the waiting hardly slows down
+ * what it waits for. Connections stay open from one measurement to the next.
+ */
+public final class FirstWrites implements AutoCloseable {
+    private static final PutRequest PUT =
+            PutRequest.newBuilder().setKey(ByteString.copyFromUtf8("first-write")).build();
+
+    private static final long TICK_MILLIS = 10;
+    private static final int REPEATS_PER_TICK = 10;
+    private static final long AFTER_FAILURE_NANOS = TimeUnit.MILLISECONDS.toNanos(20);
+
+    /** A put that a member has passed to a dead leader may get no response for many seconds. */
+    private static final long AFTER_SILENCE_NANOS = TimeUnit.MILLISECONDS.toNanos(250);
+
+    private final LoopThread loop = new LoopThread();
+
+    // Only the event loop uses this.
+    private final Map<String, LoadConnection> connections = new HashMap<>();
+
+    /**
+     * Returns for each store the time from {@code beginNanos} until it has acknowledged a put.
+     *
+     * @throws IOException with a store's last error if it takes longer than the limit
+     */
+    public Latencies await(List<String> endpoints, long beginNanos, Duration limit)
+            throws IOException, InterruptedException {
+        Round round = new Round(endpoints, beginNanos);
+        loop.group().execute(() -> round.waiting.forEach(Store::send));
+        Future<?> ticks =
+                loop.group()
+                        .scheduleWithFixedDelay(
+                                round::repeat, TICK_MILLIS, TICK_MILLIS, TimeUnit.MILLISECONDS);
+        try {
+            return round.complete.get(limit.toNanos(), TimeUnit.NANOSECONDS);
+        } catch (ExecutionException | TimeoutException e) {
+            String rest = loop.group().submit(round::rest).syncUninterruptibly().getNow();
+            throw new IOException("after " + limit.toSeconds() + " s, " + rest, e);
+        } finally {
+            ticks.cancel(false);
+        }
+    }
+
+    private final class Round {
+        final Queue<Store> waiting = new ArrayDeque<>();
+        final Latencies times = new Latencies();
+        final CompletableFuture<Latencies> complete = new CompletableFuture<>();
+        final long beginNanos;
+        final int total;
+
+        Round(List<String> endpoints, long beginNanos) {
+            this.beginNanos = beginNanos;
+            this.total = endpoints.size();
+            endpoints.forEach(endpoint -> waiting.add(new Store(this, endpoint)));
+        }
+
+        void repeat() {
+            long now = System.nanoTime();
+            for (int left = waiting.size(), sent = 0; left > 0 && sent < REPEATS_PER_TICK; left--) {
+                Store store = waiting.remove();
+                if (!store.isDone) {
+                    waiting.add(store);
+                    if (now - store.dueNanos >= 0) {
+                        store.send();
+                        sent++;
+                    }
+                }
+            }
+        }
+
+        String rest() {
+            return (total - times.count())
+                    + " of "
+                    + total
+                    + " stores have acknowledged no put"
+                    + waiting.stream()
+                            .filter(store -> !store.isDone)
+                            .findFirst()
+                            .map(store -> "; " + store.endpoint + ": " + store.lastError)
+                            .orElse("");
+        }
+    }
+
+    private final class Store implements LoadStream.Listener {
+        final Round round;
+        final String endpoint;
+        long dueNanos;
+        boolean isDone;
+        String lastError = "no response";
+
+        Store(Round round, String endpoint) {
+            this.round = round;
+            this.endpoint = endpoint;
+        }
+
+        void send() {
+            dueNanos = System.nanoTime() + AFTER_SILENCE_NANOS;
+            LoadConnection connection = connections.get(endpoint);
+            if (connection == null || connection.isLost()) {
+                connection = loop.open(endpoint);
+                connections.put(endpoint, connection);
+            }
+            connection.call(KVGrpc.getPutMethod(), PUT, this);
+        }
+
+        @Override
+        public void data(ByteBuf bytes) {
+            // Only the status matters.
+        }
+
+        @Override
+        public void ended(Status status) {
+            if (!status.isOk()) {
+                lastError = LoadHeaderCodec.text(status);
+                dueNanos = System.nanoTime() + AFTER_FAILURE_NANOS;
+            } else if (!isDone) {
+                isDone = true;
+                round.times.record(round.beginNanos, System.nanoTime());
+                if (round.times.count() == round.total) {
+                    round.complete.complete(round.times);
+                }
+            }
+        }
+    }
+
+    @Override
+    public void close() {
+        loop.close();
+    }
+}
