@@ -42,8 +42,52 @@ tls:
     # certificate. If empty, the chart creates one CA for clients and one for peers.
     issuerRef: {}
 
+# Further stores on the same members. A Job creates or updates them after each installation and upgrade. It never deletes
+# one: a keyspace that leaves this list keeps its data, but loses its port in the Services and its names in the
+# certificate. Each needs a port, serverNames or clientNames.
+keyspaces: []
+#  - name: events
+#    # Adding or removing a port restarts the pods one by one.
+#    port: 2479
+#    # 2GiB for a new keyspace if left out.
+#    quota: 4GiB
+#  - name: shop
+#    # TLS server names that lead to it on port 2379. They need tls.client.enabled, and DNS records of your own.
+#    serverNames: [shop.db.example]
+#    # Admits only certificates with these common names. They need tls.client.requireCertificate.
+#    clientNames: [shop-apiserver]
+#    # Like networkPolicy.clientsFrom, which is the default: who may reach its port, or 2379 if it has none.
+#    clientsFrom: [{namespaceSelector: {matchLabels: {kubernetes.io/metadata.name: shop}}}]
+
+# Once a keyspace has names of a kind, the main store admits only these. The chart adds the names of its Services and of
+# the Job's certificate. The lists replace names that were set by hand.
+mainStore:
+  serverNames: []
+  clientNames: []
+
+# The Job logs in with the root password, so keep that secret current.
+keyspaceJob:
+  # With tls.client.requireCertificate, the secret with its certificate. If empty, cert-manager issues one, or else the
+  # Job uses tls.client.existingSecret.
+  existingSecret: ""
+  # The common name of that certificate. Needed with client names, unless the chart has it issued.
+  clientName: ""
+  # Goes on even if that shuts connected clients out of the main store.
+  force: false
+  # How long it repeats what fails, for example while the pods start.
+  timeoutSeconds: 600
+  podLabels: {}
+  podAnnotations: {}
+  resources:
+    requests:
+      cpu: 100m
+      memory: 128Mi
+    limits:
+      memory: 512Mi
+
 persistence:
   # Room for the database, a copy of it during a defragmentation, the log, and the files of one former member.
+  # The same again for each keyspace.
   size: 8Gi
   # The cluster's default if empty.
   storageClass: ""

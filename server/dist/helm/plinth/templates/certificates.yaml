@@ -61,10 +61,14 @@ spec:
   dnsNames:
     - "*.{{ include "plinth.domain" $ }}"
     {{- if eq $port "client" }}
-    - {{ $name }}
-    - {{ $name }}.{{ $.Release.Namespace }}
-    - {{ $name }}.{{ $.Release.Namespace }}.svc
-    - {{ $name }}.{{ $.Release.Namespace }}.svc.{{ $.Values.clusterDomain }}
+    {{- range include "plinth.mainServerNames" $ | fromJsonArray }}
+    - {{ quote . }}
+    {{- end }}
+    {{- range $.Values.keyspaces }}
+    {{- range .serverNames }}
+    - {{ quote . }}
+    {{- end }}
+    {{- end }}
     - localhost
   ipAddresses: [127.0.0.1]
     {{- else if include "plinth.memberName" $ }}
@@ -72,4 +76,20 @@ spec:
     {{- end }}
   issuerRef:
     {{- $manager.issuerRef | default (dict "name" $ca) | toYaml | nindent 4 }}
+{{- if and (eq $port "client") (include "plinth.hasJob" $) (include "plinth.issuesJobCertificate" $) }}
+---
+apiVersion: cert-manager.io/v1
+kind: Certificate
+metadata:
+  {{- include "plinth.metadata" (list $ "-keyspaces") | nindent 2 }}
+spec:
+  secretName: {{ $name }}-keyspaces-tls
+  commonName: {{ include "plinth.jobClientName" $ | quote }}
+  privateKey:
+    algorithm: ECDSA
+    size: 256
+  usages: [digital signature, client auth]
+  issuerRef:
+    {{- $manager.issuerRef | default (dict "name" $ca) | toYaml | nindent 4 }}
+{{- end }}
 {{- end }}

@@ -22,4 +22,19 @@ spec:
         - podSelector:
             matchLabels:
               {{- include "plinth.selector" . | nindent 14 }}
+    {{- range .Values.keyspaces }}
+    {{- if or .port .clientsFrom }}
+    # Keyspace {{ .name }}
+    - ports: [{port: {{ .port | default 2379 | int }}}]
+      from:
+        {{- .clientsFrom | default $.Values.networkPolicy.clientsFrom | default $namespace | toYaml | nindent 8 }}
+    {{- end }}
+    {{- end }}
+    {{- if include "plinth.hasJob" . }}
+    - ports: [{port: 2379}]
+      from:
+        - podSelector:
+            matchLabels:
+              {{- include "plinth.jobSelector" . | nindent 14 }}
+    {{- end }}
 {{- end }}

@@ -13,6 +13,7 @@ spec:
     - {name: client, port: 2379, targetPort: client}
     - {name: peer, port: 2380, targetPort: peer}
     - {name: metrics, port: 2381, targetPort: metrics}
+    {{- include "plinth.keyspaceServicePorts" . }}
 {{- $hasReplicas := gt (int .Values.readReplicaCount) 0 }}
 {{- range $role := ternary (list "voter" "replica") (list "voter") $hasReplicas }}
 {{- with $ }}
@@ -36,5 +37,6 @@ spec:
     {{- end }}
   ports:
     - {name: client, port: 2379, targetPort: client}
+    {{- include "plinth.keyspaceServicePorts" . }}
 {{- end }}
 {{- end }}

@@ -1,4 +1,5 @@
 {{- include "plinth.check" . -}}
+{{- include "plinth.checkKeyspaces" . -}}
 {{- $name := include "plinth.name" . -}}
 {{- $tls := .Values.tls -}}
 {{- $backup := .Values.backup -}}
@@ -137,6 +138,9 @@ spec:
             - {name: client, containerPort: 2379}
             - {name: peer, containerPort: 2380}
             - {name: metrics, containerPort: 2381}
+            {{- range include "plinth.keyspacePorts" . | fromJsonArray }}
+            - {name: keyspace-{{ . }}, containerPort: {{ . }}}
+            {{- end }}
           {{- range $probe, $path := dict "startupProbe" "/livez" "livenessProbe" "/livez" "readinessProbe" "/readyz" }}
           {{ $probe }}:
             {{- merge (dict "httpGet" (dict "path" $path "port" "metrics")) (get $.Values $probe) | toYaml | nindent 12 }}

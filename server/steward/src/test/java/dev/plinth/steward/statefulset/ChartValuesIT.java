@@ -25,9 +25,10 @@ class ChartValuesIT {
             "tls.client.enabled=true,tls.client.requireCertificate=true,tls.peer.enabled=true,"
                     + "tls.certManager.enabled=true,auth.rootPassword=x,serviceMonitor.enabled=true,"
                     + "backup.url=s3://a/b,backup.credentialsSecret=c,backup.encryptionSecret=d,"
+                    + "keyspaces[0].name=a,keyspaces[0].port=2479,keyspaces[0].clientNames={b},"
                     + "readReplicaCount=2,autoCompaction.mode=revision,autoCompaction.retention=1000000";
 
-    private static CommandRun helm(String command, String values, String... more) {
+    static CommandRun helm(String command, String values, String... more) {
         String chart = Release.TOP.resolve("server/dist/helm/plinth").toString();
         List<String> words = new ArrayList<>();
         words.addAll(List.of(Peers.fromConda("helm").toString(), command, chart, "--set", values));
@@ -130,10 +131,36 @@ class ChartValuesIT {
         "tls.client.existingSecret=a, need tls.client.enabled",
         "tls.certManager.enabled=true, needs tls.client.enabled or tls.peer.enabled",
         "'auth.rootPassword=a,auth.existingSecret=b', set either",
+        "mainStore.serverNames={a}, serverNames need tls.client.enabled",
+        "mainStore.clientNames={a}, clientNames need tls.client.requireCertificate",
         "backup.url=file:///backup/db, needs backup.existingClaim"
     })
     void unusableValuesAreNamed(String values, String message) {
         CommandRun run = helm("template", values);
+        assertThat(run.exitCode()).isEqualTo(1);
+        assertThat(run.stderr()).contains(message);
+    }
+
+    @ParameterizedTest
+    @CsvSource(
+            delimiter = '|',
+            textBlock =
+                    """
+                    {"name":"Shop","port":2479} | /keyspaces/0/name
+                    {"name":"main","port":2479} | its names go into mainStore
+                    {"name":"a"} | keyspace a needs a port, serverNames or clientNames
+                    {"name":"a","port":2479},{"name":"a","port":2579} | keyspace a is in the list twice
+                    {"name":"a","port":2380} | keyspace a: the port 2380 belongs to the peers
+                    {"name":"a","port":2479},{"name":"b","port":2479} | the port 2479 belongs to keyspace a
+                    {"name":"a","port":2479,"quota":4} | the quota "4" is no size
+                    {"name":"a","serverNames":["localhost"]} | localhost belongs to the main store
+                    {"name":"a","serverNames":["*.example"]} | "*.example" is no server name
+                    {"name":"a","clientNames":["b"]} | clientNames need keyspaceJob.clientName
+                    """)
+    void unusableKeyspacesAreNamed(String keyspaces, String message) {
+        String tls =
+                "tls.client.enabled=true,tls.client.requireCertificate=true,tls.client.existingSecret=a";
+        CommandRun run = helm("template", tls, "--set-json", "keyspaces=[" + keyspaces + "]");
         assertThat(run.exitCode()).isEqualTo(1);
         assertThat(run.stderr()).contains(message);
     }
