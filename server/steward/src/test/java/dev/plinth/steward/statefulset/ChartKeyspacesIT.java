@@ -106,7 +106,8 @@ class ChartKeyspacesIT {
     /** Kubernetes refuses to change a Job, and accepts no name above 63 characters for one. */
     @Test
     void otherValuesGiveAnotherJob() throws IOException {
-        String values = "{fullnameOverride: " + "a".repeat(52) + ", keyspaces: [{name: a, port: 2479}]}";
+        String values =
+                "{fullnameOverride: " + "a".repeat(52) + ", keyspaces: [{name: a, port: 2479}]}";
         List<String> names = new ArrayList<>();
         for (String set : List.of("replicaCount=3", "keyspaces[0].quota=1Gi", "image.tag=next")) {
             names.add(text(render(values, set).job(), "metadata.name"));
@@ -128,14 +129,15 @@ class ChartKeyspacesIT {
                           - {name: events, port: %s, quota: 4294967296}
                           - {name: shop, serverNames: [shop.db.example], clientNames: [%s]}
                         """;
-        Rendered release = render(values.formatted(ownPort, new Gson().toJson(ODD_NAME)), "replicaCount=1");
+        Rendered release =
+                render(values.formatted(ownPort, new Gson().toJson(ODD_NAME)), "replicaCount=1");
         TestAuthority authority = new TestAuthority(dir, "clients");
         Identity server = issue(release, authority, "db-plinth-client");
         var _ = issue(release, authority, "db-plinth-keyspaces");
         Path password =
                 Files.writeString(folder("db-plinth-root").resolve("root-password"), "secret\n");
         Identity admin = authority.issue("admin", "admin");
-        Identity tenant = authority.issue("tenant", ODD_NAME);
+        Identity tenant = authority.issue("tenant", ODD_NAME.replaceAll("[,\"]", "\\\\$0"));
         List<String> flags =
                 List.of(
                         "--data-dir=" + dir.resolve("data"),
@@ -212,8 +214,10 @@ class ChartKeyspacesIT {
             String source = text(volume, isSecret ? "secret.secretName" : "configMap.name");
             volumes.put(text(volume, "name"), folder(source));
             if (!isSecret) {
-                for (var file : at(release.get("ConfigMap", source), "data").getAsJsonObject().entrySet()) {
-                    Files.writeString(folder(source).resolve(file.getKey()), file.getValue().getAsString());
+                for (var file :
+                        at(release.get("ConfigMap", source), "data").getAsJsonObject().entrySet()) {
+                    Files.writeString(
+                            folder(source).resolve(file.getKey()), file.getValue().getAsString());
                 }
             }
         }
@@ -235,7 +239,12 @@ class ChartKeyspacesIT {
     private static int status(TestAuthority authority, Identity client, String host, int port) {
         String command =
                 "curl -sS --noproxy * -o /dev/null -w %%{http_code} --cacert %s --cert %s --key %s --resolve %s:%s:127.0.0.1 https://%4$s:%5$s/version"
-                        .formatted(authority.certificate(), client.certificate(), client.key(), host, port);
+                        .formatted(
+                                authority.certificate(),
+                                client.certificate(),
+                                client.key(),
+                                host,
+                                port);
         return Integer.parseInt(CommandRun.of(command.split(" ")).succeeded().stdout());
     }
 }
