@@ -163,6 +163,9 @@ final class RunningReplica implements Replica {
             each.start(host);
         }
         startTimers(threads.agents(), network.transport());
+        if (around.config().raft().advancesInitialTicks()) {
+            consensus.shortenFirstElection();
+        }
         consensus.begin();
         publisher.start();
         parts.onClose(settings.name(), publisher);

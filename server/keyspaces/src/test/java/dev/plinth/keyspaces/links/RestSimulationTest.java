@@ -249,6 +249,15 @@ class RestSimulationTest {
     }
 
     @Test
+    void mostGroupsElectBeforeTheTimeoutAfterARestart() {
+        start(3, 8, 1);
+        all().forEach(SimulatedReplica::stop);
+        all().forEach(SimulatedReplica::start);
+        net.run(900 * MILLI);
+        assertThat(groups).filteredOn(RestSimulationTest::agree).hasSizeGreaterThan(4);
+    }
+
+    @Test
     void requestReplacesALeaderThatHangsBehindALivingLink() {
         start(3, 1, 1);
         SimulatedReplica hung = leader(all());

@@ -80,6 +80,25 @@ class MemberReplicasTest {
                 snapshot, SavedSnapshot.sha256().digest(database), StandardOpenOption.APPEND);
     }
 
+    /** When a member fails, hundreds of groups elect at once. */
+    @Test
+    void changeOfTheLeaderIsNotLogged() throws Exception {
+        TestHost host = host("a");
+        Watched first = found(host, SHOP);
+        Watched second = join(host("b"), SHOP, 2, first);
+        first.replica()
+                .opened()
+                .consensus()
+                .member()
+                .transferLeadership(2)
+                .toCompletableFuture()
+                .join();
+        second.put("k", "v");
+        assertThat(host.lines.text())
+                .contains("promote member")
+                .doesNotContain("at term", "configuration change");
+    }
+
     @Test
     void keyspaceKeepsItsWritesAndStartsQuietly() throws Exception {
         TestHost host = host("a", "--wal-dir=" + folder.resolve("logs"));

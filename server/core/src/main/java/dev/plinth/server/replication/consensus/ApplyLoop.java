@@ -494,14 +494,15 @@ public final class ApplyLoop implements Agent {
         ClusterView view = membership.view();
         events().membersChanged(change, view);
         changes.applied(entry.index(), change, view, events()::removalDurable);
-        log.info(
-                "applied a configuration change through raft",
-                "local-member-id",
-                MemberIds.text(membership.localId()),
-                "raft-conf-change",
-                change.type().toString(),
-                "raft-conf-change-node-id",
-                MemberIds.text(change.nodeId()));
+        log.quietAmongMany()
+                .info(
+                        "applied a configuration change through raft",
+                        "local-member-id",
+                        MemberIds.text(membership.localId()),
+                        "raft-conf-change",
+                        change.type().toString(),
+                        "raft-conf-change-node-id",
+                        MemberIds.text(change.nodeId()));
     }
 
     private EntryApplier applier() {

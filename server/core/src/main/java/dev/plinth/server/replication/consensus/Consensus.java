@@ -48,6 +48,9 @@ import org.jspecify.annotations.Nullable;
  * connect their wakers, or call them in turn from a single thread.
  */
 public final class Consensus implements AutoCloseable {
+    /** Long enough for the heartbeat of a leader that the group already has. */
+    private static final int FIRST_WAIT_TICKS = 3;
+
     /**
      * The settings.
      *
@@ -185,7 +188,7 @@ public final class Consensus implements AutoCloseable {
         this.parts = parts;
         Clock clock = surroundings.clock();
         Log log = surroundings.log();
-        Log raftLog = log.named("raft");
+        Log raftLog = log.named("raft").quietAmongMany();
         Membership membership = parts.membership();
         long localId = membership.localId();
         storage = storage(recovered, membership.view(), parts.backend());
@@ -335,6 +338,16 @@ public final class Consensus implements AutoCloseable {
     public void letRest() {
         rest.allow();
         peers.amongMany(parts.membership().clusterId());
+    }
+
+    /**
+     * Shortens the first wait for a leader, for a member that may rest: its ticks only begin once
+     * it is in contact with a majority. Without pre-vote, an early campaign could depose a leader.
+     */
+    public void shortenFirstElection() {
+        if (settings.isPreVote()) {
+            raft.skipWithFirstTick(settings.electionTicks() - FIRST_WAIT_TICKS);
+        }
     }
 
     /** Whether something waits here that only ticks repeat, time out or end. */

@@ -80,6 +80,17 @@ public final class Log implements System.Logger {
         return new Log(sink, new Scope(key, value, isRoutine), name, firstFields);
     }
 
+    /**
+     * For events that hundreds of like parts have at once. In a {@link #scoped} logger, its info
+     * lines are only for debugging. Any other logger stays as it is.
+     */
+    public Log quietAmongMany() {
+        Scope own = scope;
+        return own == null
+                ? this
+                : scoped(own.key(), own.value(), own.isRoutine().or(LogLevel.INFO::equals));
+    }
+
     private LogLevel shown(LogLevel level) {
         return scope != null && scope.isRoutine().test(level) ? LogLevel.DEBUG : level;
     }
