@@ -34,6 +34,9 @@ spec:
       command: [/bin/sh, /etc/plinth/keyspaces/run.sh]
       env:
         - {name: ETCDCTL_ENDPOINTS, value: {{ join "," $endpoints | quote }}}
+        # The defaults are too short for a login on a busy node.
+        - {name: ETCDCTL_DIAL_TIMEOUT, value: 15s}
+        - {name: ETCDCTL_COMMAND_TIMEOUT, value: 30s}
         {{- if $client.enabled }}
         - {name: ETCDCTL_CACERT, value: /etc/plinth/ca/ca.crt}
         {{- end }}

@@ -32,6 +32,7 @@ class ChartKeyspacesIT {
             """
             tls: {client: {enabled: true, requireCertificate: true}, certManager: {enabled: true}}
             auth: {rootPassword: secret}
+            keyspaceJob: {timeoutSeconds: 1}
             """;
 
     /** It needs quotes in the shell and in a flag's list. */
@@ -168,7 +169,6 @@ class ChartKeyspacesIT {
             String later =
                     SECURE
                             + """
-                            keyspaceJob: {timeoutSeconds: 1}
                             keyspaces:
                               - {name: clash, port: %s}
                               - {name: shop, serverNames: [shop.db.example], clientNames: [admin]}
