@@ -6,8 +6,6 @@ import java.util.Locale;
 
 /** A table with each target beside its figure. A figure that was not measured is NaN. */
 final class Report {
-    private static final String LINE = "  %-44s %12s %12s %8s  %s";
-
     private final StringBuilder text = new StringBuilder();
 
     /**
@@ -66,8 +64,18 @@ final class Report {
                 : Spread.number(value);
     }
 
-    private void line(Object... cells) {
-        text.append(String.format(Locale.ROOT, LINE, cells).stripTrailing()).append('\n');
+    private void line(String name, String value, String reference, String ratio, String target) {
+        text.append(
+                        String.format(
+                                        Locale.ROOT,
+                                        "  %-44s %12s %12s %8s  %s",
+                                        name,
+                                        value,
+                                        reference,
+                                        ratio,
+                                        target)
+                                .stripTrailing())
+                .append('\n');
     }
 
     String text() {
