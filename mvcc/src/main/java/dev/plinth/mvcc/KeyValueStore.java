@@ -76,7 +76,7 @@ public final class KeyValueStore implements PreviousPairs, AutoCloseable {
      * @throws StoreCorruptedException if the database contains something that etcd never writes
      */
     public static KeyValueStore open(Backend backend, Lessor lessor, StoreOptions options) {
-        Restored restored = Restored.from(backend, lessor, options.restoreBytesMax());
+        Restored restored = Restored.from(backend, lessor, options);
         KeyValueStore store = new KeyValueStore(restored, lessor, options);
         store.compactor.use(restored);
         store.countNamespaces();
@@ -325,7 +325,7 @@ public final class KeyValueStore implements PreviousPairs, AutoCloseable {
     public void restore(Backend backend) {
         compactor.clear();
         compactionHashes.clear();
-        Restored restored = Restored.from(backend, lessor, options.restoreBytesMax());
+        Restored restored = Restored.from(backend, lessor, options);
         Check.that(
                 restored.compactRevision() >= compactRevision,
                 "the new state is compacted up to revision %d, this one up to %d",

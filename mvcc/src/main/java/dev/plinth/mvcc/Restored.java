@@ -37,7 +37,7 @@ record Restored(
         void add(KeyValueView pair, long main, int sub, boolean tombstone);
     }
 
-    static Restored from(Backend backend, Lessor lessor, int bytesMax) {
+    static Restored from(Backend backend, Lessor lessor, StoreOptions options) {
         long finished = compactionMark(backend, MetaKeys.finishedCompactRevision());
         long accepted =
                 Math.max(finished, compactionMark(backend, MetaKeys.scheduledCompactRevision()));
@@ -50,7 +50,7 @@ record Restored(
             last =
                     loaded != null
                             ? replay(backend, index, saved.revision(), leases)
-                            : build(backend, index, bytesMax, leases);
+                            : build(backend, index, options, leases);
         } catch (RuntimeException e) {
             index.close();
             saved.close();
@@ -75,9 +75,11 @@ record Restored(
     }
 
     private static long build(
-            Backend backend, KeyIndex index, int bytesMax, Map<byte[], Long> leases) {
+            Backend backend, KeyIndex index, StoreOptions options, Map<byte[], Long> leases) {
         try (ReadTransaction read = backend.flushedRead();
-                IndexLoader loader = new IndexLoader(index, bytesMax)) {
+                IndexLoader loader =
+                        new IndexLoader(
+                                index, options.restoreBytesMax(), options.sharedRestoreBytes())) {
             Revisions collector =
                     (pair, main, sub, tombstone) ->
                             loader.add(

@@ -7,6 +7,7 @@ import static dev.plinth.mvcc.index.IndexMemory.LONG;
 import java.lang.foreign.Arena;
 import java.lang.foreign.MemorySegment;
 import java.util.Arrays;
+import java.util.concurrent.Semaphore;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -26,11 +27,15 @@ public final class IndexLoader implements AutoCloseable {
     private static final int FIRST_BYTES = 64 << 10;
     private static final int FIXED_BYTES = 33;
 
+    /** A loader may use this much whatever the others hold. */
+    static final int OWN_BYTES = 1 << 20;
+
     /** A record within the limit, plus one more revision. */
     private static final int RECORD_MAX_BYTES = RecordWriter.INLINE_MAX_BYTES + 128;
 
     private final KeyIndex index;
     private final int batchBytesMax;
+    private final @Nullable Semaphore sharedBytes;
     private final Arena arena = Arena.ofConfined();
 
     /**
@@ -45,11 +50,21 @@ public final class IndexLoader implements AutoCloseable {
     private int[] records = new int[1024];
     private int count;
     private int used;
+    private int borrowedBytes;
 
     /**
      * @param batchBytesMax memory limit; a revision takes 33 bytes plus its key
      */
     public IndexLoader(KeyIndex index, int batchBytesMax) {
+        this(index, batchBytesMax, null);
+    }
+
+    /**
+     * @param sharedBytes a permit for each byte that several loaders may use together. If they are
+     *     gone, this one takes more rounds
+     */
+    public IndexLoader(KeyIndex index, int batchBytesMax, @Nullable Semaphore sharedBytes) {
+        this.sharedBytes = sharedBytes;
         this.index = index;
         this.batchBytesMax = batchBytesMax;
         this.batch = batchArena.allocate(Math.min(FIRST_BYTES, batchBytesMax), 8);
@@ -69,20 +84,17 @@ public final class IndexLoader implements AutoCloseable {
             boolean tombstone,
             long create,
             long version) {
-        if (keyLength > batchBytesMax - FIXED_BYTES) {
-            // Too large for a batch. Older revisions must be in the index first.
+        if (!hasRoom(keyLength)) {
             enter();
+        }
+        if (!hasRoom(keyLength)) {
+            // Too large for a batch. Older revisions are in the index by now.
             byte[] key = new byte[keyLength];
             MemorySegment.copy(keyMemory, BYTE, keyAt, key, 0, keyLength);
             index.restore(key, main, sub, tombstone, create, version);
             return;
         }
-        long needed = (long) used + FIXED_BYTES + keyLength;
-        if (needed > batchBytesMax) {
-            enter();
-        } else if (needed > batch.byteSize()) {
-            grow(needed);
-        }
+
         if (count == records.length) {
             records = Arrays.copyOf(records, count + (count >> 1));
         }
@@ -99,10 +111,24 @@ public final class IndexLoader implements AutoCloseable {
     }
 
     /** The JDK zeroes new memory, so we only allocate what we will soon use. */
-    private void grow(long needed) {
+    private boolean hasRoom(int keyLength) {
+        long needed = (long) used + FIXED_BYTES + keyLength;
+        if (needed <= batch.byteSize()) {
+            return true;
+        }
+        int size = (int) Math.min(batchBytesMax, Math.max(needed, 2 * batch.byteSize()));
+        int more = Math.max(0, size - OWN_BYTES) - borrowedBytes;
+        if (needed > size || (sharedBytes != null && !sharedBytes.tryAcquire(more))) {
+            return false;
+        }
+        borrowedBytes += more;
+        grow(size);
+        return true;
+    }
+
+    private void grow(int size) {
         Arena larger = Arena.ofConfined();
-        MemorySegment grown =
-                larger.allocate(Math.min(batchBytesMax, Math.max(needed, 2 * batch.byteSize())), 8);
+        MemorySegment grown = larger.allocate(size, 8);
         MemorySegment.copy(batch, 0, grown, 0, used);
         batchArena.close();
         batchArena = larger;
@@ -246,5 +272,8 @@ public final class IndexLoader implements AutoCloseable {
     public void close() {
         batchArena.close();
         arena.close();
+        if (sharedBytes != null) {
+            sharedBytes.release(borrowedBytes);
+        }
     }
 }

@@ -49,10 +49,10 @@ public final class Lessor {
     private static final long NOT_PRIMARY = 0;
 
     /** The objects of a lease, with its set of keys and its places in the queues of a primary. */
-    private static final long LEASE_BYTES = 400;
+    public static final long LEASE_BYTES = 400;
 
     /** The objects of an attached key besides its bytes: its name, and entries in two maps. */
-    private static final long KEY_BYTES = 128;
+    public static final long KEY_BYTES = 128;
 
     private final LessorOptions options;
     private final ReentrantLock lock = new ReentrantLock();

@@ -31,6 +31,9 @@ public final class NamespaceQuotas {
     /** The prefix of quota keys, in ASCII. */
     public static final String SPACE = "/plinth/quota/";
 
+    /** The heap that a quota takes besides its prefix. */
+    public static final long QUOTA_BYTES = 160;
+
     private static final byte[] SPACE_BYTES = SPACE.getBytes(StandardCharsets.US_ASCII);
 
     private static final long UNSETTLED = -1;
@@ -53,6 +56,11 @@ public final class NamespaceQuotas {
     /** Whether there are no quotas. */
     public boolean isEmpty() {
         return table.isEmpty();
+    }
+
+    /** An estimate for all quotas. */
+    public long heapBytes() {
+        return table.heapBytes();
     }
 
     /** The usage of all prefixes with a quota, in order. */

@@ -16,14 +16,23 @@ final class QuotaTable {
 
     private final NamespaceQuota[] quotas;
     private final int[] parents;
+    private final long heapBytes;
 
     QuotaTable(List<NamespaceQuota> unordered) {
         quotas = unordered.toArray(new NamespaceQuota[0]);
         Arrays.sort(quotas, (a, b) -> Arrays.compareUnsigned(a.prefix(), b.prefix()));
+        heapBytes =
+                unordered.stream()
+                        .mapToLong(quota -> NamespaceQuotas.QUOTA_BYTES + quota.prefix().length)
+                        .sum();
         parents = new int[quotas.length];
         for (int i = 0; i < quotas.length; i++) {
             parents[i] = covering(i - 1, quotas[i].prefix());
         }
+    }
+
+    long heapBytes() {
+        return heapBytes;
     }
 
     boolean isEmpty() {

@@ -12,6 +12,7 @@ import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
 import java.util.Random;
+import java.util.concurrent.Semaphore;
 import java.util.function.IntFunction;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -64,6 +65,31 @@ final class IndexLoaderTest {
                         found.countNewest(actual.root(), key, new byte[0]));
             }
         }
+    }
+
+    @Test
+    void loadersShareTheirMemoryAndDoWithoutIt() {
+        Semaphore shared = new Semaphore(IndexLoader.OWN_BYTES);
+        try (KeyIndex first = new KeyIndex(new Epochs());
+                KeyIndex second = new KeyIndex(new Epochs());
+                IndexLoader lucky = new IndexLoader(first, 64 << 20, shared);
+                IndexLoader late = new IndexLoader(second, 64 << 20, shared)) {
+            for (IndexLoader loader : List.of(lucky, late)) {
+                for (int main = 2; main < 400; main++) {
+                    int length = main == 300 ? 3 << 19 : 8_000;
+                    byte[] key =
+                            Arrays.copyOf(("k" + main).getBytes(StandardCharsets.UTF_8), length);
+                    loader.add(MemorySegment.ofArray(key), 0, length, main, 0, false, main, 1);
+                }
+                assertEquals(0, shared.availablePermits());
+                loader.finish();
+            }
+            for (KeyIndex index : List.of(first, second)) {
+                assertEquals(
+                        398, index.newReader().countNewest(index.root(), new byte[0], new byte[0]));
+            }
+        }
+        assertEquals(IndexLoader.OWN_BYTES, shared.availablePermits());
     }
 
     private static List<String> content(KeyIndex index, long atRevision) {

@@ -46,6 +46,7 @@ import dev.plinth.walio.io.Clock;
 import dev.plinth.walio.io.Disk;
 import java.io.IOException;
 import java.util.List;
+import java.util.concurrent.Semaphore;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
@@ -54,6 +55,10 @@ import org.jspecify.annotations.Nullable;
  * reads the state to start from. All access to the system goes through the given disk and clock.
  */
 public final class EngineOpener {
+
+    /** Many replicas open at a time, on the one heap of the process. */
+    private static final Semaphore KEYSPACES_SORT_BYTES =
+            new Semaphore(MemoryPlan.ofProcess().restoreBytes());
 
     private final ServerConfig config;
     private final EngineOptions options;
@@ -178,7 +183,8 @@ public final class EngineOpener {
                         new StoreOptions(
                                 config.storage().compactionBatch(),
                                 config.storage().compactionPauseNanos(),
-                                MemoryPlan.ofProcess().restoreBytes()));
+                                MemoryPlan.ofProcess().restoreBytes(),
+                                config.identity().isKeyspace() ? KEYSPACES_SORT_BYTES : null));
         parts.onClose("store", store);
         store.compactor()
                 .observe(new SpaceLog(slot, store.compactor()::deletedEntries, clock, log));
