@@ -113,9 +113,11 @@ public final class CallMetrics {
                         "The total number of bytes sent to grpc clients.");
     }
 
-    /** The meter of a method. Its metrics exist from now on. */
+    /** The meter of a method. Its metrics exist from now on, unless most clusters never call it. */
     public Meter of(MethodDescriptor<?, ?> method) {
-        return new Method(method);
+        String service = String.valueOf(method.getServiceName());
+        boolean isRare = service.startsWith("plinth.") && !service.equals(InsightCalls.SERVICE);
+        return isRare ? new RareMethod(method) : new Method(method);
     }
 
     private Counter client(Method method, @Nullable String version) {
@@ -133,6 +135,23 @@ public final class CallMetrics {
                                 clientRequests.with(
                                         kind, new String(named.getBytes(ISO_8859_1), US_ASCII)))
                 : clientRequests.with(kind, UNKNOWN);
+    }
+
+    private final class RareMethod implements Meter {
+        private final MethodDescriptor<?, ?> descriptor;
+        private @Nullable Method counted;
+
+        RareMethod(MethodDescriptor<?, ?> descriptor) {
+            this.descriptor = descriptor;
+        }
+
+        @Override
+        public synchronized Meter started(Headers headers) {
+            if (counted == null) {
+                counted = new Method(descriptor);
+            }
+            return counted.started(headers);
+        }
     }
 
     private final class Method implements Meter {

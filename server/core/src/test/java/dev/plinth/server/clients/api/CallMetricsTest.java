@@ -4,7 +4,9 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.plinth.api.etcdserverpb.WatchGrpc;
 import dev.plinth.server.rpc.Headers;
+import dev.plinth.server.rpc.Meter;
 import dev.plinth.server.shared.observe.Metrics;
+import dev.plinth.server.shared.observe.TextForm;
 import dev.plinth.server.testing.TestClock;
 import io.grpc.Status;
 import org.junit.jupiter.api.Test;
@@ -31,5 +33,19 @@ class CallMetricsTest {
                 .isZero();
         assertThat(failuresAfter(Status.RESOURCE_EXHAUSTED)).isZero();
         assertThat(failuresAfter(Status.INTERNAL)).isEqualTo(1);
+    }
+
+    @Test
+    void methodsOfKeyspacesHaveNoSeriesBeforeTheirFirstCall() {
+        Meter meter =
+                calls.of(
+                        InsightCalls.DU.toBuilder()
+                                .setFullMethodName("plinth.Keyspaces/Report")
+                                .build());
+        assertThat(TextForm.PROMETHEUS.write(metrics)).doesNotContain("Report");
+        meter.started(Headers.NONE).ended(Status.OK);
+        meter.started(Headers.NONE).ended(Status.OK);
+        assertThat(TextForm.PROMETHEUS.write(metrics))
+                .containsPattern("grpc_server_handled_total.*\"OK\".*Report.* 2\n");
     }
 }
