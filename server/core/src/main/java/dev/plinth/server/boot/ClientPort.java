@@ -70,6 +70,11 @@ final class ClientPort implements ClientPorts, AutoCloseable {
     private volatile MetricsHttp.Screen screen = MetricsHttp.Screen.NONE;
     private final Map<MethodDescriptor<StringValue, StringValue>, UnaryHandler.Method<StringValue>>
             insightCalls = new LinkedHashMap<>();
+
+    // How many of the configured URLs are open.
+    private int ownListeners;
+    private int ownHttpListeners;
+
     private boolean isClosed;
 
     private ClientPort(
@@ -182,26 +187,47 @@ final class ClientPort implements ClientPorts, AutoCloseable {
                         new StoreServices.Store(
                                 context, watchdog, insightCalls, UnaryOperator.identity()));
         var _ = store.startTimers();
-        main = store;
         router.leadTo(store.destination());
+        main = store;
         beforeListening.run();
+        listenOnOwnPorts(context.memory());
         boolean isSplit = !config.listeners().clientHttp().isEmpty();
-        for (ListenUrl url : config.listeners().client()) {
-            try {
-                listeners.add(start(url, router, context.memory(), !isSplit));
-            } catch (IOException e) {
-                throw new StartException(PortCheck.failure(url, e), e);
-            }
-        }
-        for (ListenUrl url : config.listeners().clientHttp()) {
-            addHttp(url, security.of(url), router, connections);
-        }
         log.info("ready to serve client requests");
         for (ListenUrl url : config.listeners().client()) {
             url.served().forEach(served -> tell(served, isSplit ? "grpc" : "grpc+http"));
         }
         for (ListenUrl url : config.listeners().clientHttp()) {
             url.served().forEach(served -> tell(served, "http"));
+        }
+    }
+
+    /** Skips those that are open. */
+    private void listenOnOwnPorts(MemoryBudget memory) throws StartException {
+        List<ListenUrl> urls = config.listeners().client();
+        List<ListenUrl> httpUrls = config.listeners().clientHttp();
+        for (; ownListeners < urls.size(); ownListeners++) {
+            ListenUrl url = urls.get(ownListeners);
+            try {
+                listeners.add(start(url, router, memory, httpUrls.isEmpty()));
+            } catch (IOException e) {
+                throw new StartException(PortCheck.failure(url, e), e);
+            }
+        }
+        for (; ownHttpListeners < httpUrls.size(); ownHttpListeners++) {
+            ListenUrl url = httpUrls.get(ownHttpListeners);
+            addHttp(url, security.of(url), router, connections);
+        }
+    }
+
+    @Override
+    public synchronized void listenEarly(MemoryBudget memory) {
+        try {
+            if (!isClosed) {
+                listenOnOwnPorts(memory);
+            }
+        } catch (StartException e) {
+            // Serving the member's own store tries again, and ends the member if that fails.
+            log.warn("cannot open a client port yet", "error", e.getMessage());
         }
     }
 

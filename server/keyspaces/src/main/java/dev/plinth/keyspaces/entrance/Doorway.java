@@ -136,7 +136,13 @@ final class Doorway {
 
         @Override
         public void serveMain() {
-            leadTo(Objects.requireNonNull(ports.main()).destination());
+            StoreServices main = ports.main();
+            if (main == null) {
+                // The port is open for the keyspaces. This client should try another member.
+                cut();
+            } else {
+                leadTo(main.destination());
+            }
         }
 
         @Override

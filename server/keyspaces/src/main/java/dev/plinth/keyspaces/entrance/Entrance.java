@@ -1,9 +1,12 @@
 package dev.plinth.keyspaces.entrance;
 
+import dev.plinth.keyspaces.catalog.Address;
 import dev.plinth.keyspaces.catalog.Catalog;
+import dev.plinth.keyspaces.catalog.Keyspace;
 import dev.plinth.keyspaces.local.LocalKeyspaces;
 import dev.plinth.keyspaces.metrics.KeyspaceMetrics;
 import dev.plinth.keyspaces.metrics.KeyspacePages;
+import dev.plinth.keyspaces.replica.Replica;
 import dev.plinth.server.boot.engine.Surroundings;
 import dev.plinth.server.boot.extension.ClientPorts;
 import dev.plinth.server.boot.extension.RunningMember;
@@ -38,6 +41,8 @@ public final class Entrance implements AutoCloseable {
     private final LocalKeyspaces keyspaces;
     private final CallThreads threads;
     private final Log log;
+    private final ClientPorts clients;
+    private final MemoryBudget memory;
     private final Reception reception;
     private final Doorway doorway;
     private final OwnPorts ports;
@@ -52,8 +57,8 @@ public final class Entrance implements AutoCloseable {
 
     private Entrance(RunningMember member, LocalKeyspaces keyspaces) {
         Surroundings around = member.opened().around();
-        ClientPorts clients = member.clients();
-        MemoryBudget memory = member.services().memory();
+        clients = member.clients();
+        memory = member.services().memory();
         this.keyspaces = keyspaces;
         this.threads = member.services().threads();
         this.log = around.log();
@@ -95,7 +100,6 @@ public final class Entrance implements AutoCloseable {
     }
 
     private void takeOver(RunningMember member) {
-        ClientPorts clients = member.clients();
         metrics.register(
                 member.opened().around().metrics(),
                 Stream.of(Refusal.values()).map(Refusal::label).toList());
@@ -174,6 +178,9 @@ public final class Entrance implements AutoCloseable {
             try {
                 reception.review();
                 doorway.forgetClosedReplicas(keyspaces);
+                if (!isClosed && clients.main() == null && servesByName()) {
+                    clients.listenEarly(memory);
+                }
                 if (!isClosed && !ports.follow(reception.rules().ports())) {
                     retryLater();
                 }
@@ -186,6 +193,19 @@ public final class Entrance implements AutoCloseable {
         }
         metrics.changed();
         done.complete(null);
+    }
+
+    /** Whether a keyspace is ready for clients of the member's own ports. */
+    private boolean servesByName() {
+        for (Keyspace keyspace : keyspaces.catalog().keyspaces()) {
+            Address address = keyspace.address();
+            Replica replica = keyspaces.replica(keyspace.clusterId());
+            boolean hasName = !address.serverNames().isEmpty() || !address.clientNames().isEmpty();
+            if (hasName && replica != null && replica.isAnnounced()) {
+                return true;
+            }
+        }
+        return false;
     }
 
     private void retryLater() {

@@ -54,6 +54,13 @@ public record CapturedMember(EmbeddedMember embedded, RunningMember running)
 
     static CapturedMember start(Path dir, OutputStream log, String... flags)
             throws StartException, InterruptedException {
+        CapturedMember member = begin(dir, log, flags);
+        member.embedded.awaitServing(Duration.ofMinutes(1));
+        return member;
+    }
+
+    /** Does not wait until it serves. */
+    static CapturedMember begin(Path dir, OutputStream log, String... flags) throws StartException {
         String peer = "http://127.0.0.1:" + LoopbackPorts.free();
         String client = "http://127.0.0.1:" + LoopbackPorts.free();
         List<String> all =
@@ -75,7 +82,6 @@ public record CapturedMember(EmbeddedMember embedded, RunningMember running)
         WANTED.set(wanted);
         try {
             EmbeddedMember embedded = EmbeddedMember.start(all, sink, () -> {});
-            embedded.awaitServing(Duration.ofMinutes(1));
             return new CapturedMember(embedded, wanted.join());
         } finally {
             WANTED.remove();

@@ -29,6 +29,12 @@ public interface ClientPorts {
      */
     List<Channel> routeWith(Router router);
 
+    /**
+     * Opens the member's client ports before its own store is served. Call {@link #routeWith}
+     * first, with a router that expects {@link #main} to be null. This blocks briefly.
+     */
+    void listenEarly(MemoryBudget memory);
+
     /** Lets a screen see all further requests to the metrics ports first. */
     void screenMetricsWith(MetricsHttp.Screen screen);
 

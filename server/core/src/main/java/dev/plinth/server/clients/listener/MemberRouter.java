@@ -17,7 +17,7 @@ public final class MemberRouter implements Router {
     private volatile @Nullable Destination own;
     private volatile @Nullable Router successor;
 
-    /** Call this before the ports are opened. */
+    /** Call this before the ports are opened, or before a successor chooses the store. */
     public void leadTo(Destination store) {
         own = store;
     }
@@ -43,7 +43,7 @@ public final class MemberRouter implements Router {
 
     @Override
     public void route(Channel connection, Consumer<Destination> serve) {
-        Destination store = Objects.requireNonNull(own);
+
         Router next;
         synchronized (this) {
             next = successor;
@@ -52,13 +52,13 @@ public final class MemberRouter implements Router {
             }
         }
         if (next == null) {
-            serve.accept(store);
+            serve.accept(Objects.requireNonNull(own));
             return;
         }
         next.route(
                 connection,
                 chosen -> {
-                    if (chosen.equals(store)) {
+                    if (chosen.equals(own)) {
                         remember(connection);
                     }
                     serve.accept(chosen);

@@ -1,0 +1,60 @@
+package dev.plinth.keyspaces.entrance;
+
+import static dev.plinth.keyspaces.catalog.Keyspace.State.ACTIVE;
+import static dev.plinth.keyspaces.entrance.FakeKeyspaces.address;
+import static dev.plinth.keyspaces.entrance.FakeKeyspaces.keyspace;
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
+import dev.plinth.server.harness.LoopbackPorts;
+import dev.plinth.server.testing.TestAuthority;
+import java.io.IOException;
+import java.io.OutputStream;
+import java.net.ConnectException;
+import java.nio.file.Path;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.Timeout;
+import org.junit.jupiter.api.io.TempDir;
+
+/** The main store has no quorum, because the second of its two members never starts. */
+@Timeout(120)
+class EarlyPortsIT {
+    @TempDir Path dir;
+
+    @Test
+    void keyspaceThatIsChosenByNameDoesNotWaitForTheMainStore() throws Exception {
+        TestAuthority authority = new TestAuthority(dir, "one");
+        var own = authority.issue("server", "server", "127.0.0.1", "*.db.test");
+        var client = authority.issue("client", "client", "127.0.0.1");
+        int port = LoopbackPorts.free();
+        String peer = "http://127.0.0.1:" + LoopbackPorts.free();
+        String absent = "http://127.0.0.1:" + LoopbackPorts.free();
+        FakeKeyspaces keyspaces = new FakeKeyspaces();
+        keyspaces.set(
+                address(0, "", ""), keyspace("shop", 1, ACTIVE, address(0, "shop.db.test", "")));
+        try (CapturedMember member =
+                        CapturedMember.begin(
+                                dir.resolve("main"),
+                                OutputStream.nullOutputStream(),
+                                "--listen-client-urls=https://127.0.0.1:" + port,
+                                "--listen-peer-urls=" + peer,
+                                "--initial-advertise-peer-urls=" + peer,
+                                "--initial-cluster=default=" + peer + ",absent=" + absent,
+                                "--cert-file=" + own.certificate(),
+                                "--key-file=" + own.key(),
+                                "--trusted-ca-file=" + authority.certificate());
+                Entrance entrance = Entrance.open(member.running(), keyspaces);
+                WayIn shop = new WayIn(port, "shop.db.test", authority, client);
+                WayIn stranger = new WayIn(port, "typo.db.test", authority, client);
+                WayIn main = new WayIn(port, "", authority, client)) {
+            entrance.settled().toCompletableFuture().join();
+            assertThatThrownBy(() -> shop.get("/version")).isInstanceOf(ConnectException.class);
+
+            keyspaces.running.put(1L, FakeKeyspaces.replica(1, member.running()));
+            entrance.settled().toCompletableFuture().join();
+            assertThat(shop.get("/version").status()).isEqualTo(200);
+            assertThat(stranger.get("/version").status()).isEqualTo(403);
+            assertThatThrownBy(() -> main.get("/version")).isInstanceOf(IOException.class);
+        }
+    }
+}
