@@ -48,7 +48,7 @@ final class DiskReserve {
         this.dueNanos = clock.monotonicNanos();
     }
 
-    /** Adds a keyspace, by the size of its database. */
+    /** Adds a keyspace, by the size of its files on this disk. */
     void add(LongSupplier sizeBytes) {
         sizes.add(sizeBytes);
     }
@@ -92,7 +92,7 @@ final class DiskReserve {
                     "reserve",
                     ByteSizes.text(reserve),
                     "remedy",
-                    "compact and defragment them, or enlarge the disk");
+                    "enlarge the disk, or compact and defragment the databases on it");
         } else if (before != ANY_SIZE && sizeLimit == ANY_SIZE) {
             log.info("the disk has room for the keyspaces again", "free", ByteSizes.text(free));
         }

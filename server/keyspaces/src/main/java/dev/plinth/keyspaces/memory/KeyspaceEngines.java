@@ -10,12 +10,15 @@ import dev.plinth.server.shared.memory.MemoryShare;
 import dev.plinth.server.shared.memory.MemoryShare.Kind;
 import dev.plinth.server.state.storage.BackendSlot;
 import dev.plinth.server.state.storage.EngineOptions;
+import dev.plinth.server.state.storage.WalEntryLog;
 import dev.plinth.walio.WalOptions;
 import dev.plinth.walio.WriteAheadLog;
 import dev.plinth.walio.WritePath;
 import java.util.EnumMap;
 import java.util.Map;
+import java.util.function.BooleanSupplier;
 import java.util.function.LongSupplier;
+import org.jspecify.annotations.Nullable;
 
 /**
  * What the engines of all replicas on a member have in common: settings that keep them small, and
@@ -32,6 +35,10 @@ public final class KeyspaceEngines {
     private final EngineOptions options;
     private final Map<Kind, MemoryDivision> divisions = new EnumMap<>(Kind.class);
     private final DiskReserve disk;
+    private final MemoryShare mainMemory;
+
+    /** Null without {@code --wal-dir}. */
+    private final @Nullable DiskReserve logDisk;
 
     /**
      * @param memory the main store's; its services must exist
@@ -59,7 +66,12 @@ public final class KeyspaceEngines {
         for (Kind kind : Kind.values()) {
             divisions.put(kind, new MemoryDivision(memory.of(kind)));
         }
+        mainMemory = memory;
         disk = new DiskReserve(main.disk(), main.dir().root(), main.clock(), main.log());
+        logDisk =
+                main.config().identity().walDir() == null
+                        ? null
+                        : new DiskReserve(main.disk(), main.dir().wal(), main.clock(), main.log());
     }
 
     private static WritePath writePathOf(OpenedMember main) {
@@ -72,6 +84,11 @@ public final class KeyspaceEngines {
         return options;
     }
 
+    /** What all stores have together; 0 if there is no limit. */
+    public long totalBytes(Kind kind) {
+        return mainMemory.of(kind).totalBytes();
+    }
+
     /** Gives an opened replica its share of the memory and the disk, until its parts are closed. */
     public void join(Engine engine, RunningParts parts) {
         MemoryShare share = engine.opener().share();
@@ -79,12 +96,25 @@ public final class KeyspaceEngines {
         LongSupplier sizeBytes = () -> backend.get().sizeBytes();
         divisions.forEach((kind, division) -> division.add(share.of(kind)));
         disk.add(sizeBytes);
-        share.limitDisk(() -> disk.mayGrow(sizeBytes));
+        BooleanSupplier logMayGrow = joinLogs(engine, parts);
+        share.limitDisk(() -> disk.mayGrow(sizeBytes) && logMayGrow.getAsBoolean());
         parts.onClose(
                 "share of the memory",
                 () -> {
                     disk.remove(sizeBytes);
                     divisions.forEach((kind, division) -> division.remove(share.of(kind)));
                 });
+    }
+
+    /** The size of a log follows that of its segments. */
+    private BooleanSupplier joinLogs(Engine engine, RunningParts parts) {
+        DiskReserve reserve = logDisk;
+        if (reserve == null || !(engine.found().log() instanceof WalEntryLog log)) {
+            return () -> true;
+        }
+        LongSupplier sizeBytes = log.wal()::segmentBytes;
+        reserve.add(sizeBytes);
+        parts.onClose("share of the log's disk", () -> reserve.remove(sizeBytes));
+        return () -> reserve.mayGrow(sizeBytes);
     }
 }

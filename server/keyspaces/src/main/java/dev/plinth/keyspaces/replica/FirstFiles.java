@@ -3,6 +3,7 @@ package dev.plinth.keyspaces.replica;
 import dev.plinth.mvcc.backend.SchemaBucket;
 import dev.plinth.pagestore.Compaction;
 import dev.plinth.pagestore.Database;
+import dev.plinth.pagestore.ReadTransaction;
 import dev.plinth.pagestore.WriteTransaction;
 import dev.plinth.pagestore.error.DatabaseException;
 import dev.plinth.pagestore.options.Options;
@@ -61,13 +62,16 @@ record FirstFiles(
         RestoredMember.writeEmpty(disk, clock, dir.wal(), owner, founders, version, wal);
     }
 
-    void fromSnapshot(DataDir dir, ClusterMember founder, Path snapshot)
+    void fromSnapshot(DataDir dir, ClusterMember founder, Path snapshot, SnapshotCheck check)
             throws IOException, StartException {
         ClusterView founders = view(List.of(founder));
         Path copy = dir.snap().resolve("db.tmp");
         copyChecked(snapshot, copy);
         try {
             try (Database database = Database.open(disk, copy, OPTIONS)) {
+                try (ReadTransaction read = database.beginRead()) {
+                    check.run(read);
+                }
                 database.update(change -> {
                     requireKnown(change);
                     RestoredDatabase.keepOnlyContent(change, version.clusterVersion());
@@ -75,7 +79,7 @@ record FirstFiles(
                 });
             }
             // The keyspace's own snapshots would show what the free pages still have of the source
-            // cluster. This also reads every page, before a replica depends on one.
+            // cluster.
             Compaction.copy(disk, copy, dir.database(), OPTIONS, TRANSACTION_BYTES);
         } catch (DatabaseException | IllegalArgumentException e) {
             throw new StartException("the snapshot cannot be used: " + e.getMessage(), e);

@@ -16,6 +16,7 @@ import dev.plinth.server.shared.config.ListenUrl;
 import dev.plinth.server.shared.config.ServerConfig;
 import dev.plinth.server.shared.lifecycle.RunningParts;
 import dev.plinth.server.shared.lifecycle.StartException;
+import dev.plinth.server.shared.memory.MemoryShare.Kind;
 import dev.plinth.server.shared.observe.Log;
 import dev.plinth.server.shared.observe.LogLevel;
 import dev.plinth.server.shared.observe.LogMetrics;
@@ -132,7 +133,13 @@ public final class MemberReplicas implements Replicas, AutoCloseable {
                     if (snapshot == null) {
                         files.empty(dir, founder);
                     } else {
-                        files.fromSnapshot(dir, founder, snapshot);
+                        files.fromSnapshot(
+                                dir,
+                                founder,
+                                snapshot,
+                                new SnapshotCheck(
+                                        shared.engines().totalBytes(Kind.SETTINGS),
+                                        shared.engines().totalBytes(Kind.LEASES)));
                     }
                 });
     }

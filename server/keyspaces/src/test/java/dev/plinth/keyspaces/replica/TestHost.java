@@ -109,7 +109,13 @@ final class TestHost implements ReplicaNetwork, AutoCloseable {
     private static MemoryShare mainMemory() {
         MemoryShare share = new MemoryShare();
         for (MemoryShare.Kind kind : MemoryShare.Kind.values()) {
-            share.of(kind).outOf(() -> 64 << 20);
+            long bytes =
+                    switch (kind) {
+                        case SETTINGS, TOKENS, CALLS -> 1 << 20;
+                        case LEASES -> 4 << 20;
+                        default -> 64 << 20;
+                    };
+            share.of(kind).outOf(() -> bytes);
         }
         return share;
     }

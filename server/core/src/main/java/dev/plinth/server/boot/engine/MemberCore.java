@@ -8,6 +8,7 @@ import dev.plinth.server.clients.api.SpaceCheck;
 import dev.plinth.server.clients.budget.MemoryBudget;
 import dev.plinth.server.clients.budget.MemoryMetrics;
 import dev.plinth.server.clients.budget.StoreMemory;
+import dev.plinth.server.clients.budget.TenantMemory;
 import dev.plinth.server.clients.call.Callers;
 import dev.plinth.server.clients.call.Measurements;
 import dev.plinth.server.clients.call.MemberState;
@@ -201,6 +202,13 @@ public record MemberCore(
                 memory.isBounded()
                         ? StoreMemory.of(engine.store(), plan, MemberCore::memoryBytes, share)
                         : StoreMemory.unbounded(engine.store(), share);
+        share.of(MemoryShare.Kind.SETTINGS).outOf(plan::tenantSettingBytes);
+        share.of(MemoryShare.Kind.TOKENS).outOf(plan::tenantTokenBytes);
+        share.of(MemoryShare.Kind.CALLS).outOf(plan::tenantCallBytes);
+        if (config.identity().isKeyspace()) {
+            stored.limitTenant(
+                    new TenantMemory(auth, engine.alarms(), engine.store().quotas(), share));
+        }
         new MemoryMetrics(around.metrics())
                 .register(memory, stored, consensus::droppedForwardedWrites);
         memory.countSecondsOn(threads.timer());

@@ -8,6 +8,7 @@ import dev.plinth.api.etcdserverpb.AuthenticateRequest;
 import dev.plinth.api.etcdserverpb.AuthenticateResponse;
 import dev.plinth.api.etcdserverpb.InternalAuthenticateRequest;
 import dev.plinth.api.etcdserverpb.InternalRaftRequest;
+import dev.plinth.server.clients.budget.TenantMemory;
 import dev.plinth.server.clients.call.Callers;
 import dev.plinth.server.clients.call.MemberState;
 import dev.plinth.server.clients.call.UnaryCall;
@@ -23,6 +24,7 @@ import dev.plinth.server.state.result.RefusedException;
 import dev.plinth.server.state.result.ResponseBody;
 import java.util.concurrent.Executor;
 import java.util.concurrent.RejectedExecutionException;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Users, roles, and tokens for passwords. Passwords are hashed and checked here, on a few separate
@@ -36,6 +38,7 @@ final class AuthService {
     private final Proposer proposer;
     private final Callers callers;
     private final Executor slow;
+    private final @Nullable TenantMemory tenant;
 
     AuthService(MemberState state, Passwords passwords, Proposer proposer, Callers callers) {
         this.member = state.member();
@@ -44,6 +47,7 @@ final class AuthService {
         this.proposer = proposer;
         this.callers = callers;
         this.slow = passwords.threads();
+        this.tenant = state.memory().tenant();
     }
 
     /**
@@ -53,7 +57,8 @@ final class AuthService {
      *     log entry contains
      */
     void administer(int field, MessageLite request, UnaryCall call) {
-        callers.identify(call, caller -> proposer.write(field, request, caller, call));
+        callers.identify(
+                call, caller -> proposer.writeSetting(field, request, caller, call, tenant));
     }
 
     void addUser(AuthUserAddRequest request, UnaryCall call) {
@@ -108,6 +113,9 @@ final class AuthService {
     private void checkThenPropose(AuthenticateRequest request, UnaryCall call)
             throws RefusedException {
         long revision = auth.checkPassword(request.getName(), request.getPassword());
+        if (tenant != null) {
+            tenant.checkLogin();
+        }
         InternalAuthenticateRequest entry =
                 InternalAuthenticateRequest.newBuilder()
                         .setName(request.getName())

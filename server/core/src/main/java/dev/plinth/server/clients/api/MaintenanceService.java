@@ -19,6 +19,7 @@ import dev.plinth.mvcc.HashResult;
 import dev.plinth.mvcc.KeyValueStore;
 import dev.plinth.mvcc.backend.Backend;
 import dev.plinth.mvcc.error.MvccException;
+import dev.plinth.server.clients.budget.TenantMemory;
 import dev.plinth.server.clients.call.Callers;
 import dev.plinth.server.clients.call.UnaryCall;
 import dev.plinth.server.clients.context.ServiceContext;
@@ -44,6 +45,7 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.Executor;
 import java.util.function.Supplier;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Operations on a single member: status, alarms, hashes, defragmentation. None of them runs on an
@@ -70,10 +72,12 @@ final class MaintenanceService {
     private final Upgrades upgrades;
     private final ServingState serving;
     private final Executor reads;
+    private final @Nullable TenantMemory tenant;
 
     MaintenanceService(
             ServiceContext context, Proposer proposer, Callers callers, ServingState serving) {
         this.serving = serving;
+        this.tenant = context.state().memory().tenant();
         this.reads = context.threads().reads();
         this.clock = context.measurements().clock();
         Metrics metrics = context.measurements().metrics();
@@ -128,7 +132,8 @@ final class MaintenanceService {
                     } else {
                         auth.checkAdmin(caller);
                     }
-                    proposer.write(InternalRaftRequest.ALARM_FIELD_NUMBER, request, caller, call);
+                    proposer.writeSetting(
+                            InternalRaftRequest.ALARM_FIELD_NUMBER, request, caller, call, tenant);
                 });
     }
 

@@ -3,6 +3,7 @@ package dev.plinth.server.clients.api;
 import com.google.protobuf.MessageLite;
 import dev.plinth.api.etcdserverpb.RequestHeader;
 import dev.plinth.server.clients.budget.MemoryBudget;
+import dev.plinth.server.clients.budget.TenantMemory;
 import dev.plinth.server.clients.call.UnaryCall;
 import dev.plinth.server.error.EtcdError;
 import dev.plinth.server.replication.member.EntryProposal;
@@ -81,6 +82,27 @@ final class Proposer {
         member.propose(new Pending(id, entry, outcome));
     }
 
+    /**
+     * Proposes a change of users, roles or alarms, and responds to the call with the result.
+     *
+     * @param tenant must have room for it; null in the main store
+     */
+    void writeSetting(
+            int field,
+            MessageLite request,
+            Caller caller,
+            UnaryCall call,
+            @Nullable TenantMemory tenant)
+            throws RefusedException {
+        Runnable done = tenant == null ? () -> {} : tenant.promise(request);
+        try {
+            write(field, request, caller, new Promised(new Response(call), done));
+        } catch (RefusedException refused) {
+            done.run();
+            throw refused;
+        }
+    }
+
     /** Charges an entry. Call {@link #release} when its proposal is applied or has failed. */
     void charge(byte[] entry, int length) throws RefusedException {
         if (length > requestBytesMax) {
@@ -123,6 +145,26 @@ final class Proposer {
         @Override
         public boolean isAwaited() {
             return call.isAwaited();
+        }
+    }
+
+    /** The proposal ends the promise, because it may outlast a call that is cancelled. */
+    private record Promised(Outcome outcome, Runnable done) implements Outcome {
+        @Override
+        public void applied(ApplyResult result) {
+            done.run();
+            outcome.applied(result);
+        }
+
+        @Override
+        public void failed(RefusedException reason) {
+            done.run();
+            outcome.failed(reason);
+        }
+
+        @Override
+        public boolean isAwaited() {
+            return outcome.isAwaited();
         }
     }
 

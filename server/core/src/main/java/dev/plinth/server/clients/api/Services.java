@@ -9,8 +9,10 @@ import dev.plinth.api.etcdserverpb.KVGrpc;
 import dev.plinth.api.etcdserverpb.LeaseGrpc;
 import dev.plinth.api.etcdserverpb.MaintenanceGrpc;
 import dev.plinth.api.etcdserverpb.WatchGrpc;
+import dev.plinth.server.clients.budget.TenantMemory;
 import dev.plinth.server.clients.call.CallGuard;
 import dev.plinth.server.clients.call.Callers;
+import dev.plinth.server.clients.call.ChargedCall;
 import dev.plinth.server.clients.call.Measurements;
 import dev.plinth.server.clients.call.ServerStreamHandler;
 import dev.plinth.server.clients.call.SimpleHandler;
@@ -155,6 +157,10 @@ public final class Services {
                                 local, context.threads().background(), context.memory(), log)
                         .methods()) {
             all.add(new ServedMethod(method.descriptor(), guard.before(method.handler())));
+        }
+        TenantMemory tenant = context.state().memory().tenant();
+        if (tenant != null) {
+            all.replaceAll(method -> ChargedCall.around(method, tenant));
         }
         return all;
     }

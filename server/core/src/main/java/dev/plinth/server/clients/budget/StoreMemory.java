@@ -15,6 +15,7 @@ import java.util.Locale;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.LongSupplier;
 import java.util.function.Predicate;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Limits what a member keeps in memory for its data: the key index, and the leases with their keys.
@@ -99,6 +100,7 @@ public final class StoreMemory {
     private final MemoryShare share;
     private final Part index;
     private final Part leases;
+    private @Nullable TenantMemory tenant;
 
     private StoreMemory(
             KeyValueStore store,
@@ -158,6 +160,16 @@ public final class StoreMemory {
         return new StoreMemory(store, 0, () -> 0, 0, share);
     }
 
+    /** Adds the limits of a keyspace. Call this before its services are created. */
+    public void limitTenant(TenantMemory limits) {
+        tenant = limits;
+    }
+
+    /** Null in the main store. */
+    public @Nullable TenantMemory tenant() {
+        return tenant;
+    }
+
     public List<Part> parts() {
         return List.of(index, leases);
     }
@@ -169,6 +181,9 @@ public final class StoreMemory {
 
     /** The same for a put that is not decoded. */
     public void checkPut(boolean hasLease) throws RefusedException {
+        if (tenant != null) {
+            tenant.checkPut();
+        }
         if (!share.mayGrowOnDisk()) {
             throw RefusedException.of(EtcdError.NO_SPACE);
         }
@@ -182,6 +197,9 @@ public final class StoreMemory {
 
     /** Refuses a transaction if one of its puts would be refused, in whichever branch. */
     public void check(TxnRequest txn) throws RefusedException {
+        if (tenant != null && hasPut(txn, _ -> true)) {
+            tenant.checkPut();
+        }
         if (!share.mayGrowOnDisk() && hasPut(txn, _ -> true)) {
             throw RefusedException.of(EtcdError.NO_SPACE);
         }

@@ -98,6 +98,21 @@ public record MemoryPlan(long heapBytes) {
         return heapBytes / HEAP_BYTES_PER_STREAM;
     }
 
+    /** For the open calls of all keyspaces. */
+    public long tenantCallBytes() {
+        return heapBytes / HEAP_PARTS;
+    }
+
+    /** For the users, roles, alarms and quotas of prefixes of all keyspaces. */
+    public long tenantSettingBytes() {
+        return tenantCallBytes() / 2;
+    }
+
+    /** For the tokens of all keyspaces. */
+    public long tenantTokenBytes() {
+        return tenantCallBytes() / 4;
+    }
+
     /** For sorting keys while the index is rebuilt. */
     public int restoreBytes() {
         return (int) Math.min(RESTORE_BYTES_MAX, heapBytes / 4);

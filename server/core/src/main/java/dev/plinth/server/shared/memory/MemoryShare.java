@@ -22,7 +22,13 @@ public final class MemoryShare {
         /** Requests, watchers and leases together. */
         SHARED,
         LEASES,
-        INDEX
+        INDEX,
+        /** Users, roles, alarms and quotas of prefixes. Limited only in keyspaces. */
+        SETTINGS,
+        /** Simple tokens. Limited only in keyspaces. */
+        TOKENS,
+        /** Open calls. Limited only in keyspaces. */
+        CALLS
     }
 
     private final Map<Kind, Allowance> allowances = new EnumMap<>(Kind.class);

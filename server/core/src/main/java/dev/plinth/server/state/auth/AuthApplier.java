@@ -193,7 +193,9 @@ public final class AuthApplier {
         if (user == null || user.getOptions().getNoPassword()) {
             throw RefusedException.of(EtcdError.AUTHENTICATION_FAILED);
         }
-        String token = store.tokens().assign(request.getSimpleToken(), request.getName(), index);
+        // The stored string, since a copy of a long name for each token would fill the heap.
+        String name = store.state().users.tailMap(request.getName()).firstKey();
+        String token = store.tokens().assign(request.getSimpleToken(), name, index);
         return AuthenticateResponse.newBuilder().setToken(token).build();
     }
 

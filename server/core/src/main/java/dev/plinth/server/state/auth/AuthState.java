@@ -36,6 +36,9 @@ final class AuthState {
     final SortedMap<String, Role> roles;
     private final Map<String, Rights> rights = new HashMap<>();
 
+    /** Negative until somebody asks. */
+    private volatile long heapBytes = -1;
+
     AuthState(
             boolean enabled,
             long revision,
@@ -87,6 +90,13 @@ final class AuthState {
             }
         }
         return new Rights(KeyRanges.of(read), KeyRanges.of(write));
+    }
+
+    long heapBytes() {
+        if (heapBytes < 0) {
+            heapBytes = AuthSize.of(this);
+        }
+        return heapBytes;
     }
 
     boolean isRoot(String user) {

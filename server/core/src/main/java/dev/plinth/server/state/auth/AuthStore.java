@@ -4,6 +4,7 @@ import static java.nio.charset.StandardCharsets.US_ASCII;
 
 import com.google.protobuf.ByteString;
 import com.google.protobuf.InvalidProtocolBufferException;
+import com.google.protobuf.MessageLite;
 import dev.plinth.api.authpb.Role;
 import dev.plinth.api.authpb.User;
 import dev.plinth.mvcc.backend.Backend;
@@ -81,7 +82,7 @@ public final class AuthStore {
                 roles);
     }
 
-    private static User user(byte[] value) {
+    static User user(byte[] value) {
         try {
             return Names.parse(User.getDefaultInstance(), ByteString.copyFrom(value));
         } catch (InvalidProtocolBufferException e) {
@@ -89,7 +90,7 @@ public final class AuthStore {
         }
     }
 
-    private static Role role(byte[] value) {
+    static Role role(byte[] value) {
         try {
             return Role.parseFrom(value);
         } catch (InvalidProtocolBufferException e) {
@@ -103,6 +104,21 @@ public final class AuthStore {
 
     AuthState state() {
         return state;
+    }
+
+    /** An estimate for the users and roles. */
+    public long heapBytes() {
+        return state.heapBytes();
+    }
+
+    /**
+     * What a request may add to {@link #heapBytes}.
+     *
+     * @param underWay changes that are not applied yet. Each may add a user or a permission to a
+     *     role that this request concerns
+     */
+    public long growthBytes(MessageLite request, int underWay) {
+        return AuthSize.growth(state, request, underWay);
     }
 
     public boolean isEnabled() {

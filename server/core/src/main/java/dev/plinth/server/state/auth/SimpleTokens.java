@@ -14,6 +14,7 @@ import java.util.random.RandomGenerator;
  */
 public final class SimpleTokens implements Tokens {
     private static final int LETTERS = 16;
+    private static final long TOKEN_BYTES = 160;
     private static final String ALPHABET = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ";
 
     private record Entry(String user, long expiresNanos) {}
@@ -95,6 +96,11 @@ public final class SimpleTokens implements Tokens {
     @Override
     public void forgetAll() {
         users.clear();
+    }
+
+    @Override
+    public long heapBytes() {
+        return TOKEN_BYTES * users.size();
     }
 
     @Override

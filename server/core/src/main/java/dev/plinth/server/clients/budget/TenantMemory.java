@@ -1,0 +1,147 @@
+package dev.plinth.server.clients.budget;
+
+import com.google.protobuf.MessageLite;
+import dev.plinth.api.etcdserverpb.AlarmRequest;
+import dev.plinth.mvcc.quota.NamespaceQuotas;
+import dev.plinth.server.error.EtcdError;
+import dev.plinth.server.shared.memory.Allowance;
+import dev.plinth.server.shared.memory.MemoryShare;
+import dev.plinth.server.shared.memory.MemoryShare.Kind;
+import dev.plinth.server.state.apply.AlarmStore;
+import dev.plinth.server.state.auth.AuthStore;
+import dev.plinth.server.state.result.RefusedException;
+import java.util.concurrent.atomic.AtomicLong;
+
+/**
+ * The limits that only keyspaces have. The main store's root is the operator, and may fill the heap
+ * as in etcd. A tenant who did so would end the process for all.
+ *
+ * <p>A member refuses the calls of its own clients. Entries of the log are always applied. Any
+ * thread.
+ */
+public final class TenantMemory {
+    /** Settings are never given back by themselves, so a few keyspaces must not get them all. */
+    private static final int SETTINGS_PARTS = 8;
+
+    /** More than it takes, because each write and each status goes through all alarms. */
+    private static final long ALARM_BYTES = 1 << 10;
+
+    /** With so few quotas of prefixes, a keyspace takes puts whatever else is full. */
+    private static final long QUOTA_BYTES_FREE = 64 << 10;
+
+    /** Such a part of the room for calls is kept for those that must get through. */
+    private static final int VITAL_PARTS = 8;
+
+    private final AuthStore auth;
+    private final NamespaceQuotas quotas;
+    private final Allowance settings;
+    private final Allowance tokens;
+    private final Allowance calls;
+    private final AtomicLong promisedBytes = new AtomicLong();
+    private final AtomicLong callBytes = new AtomicLong();
+
+    /** The changes that have a promise. Guarded by this. */
+    private int underWay;
+
+    public TenantMemory(
+            AuthStore auth, AlarmStore alarms, NamespaceQuotas quotas, MemoryShare share) {
+        this.auth = auth;
+        this.quotas = quotas;
+        AtomicLong promised = promisedBytes;
+        settings =
+                share.of(Kind.SETTINGS)
+                        .watch(() ->
+                                promised.get()
+                                        + auth.heapBytes()
+                                        + ALARM_BYTES * alarms.active().size()
+                                        + quotas.heapBytes());
+        tokens = share.of(Kind.TOKENS).watch(auth.tokens()::heapBytes);
+        calls = share.of(Kind.CALLS).watch(callBytes::get);
+    }
+
+    /**
+     * Keeps room for what a change of users, roles or alarms adds. Other requests always pass.
+     *
+     * @return to be run once, when the request is applied or has failed
+     */
+    public synchronized Runnable promise(MessageLite request) throws RefusedException {
+        long bytes =
+                request instanceof AlarmRequest alarm
+                                && alarm.getAction() == AlarmRequest.AlarmAction.ACTIVATE
+                        ? ALARM_BYTES
+                        : auth.growthBytes(request, underWay);
+        if (bytes == 0) {
+            return () -> {};
+        }
+        checkSettings(bytes);
+        promisedBytes.addAndGet(bytes);
+        underWay++;
+        settings.refresh();
+        return () -> kept(bytes);
+    }
+
+    private synchronized void kept(long bytes) {
+        promisedBytes.addAndGet(-bytes);
+        underWay--;
+    }
+
+    private void checkSettings(long moreBytes) throws RefusedException {
+        long used = settings.usedBytes();
+        long limit = Math.min(settings.limitBytes(), settings.totalBytes() / SETTINGS_PARTS);
+        if (used + moreBytes > limit) {
+            throw refusal(
+                    "users, roles, alarms and prefix quotas", used, limit, "delete some of them");
+        }
+    }
+
+    /** Any put may define a quota of a prefix. Most are not decoded, so their keys are unknown. */
+    void checkPut() throws RefusedException {
+        if (quotas.heapBytes() > QUOTA_BYTES_FREE) {
+            checkSettings(0);
+        }
+    }
+
+    public void checkLogin() throws RefusedException {
+        tokens.refresh();
+        long used = tokens.usedBytes();
+        long limit = tokens.limitBytes();
+        if (used >= limit) {
+            throw refusal("tokens", used, limit, "reuse them, and let the others expire");
+        }
+    }
+
+    /**
+     * Charges what a call holds until its end.
+     *
+     * @param isVital whether it keeps leases alive, compacts, or checks the health
+     */
+    public void chargeCall(long bytes, boolean isVital) throws RefusedException {
+        long all = calls.limitBytes();
+        long limit = isVital ? all : all - all / VITAL_PARTS;
+        long used = callBytes.getAndAdd(bytes);
+        if (used + bytes > limit) {
+            releaseCall(bytes);
+            throw refusal("open calls", used, limit, "close some streams");
+        }
+        calls.refresh();
+    }
+
+    public void releaseCall(long bytes) {
+        callBytes.addAndGet(-bytes);
+        calls.refresh();
+    }
+
+    private static RefusedException refusal(String what, long used, long limit, String remedy) {
+        return RefusedException.of(
+                EtcdError.MEMORY_BUDGET_EXCEEDED,
+                "memory budget exceeded: the "
+                        + what
+                        + " of this keyspace take "
+                        + used
+                        + " of "
+                        + limit
+                        + " bytes; "
+                        + remedy
+                        + ", or give the member a larger heap");
+    }
+}

@@ -1,0 +1,98 @@
+package dev.plinth.server.state.auth;
+
+import com.google.protobuf.MessageLite;
+import dev.plinth.api.authpb.Permission;
+import dev.plinth.api.authpb.Role;
+import dev.plinth.api.authpb.User;
+import dev.plinth.api.etcdserverpb.AuthRoleAddRequest;
+import dev.plinth.api.etcdserverpb.AuthRoleGrantPermissionRequest;
+import dev.plinth.api.etcdserverpb.AuthUserAddRequest;
+import dev.plinth.api.etcdserverpb.AuthUserChangePasswordRequest;
+import dev.plinth.api.etcdserverpb.AuthUserGrantRoleRequest;
+import java.util.HashMap;
+import java.util.Map;
+
+/** Estimates the heap that users and roles take. Add all roles before the first user. */
+public final class AuthSize {
+    /** Each user has its own tree of the permissions of all its roles. */
+    private static final long RIGHT_BYTES = 256;
+
+    private static final long ITEM_BYTES = 512;
+    private static final long PART_BYTES = 128;
+
+    /** A name is in the message, and once more as a key. */
+    private static final long COPIES = 3;
+
+    /** Fields that we do not know are kept, each as objects of its own. */
+    private static final long UNKNOWN_FACTOR = 64;
+
+    /** A usual hash always fits, so that a password can change in a store that is full. */
+    private static final int HASH_CHARS = 128;
+
+    private final Map<String, Integer> permissionCounts = new HashMap<>();
+    private long bytes;
+
+    public long bytes() {
+        return bytes;
+    }
+
+    /** Adds a stored role. Throws an {@link IllegalStateException} if it is damaged. */
+    public void addRole(byte[] key, byte[] value) {
+        add(Names.decode(key, 0, key.length), AuthStore.role(value));
+    }
+
+    /** Adds a stored user. Throws an {@link IllegalStateException} if it is damaged. */
+    public void addUser(byte[] value) {
+        add(AuthStore.user(value));
+    }
+
+    private void add(String name, Role role) {
+        permissionCounts.put(name, role.getKeyPermissionCount());
+        bytes += ITEM_BYTES + COPIES * role.getName().size();
+        for (Permission permission : role.getKeyPermissionList()) {
+            bytes += PART_BYTES + permission.getSerializedSize();
+        }
+    }
+
+    private void add(User user) {
+        bytes += ITEM_BYTES + COPIES * user.getSerializedSize();
+        bytes += UNKNOWN_FACTOR * user.getOptions().getUnknownFields().getSerializedSize();
+        for (String role : user.getRolesList()) {
+            bytes += PART_BYTES + RIGHT_BYTES * permissionCounts.getOrDefault(role, 0);
+        }
+    }
+
+    static long of(AuthState state) {
+        AuthSize size = new AuthSize();
+        state.roles.forEach(size::add);
+        state.users.values().forEach(size::add);
+        return size.bytes;
+    }
+
+    /** See {@link AuthStore#growthBytes}. */
+    static long growth(AuthState state, MessageLite request, int underWay) {
+        long own = COPIES * request.getSerializedSize();
+        return switch (request) {
+            case AuthUserAddRequest add ->
+                    ITEM_BYTES
+                            + own
+                            + UNKNOWN_FACTOR
+                                    * add.getOptions().getUnknownFields().getSerializedSize();
+            case AuthRoleAddRequest _ -> ITEM_BYTES + own;
+            case AuthUserChangePasswordRequest change ->
+                    change.getHashedPassword().length() <= HASH_CHARS ? 0 : own;
+            case AuthUserGrantRoleRequest grant -> {
+                Role role = state.roles.getOrDefault(grant.getRole(), Role.getDefaultInstance());
+                yield PART_BYTES + own + RIGHT_BYTES * (role.getKeyPermissionCount() + underWay);
+            }
+            case AuthRoleGrantPermissionRequest grant -> {
+                long holders =
+                        state.users.values().stream()
+                                .filter(user -> user.getRolesList().contains(grant.getName()))
+                                .count();
+                yield PART_BYTES + own + RIGHT_BYTES * (holders + underWay);
+            }
+            default -> 0;
+        };
+    }
+}

@@ -1,0 +1,135 @@
+package dev.plinth.keyspaces.replica;
+
+import dev.plinth.mvcc.backend.MetaKeys;
+import dev.plinth.mvcc.backend.SchemaBucket;
+import dev.plinth.mvcc.codec.KeyValueView;
+import dev.plinth.mvcc.codec.LeaseRecord;
+import dev.plinth.mvcc.codec.RevisionKey;
+import dev.plinth.mvcc.error.StoreCorruptedException;
+import dev.plinth.mvcc.lease.Lessor;
+import dev.plinth.mvcc.quota.NamespaceQuotas;
+import dev.plinth.pagestore.Bucket;
+import dev.plinth.pagestore.Cursor;
+import dev.plinth.pagestore.ReadTransaction;
+import dev.plinth.pagestore.check.CheckOptions;
+import dev.plinth.pagestore.check.Finding;
+import dev.plinth.server.shared.observe.ByteSizes;
+import dev.plinth.server.state.auth.AuthSize;
+import java.lang.foreign.MemorySegment;
+import java.lang.foreign.ValueLayout;
+import java.util.Arrays;
+import java.util.function.Consumer;
+
+/**
+ * Reads a tenant's snapshot before a replica depends on it. Its checksum only shows that it has not
+ * changed on the way. And a replica loads all users and leases, so too many of them would end every
+ * member, again at each start. For one use.
+ */
+final class SnapshotCheck {
+    private final long settingsBytesMax;
+    private final long leaseBytesMax;
+    private final AuthSize auth = new AuthSize();
+    private final KeyValueView pair = new KeyValueView();
+    private long leaseBytes;
+
+    // The history does not tell which keys are live without a table of them all. So these count
+    // creations and deletions, and may be too low, but never too high.
+    private long leasedKeyBytes;
+    private long quotaBytes;
+
+    SnapshotCheck(long settingsBytesMax, long leaseBytesMax) {
+        this.settingsBytesMax = settingsBytesMax;
+        this.leaseBytesMax = leaseBytesMax;
+    }
+
+    /**
+     * @throws IllegalArgumentException with the reason against the snapshot
+     */
+    void run(ReadTransaction read) {
+        // First, because a walk over pages that lead to each other would not end.
+        read.check(
+                CheckOptions.wholeFile(),
+                finding -> {
+                    if (finding.kind() != Finding.Kind.UNREACHABLE) {
+                        throw new IllegalArgumentException("it is damaged: " + finding.text());
+                    }
+                });
+        try {
+            visit(read, SchemaBucket.AUTH, this::value);
+            visit(read, SchemaBucket.META, this::meta);
+            visit(read, SchemaBucket.AUTH_ROLES, at -> auth.addRole(at.keyBytes(), value(at)));
+            visit(read, SchemaBucket.AUTH_USERS, at -> auth.addUser(value(at)));
+            visit(read, SchemaBucket.LEASE, this::lease);
+            visit(read, SchemaBucket.KEY, this::revision);
+        } catch (StoreCorruptedException | IllegalStateException e) {
+            throw new IllegalArgumentException("it is damaged: " + e.getMessage(), e);
+        }
+        requireSettings(auth.bytes() + Math.max(0, quotaBytes));
+        require(leaseBytes + Math.max(0, leasedKeyBytes), leaseBytesMax, "leases and their keys");
+    }
+
+    private void visit(ReadTransaction read, SchemaBucket name, Consumer<Cursor> visitor) {
+        Bucket bucket = read.root().bucket(name.nameBytes());
+        if (bucket == null) {
+            return;
+        }
+        Cursor cursor = bucket.cursor();
+        for (boolean has = cursor.first(); has; has = cursor.next()) {
+            if (cursor.isBucket()) {
+                throw new IllegalArgumentException("one of its buckets contains a bucket");
+            }
+            visitor.accept(cursor);
+            // The check itself keeps the names of the roles.
+            requireSettings(auth.bytes());
+        }
+    }
+
+    private byte[] value(Cursor at) {
+        requireSettings(at.value().byteSize());
+        return at.value().toArray(ValueLayout.JAVA_BYTE);
+    }
+
+    private void meta(Cursor at) {
+        byte[] value = value(at);
+        if (Arrays.equals(at.keyBytes(), MetaKeys.finishedCompactRevision())
+                || Arrays.equals(at.keyBytes(), MetaKeys.scheduledCompactRevision())) {
+            var _ = RevisionKey.mainOf(value);
+        }
+    }
+
+    private void lease(Cursor at) {
+        var _ = LeaseRecord.decode(value(at));
+        leaseBytes += Lessor.LEASE_BYTES;
+    }
+
+    private void revision(Cursor at) {
+        MemorySegment revision = at.key();
+        MemorySegment value = at.value();
+        RevisionKey.check(revision, 0, revision.byteSize());
+        int keyLength = pair.wrap(value, 0, value.byteSize()).keyLength();
+        if (keyLength == 0 && value.byteSize() != 0) {
+            throw new StoreCorruptedException("bucket key: a pair has no key");
+        }
+        require(keyLength, leaseBytesMax, "longest keys");
+        boolean isTombstone = RevisionKey.isTombstone(revision, 0, revision.byteSize());
+        int change = isTombstone ? -1 : pair.version() == 1 ? 1 : 0;
+        if (isTombstone || pair.lease() != 0) {
+            leasedKeyBytes += change * (Lessor.KEY_BYTES + keyLength);
+        }
+        if (change != 0 && NamespaceQuotas.isQuotaKey(pair.key())) {
+            quotaBytes += change * (NamespaceQuotas.QUOTA_BYTES + keyLength);
+        }
+    }
+
+    private void requireSettings(long bytes) {
+        require(bytes, settingsBytesMax, "users, roles and prefix quotas");
+    }
+
+    private static void require(long bytes, long bytesMax, String what) {
+        if (bytesMax > 0 && bytes > bytesMax) {
+            throw new IllegalArgumentException(
+                    "its %s need more than the %s that this member has for them; give all members a larger heap"
+                            .formatted(what, ByteSizes.text(bytesMax)));
+        }
+    }
+}

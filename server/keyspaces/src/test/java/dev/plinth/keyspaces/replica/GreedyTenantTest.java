@@ -1,0 +1,273 @@
+package dev.plinth.keyspaces.replica;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import com.google.protobuf.ByteString;
+import com.google.protobuf.MessageLite;
+import dev.plinth.api.authpb.Permission;
+import dev.plinth.api.authpb.UserAddOptions;
+import dev.plinth.api.etcdserverpb.AlarmRequest;
+import dev.plinth.api.etcdserverpb.AlarmType;
+import dev.plinth.api.etcdserverpb.AuthEnableRequest;
+import dev.plinth.api.etcdserverpb.AuthGrpc;
+import dev.plinth.api.etcdserverpb.AuthRoleAddRequest;
+import dev.plinth.api.etcdserverpb.AuthRoleGrantPermissionRequest;
+import dev.plinth.api.etcdserverpb.AuthUserAddRequest;
+import dev.plinth.api.etcdserverpb.AuthUserChangePasswordRequest;
+import dev.plinth.api.etcdserverpb.AuthUserDeleteRequest;
+import dev.plinth.api.etcdserverpb.AuthUserGrantRoleRequest;
+import dev.plinth.api.etcdserverpb.AuthenticateRequest;
+import dev.plinth.api.etcdserverpb.DeleteRangeRequest;
+import dev.plinth.api.etcdserverpb.KVGrpc;
+import dev.plinth.api.etcdserverpb.LeaseGrpc;
+import dev.plinth.api.etcdserverpb.MaintenanceGrpc;
+import dev.plinth.api.etcdserverpb.PutRequest;
+import dev.plinth.api.etcdserverpb.WatchGrpc;
+import dev.plinth.api.v3lockpb.LockGrpc;
+import dev.plinth.api.v3lockpb.LockRequest;
+import dev.plinth.keyspaces.catalog.Keyspace;
+import dev.plinth.server.shared.memory.MemoryShare.Kind;
+import dev.plinth.server.state.auth.Tokens;
+import dev.plinth.walio.io.Disk;
+import dev.plinth.walio.io.FileSystemStatus;
+import dev.plinth.walio.io.LinuxDisk;
+import io.grpc.MethodDescriptor;
+import io.grpc.Status;
+import java.lang.reflect.InvocationTargetException;
+import java.lang.reflect.Proxy;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.function.IntFunction;
+import java.util.stream.IntStream;
+import org.jspecify.annotations.Nullable;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.Timeout;
+import org.junit.jupiter.api.io.TempDir;
+
+/** Ordinary calls that make a keyspace hold more and more, on a member with small limits. */
+@Timeout(value = 60, threadMode = Timeout.ThreadMode.SEPARATE_THREAD)
+class GreedyTenantTest {
+    private static final String LONG = "x".repeat(10_000);
+
+    @TempDir Path folder;
+    private TestHost host;
+    private Replica replica;
+    private TenantClient greedy;
+
+    @BeforeEach
+    void start() throws Exception {
+        host =
+                new TestHost(
+                        new LinuxDisk(),
+                        folder.resolve("data"),
+                        new ConcurrentHashMap<>(),
+                        "--bcrypt-cost=4");
+        replica = found(host, 1);
+        replica.services().memory().share().of(Kind.SETTINGS).outOf(() -> 1 << 20);
+        greedy = new TenantClient(replica);
+    }
+
+    @AfterEach
+    void stop() {
+        host.close();
+    }
+
+    private static Replica found(TestHost on, long id) throws Exception {
+        Keyspace keyspace = TestHost.keyspace("k" + id, id, 0, 0);
+        on.replicas.found(keyspace, 1, null);
+        return on.open(keyspace).announced().replica();
+    }
+
+    private void succeed(MethodDescriptor<?, ?> method, MessageLite request) throws Exception {
+        assertThat(greedy.call(method, request)).matches(Status::isOk);
+    }
+
+    /** Sends all at once, and returns how many have succeeded. The others must lack memory. */
+    private long flood(MethodDescriptor<?, ?> method, int count, IntFunction<MessageLite> request)
+            throws Exception {
+        List<TenantClient.Open> calls =
+                IntStream.range(0, count)
+                        .mapToObj(i -> greedy.send(method, request.apply(i)))
+                        .toList();
+        long done = 0;
+        for (TenantClient.Open call : calls) {
+            if (call.await().isOk()) {
+                done++;
+            } else {
+                assertRefused(call.await(), "users, roles");
+            }
+        }
+        return done;
+    }
+
+    private static void assertRefused(@Nullable Status status, String what) {
+        assertThat(String.valueOf(status))
+                .contains("RESOURCE_EXHAUSTED", "memory budget exceeded", what);
+    }
+
+    private static AuthUserAddRequest user(String name) {
+        return AuthUserAddRequest.newBuilder()
+                .setName(name)
+                .setOptions(UserAddOptions.newBuilder().setNoPassword(true))
+                .build();
+    }
+
+    private static AuthRoleGrantPermissionRequest permission(String key) {
+        return AuthRoleGrantPermissionRequest.newBuilder()
+                .setName("role")
+                .setPerm(Permission.newBuilder().setKey(ByteString.copyFromUtf8(key)))
+                .build();
+    }
+
+    private static AuthUserGrantRoleRequest grant(String user, String role) {
+        return AuthUserGrantRoleRequest.newBuilder().setUser(user).setRole(role).build();
+    }
+
+    private static PutRequest put(String key) {
+        return PutRequest.newBuilder()
+                .setKey(ByteString.copyFromUtf8(key))
+                .setValue(ByteString.copyFromUtf8("keys=1"))
+                .build();
+    }
+
+    @Test
+    void usersAreLimitedAndOthersGoOn() throws Exception {
+        var add = AuthGrpc.getUserAddMethod();
+        succeed(add, AuthUserAddRequest.newBuilder().setName("u").setPassword("old").build());
+        assertThat(flood(add, 20, i -> user(i + LONG))).isBetween(1L, 6L);
+        while (greedy.call(add, user("v" + replica.services().state().auth().revision())).isOk()) {
+            assertThat(replica.services().state().auth().revision()).isLessThan(100);
+        }
+
+        succeed(KVGrpc.getPutMethod(), put("k"));
+        succeed(
+                AuthGrpc.getUserChangePasswordMethod(),
+                AuthUserChangePasswordRequest.newBuilder().setName("u").setPassword("new").build());
+        assertThat(new TenantClient(found(host, 2)).call(add, user(LONG))).matches(Status::isOk);
+        succeed(
+                AuthGrpc.getUserDeleteMethod(),
+                AuthUserDeleteRequest.newBuilder().setName("u").build());
+        succeed(add, user("w"));
+    }
+
+    @Test
+    void permissionsCountForEachUserWhoHasThem() throws Exception {
+        succeed(
+                AuthGrpc.getRoleAddMethod(),
+                AuthRoleAddRequest.newBuilder().setName("role").build());
+        assertThat(flood(AuthGrpc.getUserAddMethod(), 40, i -> user("u" + i))).isEqualTo(40);
+        var permit = AuthGrpc.getRoleGrantPermissionMethod();
+        assertThat(flood(permit, 20, i -> permission("k" + i))).isEqualTo(20);
+        assertThat(flood(AuthGrpc.getUserGrantRoleMethod(), 40, i -> grant("u" + i, "role")))
+                .isBetween(1L, 25L);
+        assertThat(flood(permit, 20, i -> permission("l" + i))).isLessThan(20);
+    }
+
+    @Test
+    void alarmsForUnknownMembersAreLimited() throws Exception {
+        long done = 0;
+        for (int round = 0; round < 4; round++) {
+            int first = 50 * round;
+            done +=
+                    flood(
+                            MaintenanceGrpc.getAlarmMethod(),
+                            50,
+                            i ->
+                                    AlarmRequest.newBuilder()
+                                            .setAction(AlarmRequest.AlarmAction.ACTIVATE)
+                                            .setAlarm(AlarmType.NOSPACE)
+                                            .setMemberID(first + i)
+                                            .build());
+        }
+        assertThat(done).isBetween(50L, 150L);
+        succeed(MaintenanceGrpc.getAlarmMethod(), AlarmRequest.getDefaultInstance());
+    }
+
+    @Test
+    void quotasOfPrefixesAreLimited() throws Exception {
+        String key = "/plinth/quota/" + LONG.repeat(20);
+        succeed(KVGrpc.getPutMethod(), put(key));
+        assertRefused(greedy.call(KVGrpc.getPutMethod(), put(key + "2")), "prefix quotas");
+        succeed(
+                KVGrpc.getDeleteRangeMethod(),
+                DeleteRangeRequest.newBuilder().setKey(ByteString.copyFromUtf8(key)).build());
+        succeed(KVGrpc.getPutMethod(), put("k"));
+    }
+
+    @Test
+    void loginsWaitUntilTokensHaveGone() throws Exception {
+        succeed(
+                AuthGrpc.getUserAddMethod(),
+                AuthUserAddRequest.newBuilder().setName("root").setPassword("p").build());
+        succeed(AuthGrpc.getUserGrantRoleMethod(), grant("root", "root"));
+        succeed(AuthGrpc.getAuthEnableMethod(), AuthEnableRequest.getDefaultInstance());
+        var login = AuthenticateRequest.newBuilder().setName("root").setPassword("p").build();
+        Tokens tokens = replica.services().state().auth().tokens();
+        IntStream.range(0, 10_000).forEach(i -> tokens.assign("earlier", "root", i));
+        assertRefused(greedy.call(AuthGrpc.getAuthenticateMethod(), login), "tokens");
+        tokens.forgetAll();
+        succeed(AuthGrpc.getAuthenticateMethod(), login);
+    }
+
+    @Test
+    void openCallsAreLimitedButLeaveRoomForRenewals() throws Exception {
+        List<TenantClient.Open> streams = new ArrayList<>();
+        do {
+            streams.add(greedy.open(WatchGrpc.getWatchMethod()));
+        } while (streams.getLast().end() == null && streams.size() < 1000);
+        assertRefused(streams.getLast().end(), "open calls");
+        assertThat(greedy.open(LeaseGrpc.getLeaseKeepAliveMethod()).end()).isNull();
+        assertThat(new TenantClient(found(host, 2)).call(KVGrpc.getPutMethod(), put("k")))
+                .matches(Status::isOk);
+
+        streams.forEach(stream -> stream.call.cancel());
+        succeed(KVGrpc.getPutMethod(), put("k"));
+    }
+
+    @Test
+    void nameOfALockCounts() throws Exception {
+        LockRequest.Builder lock = LockRequest.newBuilder();
+        succeed(LockGrpc.getLockMethod(), lock.setName(ByteString.copyFromUtf8(LONG)).build());
+        lock.setName(ByteString.copyFromUtf8(LONG.repeat(20)));
+        assertRefused(greedy.call(LockGrpc.getLockMethod(), lock.build()), "open calls");
+        succeed(KVGrpc.getPutMethod(), put("k"));
+    }
+
+    @Test
+    void separateDiskOfTheLogsHasAReserve() throws Exception {
+        Path logs = folder.resolve("logs");
+        Disk real = new LinuxDisk();
+        Disk disk =
+                (Disk)
+                        Proxy.newProxyInstance(
+                                Disk.class.getClassLoader(),
+                                new Class<?>[] {Disk.class},
+                                (_, method, arguments) -> {
+                                    if (method.getName().equals("fileSystem")
+                                            && ((Path) arguments[0]).startsWith(logs)) {
+                                        return new FileSystemStatus(
+                                                0, 4096, 10L << 30, 1 << 28, 1 << 28, false);
+                                    }
+                                    try {
+                                        return method.invoke(real, arguments);
+                                    } catch (InvocationTargetException e) {
+                                        throw e.getCause();
+                                    }
+                                });
+        try (TestHost other =
+                new TestHost(
+                        disk,
+                        folder.resolve("other"),
+                        new ConcurrentHashMap<>(),
+                        "--wal-dir=" + logs)) {
+            assertThat(new TenantClient(found(other, 2)).call(KVGrpc.getPutMethod(), put("k")))
+                    .asString()
+                    .contains("database space exceeded");
+            assertThat(other.lines.text()).contains("the disk is nearly full");
+        }
+    }
+}
