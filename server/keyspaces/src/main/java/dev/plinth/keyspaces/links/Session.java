@@ -31,6 +31,7 @@ final class Session {
     private final AtomicBoolean areWritesScheduled = new AtomicBoolean();
     private final Runnable writes = this::writeWaiting;
     private int ticks;
+    private long bulkBeatNanos;
     private boolean isBegun;
     private boolean isClosed;
 
@@ -40,6 +41,7 @@ final class Session {
         this.id = id;
         this.bulk = new Connection(this, Lane.BULK, links.clock());
         this.small = new Connection(this, Lane.SMALL, links.clock());
+        this.bulkBeatNanos = links.clock().monotonicNanos();
     }
 
     Link link() {
@@ -215,7 +217,11 @@ final class Session {
             close("the connection for large messages is silent");
         } else {
             beat(small);
-            if (ticks % limits.second() == 0) {
+            // By the clock: the other member takes seconds of silence for a frozen process, and
+            // the ticks of a busy one come late.
+            long now = links.clock().monotonicNanos();
+            if (now - bulkBeatNanos >= limits.second() * links.tickNanos()) {
+                bulkBeatNanos = now;
                 beat(bulk);
             }
         }

@@ -244,6 +244,17 @@ class LinksTest {
     }
 
     @Test
+    void starvedProcessKeepsItsLink() {
+        // Its ticks come late, but within the election timeout.
+        for (int i = 0; i < 30; i++) {
+            net.host(2).freeze(700 * MILLI);
+            net.run(701 * MILLI);
+        }
+        assertThat(one.reports).isEmpty();
+        assertThat(one.transport.connectedSinceNanos(two.id).orElseThrow()).isLessThan(SECOND);
+    }
+
+    @Test
     void removedReplicaIsToldAlsoAfterItWasAway() {
         two.transport.close();
         one.transport.setMembers(new ClusterView(net.members.members(), Set.of(2L), null, null));
