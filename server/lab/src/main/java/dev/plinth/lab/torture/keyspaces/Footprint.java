@@ -48,7 +48,11 @@ record Footprint(List<String> threads, List<String> descriptors, List<String> fi
             }
         }
         List<String> files = new ArrayList<>(Files.readAllLines(process.resolve("maps")));
-        list(member.keyspacesFolder()).forEach(folder -> files.add(folder.toString()));
+        // A half-made folder may stay until the next start.
+        list(member.keyspacesFolder()).stream()
+                .map(Path::toString)
+                .filter(folder -> !folder.endsWith(".tmp"))
+                .forEach(files::add);
         return new Footprint(threads, descriptors, files);
     }
 
