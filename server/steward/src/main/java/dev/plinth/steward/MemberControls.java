@@ -29,6 +29,7 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.TimeUnit;
+import java.util.function.BooleanSupplier;
 import java.util.stream.Collectors;
 
 /** The controls of a running member. */
@@ -36,16 +37,28 @@ final class MemberControls implements Controls {
     /** A routine defragmentation gives way to clients in the first quarter of this time. */
     private static final long PATIENCE_NANOS = TimeUnit.MINUTES.toNanos(40);
 
+    /** Shorter, because the other stores of the member wait meanwhile. */
+    private static final long KEYSPACE_PATIENCE_NANOS = TimeUnit.MINUTES.toNanos(4);
+
     private final OpenedMember opened;
     private final ConsensusMember member;
     private final Stewardship.Host host;
     private final FoundDamage damage;
     private final Histogram syncSeconds;
+    private final BooleanSupplier isMainPaused;
     private CompletableFuture<Void> compaction = CompletableFuture.completedFuture(null);
     private long compactingRevision;
     private long compactedRevision;
 
-    MemberControls(OpenedMember opened, Stewardship.Host host, FoundDamage damage) {
+    /**
+     * @param isMainPaused for a replica, whether the main store's autopilot is paused
+     */
+    MemberControls(
+            OpenedMember opened,
+            Stewardship.Host host,
+            FoundDamage damage,
+            BooleanSupplier isMainPaused) {
+        this.isMainPaused = isMainPaused;
         this.opened = opened;
         this.member = opened.consensus().member();
         this.host = host;
@@ -75,7 +88,7 @@ final class MemberControls implements Controls {
                 opened.alarms().active(),
                 space(),
                 compactedRevision(),
-                opened.alarms().autopilotPausedSince() != null,
+                opened.alarms().autopilotPausedSince() != null || isMainPaused.getAsBoolean(),
                 syncSeconds.count(),
                 (long) (syncSeconds.sum() * 1e9));
     }
@@ -179,8 +192,10 @@ final class MemberControls implements Controls {
     }
 
     private String defragment(boolean isUrgent) {
+        boolean isKeyspace = opened.around().config().identity().isKeyspace();
+        long patienceNanos = isKeyspace ? KEYSPACE_PATIENCE_NANOS : PATIENCE_NANOS;
         try {
-            host.defragment(isUrgent ? 0 : PATIENCE_NANOS);
+            host.defragment(isUrgent ? 0 : patienceNanos);
         } catch (RefusedException e) {
             throw new CompletionException(e);
         }

@@ -2,6 +2,7 @@ package dev.plinth.steward;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 
+import dev.plinth.server.boot.extension.KeyspaceHost;
 import dev.plinth.server.boot.extension.MemberExtension;
 import dev.plinth.server.boot.extension.OpenedMember;
 import dev.plinth.server.boot.extension.RunningMember;
@@ -45,6 +46,9 @@ final class StewardExtension implements MemberExtension {
 
     private static final int REQUEST_BYTES_MAX = 64 << 10;
     private static final int RESPONSE_BYTES_MAX = 1 << 20;
+
+    /** How soon the steward of a busy keyspace learns of damage, whatever the autopilot's pace. */
+    private static final long LOOK_NANOS_MAX = TimeUnit.SECONDS.toNanos(1);
 
     private final ServerConfig config;
     private final Stewardship stewardship;
@@ -133,6 +137,57 @@ final class StewardExtension implements MemberExtension {
             if (isOn(route)) {
                 member.serve(route, exchange -> serve(made.routes(), route, exchange));
             }
+        }
+    }
+
+    @Override
+    public MemberExtension forKeyspace(KeyspaceHost keyspace) {
+        return new OfKeyspace(keyspace);
+    }
+
+    private final class OfKeyspace implements MemberExtension {
+        private final KeyspaceHost keyspace;
+        private volatile @Nullable KeyspaceSteward own;
+
+        OfKeyspace(KeyspaceHost keyspace) {
+            this.keyspace = keyspace;
+        }
+
+        @Override
+        public void attach(RunningMember replica) throws StartException {
+            KeyspaceSteward made;
+            try {
+                made =
+                        stewardship.staffOfKeyspace(
+                                replica.opened(), new Host(replica), peers(replica.http()));
+            } catch (IOException e) {
+                throw inaccessible(e);
+            }
+            own = made;
+            AutopilotService.attach(replica, made.staff().overview());
+            replica.serve(
+                    PeerRoute.STATE,
+                    exchange -> serve(made.staff().routes(), PeerRoute.STATE, exchange));
+        }
+
+        @Override
+        public void start(RunningMember replica) {
+            KeyspaceSteward made = Objects.requireNonNull(own);
+            Scrub scrub = made.staff().scrub();
+            if (scrub != null) {
+                replica.opened().parts().onClose("scrub's files", scrub);
+                keyspace.leaveRepairToExtension();
+            }
+            if (made.staff().steward().hasDuties()) {
+                Runnable waker = replica.run(made);
+                made.staff().steward().wakeWith(waker);
+                keyspace.every(Math.min(config.steward().intervalNanos(), LOOK_NANOS_MAX), waker);
+            }
+        }
+
+        @Override
+        public void stopping(boolean isSignalled) {
+            Objects.requireNonNull(own).staff().steward().stop();
         }
     }
 

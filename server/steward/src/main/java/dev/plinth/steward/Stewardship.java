@@ -20,9 +20,12 @@ import dev.plinth.steward.autopilot.Pace;
 import dev.plinth.steward.repair.FoundDamage;
 import dev.plinth.steward.repair.Rejoin;
 import dev.plinth.steward.repair.Repairs;
+import dev.plinth.steward.repair.ReplicaRepair;
 import dev.plinth.steward.repair.Scrub;
 import dev.plinth.steward.rules.Arrival;
+import dev.plinth.steward.rules.DiskTurns;
 import dev.plinth.steward.rules.Duty;
+import dev.plinth.steward.rules.PatientDuty;
 import dev.plinth.steward.statefulset.Admission;
 import dev.plinth.steward.statefulset.Departure;
 import dev.plinth.steward.statefulset.Pod;
@@ -33,6 +36,7 @@ import dev.plinth.steward.survey.Situation;
 import dev.plinth.walio.io.Clock;
 import dev.plinth.walio.io.Disk;
 import java.io.IOException;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.Objects;
 import java.util.concurrent.Executor;
@@ -49,6 +53,9 @@ import org.jspecify.annotations.Nullable;
 public final class Stewardship {
     private static final long TURN_NANOS_MAX = TimeUnit.MILLISECONDS.toNanos(100);
     private static final int TURNS_PER_INTERVAL = 5;
+
+    /** The autopilot asks again after one interval. */
+    private static final int RESERVED_INTERVALS = 3;
 
     /** What the steward needs of a running member, beside its files and loops. */
     public interface Host extends Pod.Ends {
@@ -82,6 +89,10 @@ public final class Stewardship {
     private final Clock clock;
     private final RandomGenerator random;
     private final Log log;
+    private final DiskTurns chores;
+    private final DiskTurns scrubs;
+
+    private volatile @Nullable OpenedMember main;
     private volatile int repairAttempts;
     private volatile boolean isRemoved;
 
@@ -96,6 +107,8 @@ public final class Stewardship {
         this.clock = clock;
         this.random = random;
         this.log = log;
+        this.chores = new DiskTurns(clock, RESERVED_INTERVALS * config.steward().intervalNanos());
+        this.scrubs = new DiskTurns(clock, 0);
     }
 
     /**
@@ -153,6 +166,7 @@ public final class Stewardship {
 
     /** Call this when the member's files are open, and before it talks to others. */
     public void opened(OpenedMember member) throws StartException, IOException {
+        main = member;
         if (pod != null) {
             pod.opened(member.around().disk(), member.around().dir(), member.membership());
         }
@@ -164,7 +178,7 @@ public final class Stewardship {
         StewardConfig settings = config.steward();
         FoundDamage damage = new FoundDamage(MarkFile.ofDamage(around.disk(), around.dir()), log);
         RejoinMark mark = new RejoinMark(around.disk(), around.dir());
-        Controls controls = new MemberControls(member, host, damage);
+        Controls controls = new MemberControls(member, host, damage, () -> false);
         Pace pace = new Pace(settings.intervalNanos());
 
         Autopilot autopilot =
@@ -198,30 +212,81 @@ public final class Stewardship {
                                 departure,
                                 repairs,
                                 pod == null ? null : new SetDuty(pod, host),
-                                autopilot)
+                                autopilot == null
+                                        ? null
+                                        : inTurns(autopilot, chores.ofMainStore(), member))
                         .filter(Objects::nonNull)
                         .toList();
 
-        Steward.Times times =
-                new Steward.Times(
-                        Math.min(TURN_NANOS_MAX, pace.intervalNanos() / TURNS_PER_INTERVAL),
-                        TimeUnit.MILLISECONDS.toNanos(config.raft().electionMillis()),
-                        config.raft().requestTimeoutNanos());
-        Steward steward = new Steward(controls, peers, duties, times, clock);
-        Supplier<Report> reports =
-                () -> {
-                    Situation here = controls.look();
-                    return here.own()
-                            .with(
-                                    steward.flags(),
-                                    autopilot == null ? null : autopilot.report(here));
-                };
+        Steward steward = steward(controls, peers, duties);
+        Supplier<Report> reports = reports(controls, steward, autopilot);
         return new Staff(
                 steward,
                 new Routes(reports, podUrl(), repairs),
                 new Overview(controls::look, reports, peers),
                 config.steward().repairsItself() ? new Scrub(member, damage) : null,
                 departure);
+    }
+
+    /** Creates what runs beside the replica of a keyspace. Any thread, after {@link #opened}. */
+    public KeyspaceSteward staffOfKeyspace(OpenedMember replica, Host host, Peers peers)
+            throws IOException {
+        Surroundings around = replica.around();
+        StewardConfig settings = config.steward();
+        OpenedMember member = Objects.requireNonNull(main);
+        FoundDamage damage =
+                new FoundDamage(MarkFile.ofDamage(around.disk(), around.dir()), around.log());
+        Controls controls =
+                new MemberControls(
+                        replica,
+                        host,
+                        damage,
+                        () -> member.alarms().autopilotPausedSince() != null);
+        long intervalNanos = settings.intervalNanos();
+        List<PatientDuty> duties = new ArrayList<>();
+        Scrub scrub = null;
+        if (settings.repairsItself()) {
+            scrub = new Scrub(replica, damage, scrubs.ofKeyspace());
+            duties.add(new PatientDuty(new ReplicaRepair(damage, around.log()), intervalNanos));
+        }
+        Autopilot autopilot = null;
+        if (settings.hasAutopilot()) {
+            autopilot =
+                    Autopilot.ofKeyspace(new Pace(intervalNanos), around.metrics(), around.log());
+            duties.add(
+                    new PatientDuty(
+                            inTurns(autopilot, chores.ofKeyspace(), replica), intervalNanos));
+        }
+        Steward steward = steward(controls, peers, List.copyOf(duties));
+        Supplier<Report> reports = reports(controls, steward, autopilot);
+        Overview overview = new Overview(controls::look, reports, peers);
+        return new KeyspaceSteward(
+                new Staff(steward, new Routes(reports, null, null), overview, scrub, null), duties);
+    }
+
+    private static Duty inTurns(Duty duty, DiskTurns.Turn turn, OpenedMember store) {
+        store.parts().onClose("turn for chores", turn::leave);
+        return turn.around(duty);
+    }
+
+    private Steward steward(Controls controls, Peers peers, List<Duty> duties) {
+        Steward.Times times =
+                new Steward.Times(
+                        Math.min(
+                                TURN_NANOS_MAX,
+                                config.steward().intervalNanos() / TURNS_PER_INTERVAL),
+                        TimeUnit.MILLISECONDS.toNanos(config.raft().electionMillis()),
+                        config.raft().requestTimeoutNanos());
+        return new Steward(controls, peers, duties, times, clock);
+    }
+
+    private static Supplier<Report> reports(
+            Controls controls, Steward steward, @Nullable Autopilot autopilot) {
+        return () -> {
+            Situation here = controls.look();
+            return here.own()
+                    .with(steward.flags(), autopilot == null ? null : autopilot.report(here));
+        };
     }
 
     /** The cluster has removed the member. Returns whether the process waits for another one. */

@@ -20,9 +20,14 @@ final class AlarmLifting implements Chore {
     private static final int PAUSE_INTERVALS = 10;
 
     private final Pace pace;
+    private final String quota;
     private long notBefore;
 
-    AlarmLifting(Pace pace) {
+    /**
+     * @param quota what an operator raises to get more room
+     */
+    AlarmLifting(Pace pace, String quota) {
+        this.quota = quota;
         this.pace = pace;
     }
 
@@ -70,9 +75,10 @@ final class AlarmLifting implements Chore {
             return String.format(
                     Locale.ROOT,
                     "the file takes %.0f %% of the quota, and must be below %d %%; delete keys and"
-                            + " compact, or raise --quota-backend-bytes",
+                            + " compact, or raise %s",
                     space.percentOfQuota(space.fileBytes()),
-                    Space.ROOM_PERCENT);
+                    Space.ROOM_PERCENT,
+                    quota);
         }
         if (!survey.hasQuorum()) {
             return Safety.NO_QUORUM;

@@ -22,6 +22,8 @@ public final class Autopilot implements Duty {
     private static final int RETRY_INTERVALS = 2;
 
     private static final int STEADY_INTERVALS = 5;
+    private static final String MAIN_QUOTA = "--quota-backend-bytes";
+    private static final String KEYSPACE_QUOTA = "the quota with plinth ctl keyspace update";
 
     private record Choice(Chore chore, Chore.Act act) {}
 
@@ -48,14 +50,28 @@ public final class Autopilot implements Duty {
     public Autopilot(Pace pace, long priority, boolean wantsVote, Metrics metrics, Log log) {
         this.pace = pace;
         this.priority = priority;
-        this.logbook = new Logbook(metrics, log);
+        this.logbook = new Logbook(metrics, log, MAIN_QUOTA + " at all members");
         chores.add(new Defragmenting(pace));
-        chores.add(new AlarmLifting(pace));
+        chores.add(new AlarmLifting(pace, MAIN_QUOTA));
         if (wantsVote) {
             chores.add(new Promotion(pace));
         }
         chores.add(new QuotaWarning(pace, logbook::closeToQuota));
         chores.add(new Leadership(pace, priority, disk::typicalNanos));
+    }
+
+    private Autopilot(Pace pace, Metrics metrics, Log log) {
+        this.pace = pace;
+        this.priority = 0;
+        this.logbook = new Logbook(metrics, log, KEYSPACE_QUOTA);
+        chores.add(new Defragmenting(pace));
+        chores.add(new AlarmLifting(pace, KEYSPACE_QUOTA));
+        chores.add(new QuotaWarning(pace, logbook::closeToQuota));
+    }
+
+    /** Only looks after the space, since a keyspace's members and leader follow the cluster. */
+    public static Autopilot ofKeyspace(Pace pace, Metrics metrics, Log log) {
+        return new Autopilot(pace, metrics, log);
     }
 
     /** Counts the repair from which this member has started. */

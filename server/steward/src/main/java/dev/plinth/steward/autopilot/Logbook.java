@@ -19,6 +19,7 @@ final class Logbook {
     private static final int NOTE_LENGTH_MAX = 200;
 
     private final Log log;
+    private final String quota;
     private final Labeled<Counter> actions;
     private final Labeled<Counter> failures;
     private final Counter warnings;
@@ -35,7 +36,11 @@ final class Logbook {
     private String latest = "";
     private volatile List<String> notes = List.of();
 
-    Logbook(Metrics metrics, Log log) {
+    /**
+     * @param quota what an operator raises to get more room
+     */
+    Logbook(Metrics metrics, Log log, String quota) {
+        this.quota = quota;
         this.log = log;
         actions =
                 metrics.counters(
@@ -188,7 +193,6 @@ final class Logbook {
                 "reason",
                 reason,
                 "remedy",
-                "delete keys or compact the history (plinth ctl du shows both), or raise"
-                        + " --quota-backend-bytes at all members");
+                "delete keys or compact the history (plinth ctl du shows both), or raise " + quota);
     }
 }

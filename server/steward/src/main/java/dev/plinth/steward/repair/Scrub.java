@@ -11,6 +11,7 @@ import dev.plinth.server.shared.config.StewardConfig;
 import dev.plinth.server.shared.observe.Log;
 import dev.plinth.server.state.storage.DamageException;
 import dev.plinth.server.state.storage.PageDamage;
+import dev.plinth.steward.rules.DiskTurns;
 import dev.plinth.walio.LogScrub;
 import dev.plinth.walio.io.Clock;
 import dev.plinth.walio.io.Disk;
@@ -44,6 +45,7 @@ public final class Scrub implements Agent, AutoCloseable {
     private final ScrubMetrics metrics;
     private final FoundDamage found;
     private final Log messages;
+    private final DiskTurns.@Nullable Turn diskTurn;
 
     private @Nullable PageScrub pages;
     private @Nullable Backend scrubbed;
@@ -60,6 +62,12 @@ public final class Scrub implements Agent, AutoCloseable {
 
     /** Creates a scrub. Even without passes, it passes on the damage that other readers find. */
     public Scrub(OpenedMember member, FoundDamage found) {
+        this(member, found, null);
+    }
+
+    /** The same, but each pass waits until it gets the turn. */
+    public Scrub(OpenedMember member, FoundDamage found, DiskTurns.@Nullable Turn diskTurn) {
+        this.diskTurn = diskTurn;
         Surroundings around = member.around();
         StewardConfig settings = around.config().steward();
         this.intervalNanos = settings.scrubIntervalNanos();
@@ -95,6 +103,9 @@ public final class Scrub implements Agent, AutoCloseable {
             return 0;
         }
         if (!isRunning) {
+            if (diskTurn != null && !diskTurn.take()) {
+                return 0;
+            }
             begin(now);
         }
         try {
@@ -111,6 +122,17 @@ public final class Scrub implements Agent, AutoCloseable {
             fail(e);
         }
         return 1;
+    }
+
+    /** Whether a pass is under way. */
+    public boolean isRunning() {
+        return isRunning;
+    }
+
+    private void leaveTurn() {
+        if (diskTurn != null) {
+            diskTurn.leave();
+        }
     }
 
     private long nanosFor(long bytes) {
@@ -171,6 +193,7 @@ public final class Scrub implements Agent, AutoCloseable {
     }
 
     private void end() {
+        leaveTurn();
         isRunning = false;
         dueNanos = passNanos + intervalNanos;
         pages = null;
@@ -200,6 +223,7 @@ public final class Scrub implements Agent, AutoCloseable {
 
     @Override
     public void close() throws IOException {
+        leaveTurn();
         if (log != null) {
             log.close();
         }

@@ -13,6 +13,7 @@ import dev.plinth.server.testing.TestClock;
 import dev.plinth.steward.Controls;
 import dev.plinth.steward.Routes;
 import dev.plinth.steward.Steward;
+import dev.plinth.steward.rules.Duty;
 import dev.plinth.steward.rules.Step;
 import dev.plinth.steward.survey.Peers;
 import dev.plinth.steward.survey.Report;
@@ -27,6 +28,7 @@ import java.util.Map;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
+import java.util.function.UnaryOperator;
 import org.jspecify.annotations.Nullable;
 
 /** A member of a {@link FakeCluster}: a real steward and autopilot on made-up controls. */
@@ -51,6 +53,7 @@ final class FakeMember implements Controls, Peers {
     boolean isLearner;
     boolean hasPinnedPages;
     long upSince;
+    int surveys;
     Dependents dependents = Dependents.NONE;
 
     private final FakeCluster cluster;
@@ -60,6 +63,18 @@ final class FakeMember implements Controls, Peers {
     private long syncsNanos;
 
     FakeMember(FakeCluster cluster, long id, long priority, boolean wantsVote) {
+        this(cluster, id, priority, wantsVote, null);
+    }
+
+    /**
+     * @param around makes it a replica of a keyspace, and wraps its autopilot
+     */
+    FakeMember(
+            FakeCluster cluster,
+            long id,
+            long priority,
+            boolean wantsVote,
+            @Nullable UnaryOperator<Duty> around) {
         this.cluster = cluster;
         this.id = id;
 
@@ -69,16 +84,24 @@ final class FakeMember implements Controls, Peers {
                         ZoneOffset.UTC,
                         new LogSink.Settings(LogLevel.INFO, LogSink.Format.JSON, List.of(log)));
         autopilot =
-                new Autopilot(
-                        new Pace(FakeCluster.SECOND),
-                        priority,
-                        wantsVote,
-                        metrics,
-                        new Log(sink, ""));
+                around != null
+                        ? Autopilot.ofKeyspace(
+                                new Pace(FakeCluster.SECOND), metrics, new Log(sink, ""))
+                        : new Autopilot(
+                                new Pace(FakeCluster.SECOND),
+                                priority,
+                                wantsVote,
+                                metrics,
+                                new Log(sink, ""));
         var times =
                 new Steward.Times(FakeCluster.SECOND, FakeCluster.SECOND, 7 * FakeCluster.SECOND);
         steward =
-                new Steward(this, this, List.of(autopilot), times, TestClock.ofNanos(cluster::now));
+                new Steward(
+                        this,
+                        this,
+                        List.of(around == null ? autopilot : around.apply(autopilot)),
+                        times,
+                        TestClock.ofNanos(cluster::now));
     }
 
     void turn() {
@@ -150,6 +173,7 @@ final class FakeMember implements Controls, Peers {
 
     @Override
     public CompletionStage<Boolean> confirmQuorum() {
+        surveys++;
         return CompletableFuture.completedStage(true);
     }
 

@@ -1,0 +1,45 @@
+package dev.plinth.steward.repair;
+
+import dev.plinth.server.shared.observe.Log;
+import dev.plinth.steward.rules.Duty;
+import dev.plinth.steward.rules.Notice;
+import dev.plinth.steward.rules.Step;
+import dev.plinth.steward.survey.Situation;
+import dev.plinth.steward.survey.Survey;
+
+/**
+ * Gives up a keyspace's damaged replica, so that the member replaces it. Until the others can do
+ * without it, it serves what it can.
+ */
+public final class ReplicaRepair implements Duty {
+    private final FoundDamage damage;
+    private final Notice refusal;
+
+    public ReplicaRepair(FoundDamage damage, Log log) {
+        this.damage = damage;
+        this.refusal = new Notice("going on with damaged files", log::error);
+    }
+
+    @Override
+    public boolean isDue(Situation here, long now) {
+        return damage.text() != null;
+    }
+
+    @Override
+    public boolean needsQuorum(Situation here) {
+        return false;
+    }
+
+    @Override
+    public Step decide(Survey survey, long now) {
+        return damage.text() == null ? new Step.Wait("") : new Step.Restart();
+    }
+
+    @Override
+    public void waits(String reason, long now) {
+        refusal.because(reason);
+    }
+
+    @Override
+    public void ended(Step step, Outcome outcome, Situation here, long now) {}
+}

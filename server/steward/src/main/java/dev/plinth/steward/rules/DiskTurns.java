@@ -1,0 +1,86 @@
+package dev.plinth.steward.rules;
+
+import dev.plinth.steward.survey.Survey;
+import dev.plinth.walio.io.Clock;
+import org.jspecify.annotations.Nullable;
+
+/** Lets the stores of one member do long work on its disk one at a time. Any thread. */
+public final class DiskTurns {
+    private final Clock clock;
+    private final long reservedNanos;
+
+    // Guarded by this.
+    private @Nullable Turn current;
+    private long openFromNanos;
+
+    /**
+     * @param reservedNanos for how long the next turn is kept for the main store after it has asked
+     */
+    public DiskTurns(Clock clock, long reservedNanos) {
+        this.clock = clock;
+        this.reservedNanos = reservedNanos;
+        this.openFromNanos = clock.monotonicNanos();
+    }
+
+    public Turn ofMainStore() {
+        return new Turn(true);
+    }
+
+    public Turn ofKeyspace() {
+        return new Turn(false);
+    }
+
+    /** One store's way to get a turn. */
+    public final class Turn {
+        private final boolean isMain;
+
+        private Turn(boolean isMain) {
+            this.isMain = isMain;
+        }
+
+        /** Returns whether the store has the turn now. */
+        public boolean take() {
+            synchronized (DiskTurns.this) {
+                long now = clock.monotonicNanos();
+                if (current == null && (isMain || now - openFromNanos >= 0)) {
+                    current = this;
+                }
+                if (isMain) {
+                    openFromNanos = equals(current) ? now : now + reservedNanos;
+                }
+                return equals(current);
+            }
+        }
+
+        /** Ends the store's turn, if it has one. */
+        public void leave() {
+            synchronized (DiskTurns.this) {
+                if (equals(current)) {
+                    current = null;
+                }
+            }
+        }
+
+        /** The same duty, whose long steps need the turn. Lifting an alarm never waits for it. */
+        public Duty around(Duty duty) {
+            return new ForwardingDuty(duty) {
+                @Override
+                public Step decide(Survey survey, long now) {
+                    Step step = super.decide(survey, now);
+                    if (step instanceof Step.Defragment || step instanceof Step.ListPrefixes) {
+                        return take()
+                                ? step
+                                : new Step.Wait("another store of this member has its turn");
+                    }
+                    leave();
+                    return step;
+                }
+
+                @Override
+                void attempted(boolean hasActed, long now) {
+                    leave();
+                }
+            };
+        }
+    }
+}
