@@ -37,9 +37,18 @@ final class S3Target implements Target {
     private final Set<String> foldersInUse = ConcurrentHashMap.newKeySet();
 
     S3Target(S3Location location) throws IOException {
-        this.clients = new S3Clients(location, InstantSource.system());
-        this.bucket = location.bucket();
-        this.prefix = location.prefix();
+        this(new S3Clients(location, InstantSource.system()), location.bucket(), location.prefix());
+    }
+
+    private S3Target(S3Clients clients, String bucket, String prefix) {
+        this.clients = clients;
+        this.bucket = bucket;
+        this.prefix = prefix;
+    }
+
+    @Override
+    public Target within(String folder) {
+        return new S3Target(clients, bucket, prefix + folder + "/");
     }
 
     @Override

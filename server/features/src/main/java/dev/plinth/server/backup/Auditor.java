@@ -61,13 +61,20 @@ final class Auditor {
         isDue = true;
     }
 
+    /** The time until the next regular check. */
+    long pauseNanos() {
+        Schedule.Pace pace = context.pace();
+        Shift.Proof proof = shift.proof;
+        boolean rests = pace.rests() && proof != null && proof.reaches(shift.uploaded.moment());
+        return context.nanosLeft(rests ? pace.restNanos() : pace.checkNanos(), checkedNanos);
+    }
+
     /** Does one step, if one is due. Returns whether it did. */
     boolean doWork() throws IOException {
         Journal.Place uploaded = shift.uploaded;
         long wanted = context.progress().wantedCheck.get();
         isDue |=
-                context.hasPassed(context.pace().checkNanos(), checkedNanos)
-                        || (checkedIndex < wanted && wanted <= uploaded.moment().index());
+                pauseNanos() <= 0 || (checkedIndex < wanted && wanted <= uploaded.moment().index());
         if (!isDue) {
             return false;
         }

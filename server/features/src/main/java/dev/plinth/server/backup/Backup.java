@@ -10,8 +10,10 @@ import dev.plinth.server.shared.observe.Metrics;
 import dev.plinth.walio.io.Clock;
 import java.io.IOException;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.Semaphore;
 import java.util.function.Supplier;
 import java.util.random.RandomGenerator;
+import org.jspecify.annotations.Nullable;
 
 /**
  * A member's backup, in steps. One thread uploads changes, and another does the upkeep, so that a
@@ -31,17 +33,36 @@ public final class Backup {
             Metrics metrics,
             Log log) {}
 
+    /**
+     * What the backups of a member's keyspaces share.
+     *
+     * @param main the backup of the main store, for reading
+     * @param copies the places for full copies in progress, each of which holds a part in memory
+     */
+    record Shared(Archive main, Semaphore copies) {}
+
     private final BackupContext context;
     private final Progress progress;
     private final Archive archive;
     private final Takeover takeover;
     private final Uploader uploader;
     private final Upkeep upkeep;
+    private final Archive upkeepArchive;
+    private volatile Runnable onHurry = () -> {};
 
     /**
      * @param archives makes an archive for one thread
      */
     public Backup(Journal journal, Supplier<Archive> archives, Schedule schedule, Member of) {
+        this(journal, archives, schedule, of, null);
+    }
+
+    Backup(
+            Journal journal,
+            Supplier<Archive> archives,
+            Schedule schedule,
+            Member of,
+            @Nullable Shared shared) {
         progress = new Progress(of.leadership(), of.clock(), schedule.pace());
         context =
                 new BackupContext(
@@ -52,11 +73,39 @@ public final class Backup {
                         of.random(),
                         progress,
                         new BackupMetrics(of.metrics(), of.leadership(), progress),
-                        of.log());
+                        of.log(),
+                        shared);
         archive = archives.get();
         takeover = new Takeover(archive, context);
         uploader = new Uploader(archive, takeover, context);
-        upkeep = new Upkeep(of.backend(), archives.get(), context);
+        upkeepArchive = archives.get();
+        upkeep = new Upkeep(of.backend(), upkeepArchive, context);
+    }
+
+    BackupContext context() {
+        return context;
+    }
+
+    /** Sets what brings the next steps about after {@link #hurry}. */
+    void onHurry(Runnable waker) {
+        onHurry = waker;
+    }
+
+    /** Frees the buffers of the uploads, and returns the time until their next step. */
+    long pauseUploads() {
+        archive.dropBuffer();
+        return uploader.pauseNanos();
+    }
+
+    /** The same for the upkeep. */
+    long pauseUpkeep() {
+        upkeepArchive.dropBuffer();
+        return upkeep.pauseNanos();
+    }
+
+    /** Call this after the last step of the upkeep. */
+    void stopUpkeep() {
+        upkeep.stop();
     }
 
     /** Call this once the member has applied its own announcement. Any thread. */
@@ -120,6 +169,7 @@ public final class Backup {
         }
         progress.wantedCheck.accumulateAndGet(index, Math::max);
         progress.wantedUpload.accumulateAndGet(index, Math::max);
+        onHurry.run();
         return index;
     }
 

@@ -3,8 +3,13 @@ package dev.plinth.server.backup;
 import dev.plinth.server.shared.observe.Log;
 import dev.plinth.walio.io.Clock;
 import java.util.random.RandomGenerator;
+import org.jspecify.annotations.Nullable;
 
-/** What the parts of a backup share. */
+/**
+ * What the parts of a backup share.
+ *
+ * @param shared null for the main store
+ */
 record BackupContext(
         Leadership member,
         Journal journal,
@@ -13,9 +18,15 @@ record BackupContext(
         RandomGenerator random,
         Progress progress,
         BackupMetrics metrics,
-        Log log) {
+        Log log,
+        Backup.@Nullable Shared shared) {
     Schedule.Pace pace() {
         return schedule.pace();
+    }
+
+    /** How much of a time is left since a reading of the monotonic clock. */
+    long nanosLeft(long nanos, long sinceNanos) {
+        return nanos - (clock.monotonicNanos() - sinceNanos);
     }
 
     /** Whether a time has passed since a reading of the monotonic clock. */

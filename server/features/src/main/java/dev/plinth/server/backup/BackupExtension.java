@@ -8,6 +8,7 @@ import dev.plinth.server.backup.archive.KeyFile;
 import dev.plinth.server.backup.archive.Libraries;
 import dev.plinth.server.backup.archive.Target;
 import dev.plinth.server.boot.engine.Surroundings;
+import dev.plinth.server.boot.extension.KeyspaceHost;
 import dev.plinth.server.boot.extension.MemberExtension;
 import dev.plinth.server.boot.extension.OpenedMember;
 import dev.plinth.server.boot.extension.RunningMember;
@@ -21,7 +22,9 @@ import java.nio.file.Path;
 import java.security.SecureRandom;
 import java.util.List;
 import java.util.Map;
+import java.util.function.Function;
 import java.util.function.Supplier;
+import java.util.random.RandomGenerator;
 import org.jspecify.annotations.Nullable;
 
 /** Connects a member with its backup, if the flags ask for one. */
@@ -30,13 +33,17 @@ final class BackupExtension implements MemberExtension {
     /** Beyond the quota: for the log, and for the time until an alarm stops writes. */
     private static final long RESERVE_BYTES = 512L << 20;
 
-    private record Opened(Supplier<Archive> archives, Schedule.Pace pace) {}
+    private record Opened(Target target, Function<Target, Archive> archives, Schedule.Pace pace) {}
 
     private final BackupConfig settings;
     private final Map<String, String> environment;
 
     /** That of the current member, because a process may start several. */
     private volatile @Nullable Backup backup;
+
+    // Guarded by this. They also belong to the current member.
+    private @Nullable Supplier<SharedBackups> sharing;
+    private @Nullable SharedBackups shared;
 
     BackupExtension(BackupConfig settings, Map<String, String> environment) {
         this.settings = settings;
@@ -60,29 +67,70 @@ final class BackupExtension implements MemberExtension {
                         member.store(),
                         around.clock(),
                         arena.allocate(settings.bufferBytes()));
-        parts.onClose(
-                "backup's journal file",
-                new JournalFile(
-                        journal,
-                        member.backend().get(),
-                        member.store().currentRevision(),
-                        around.disk(),
-                        around.dir().member(),
-                        around.log()));
-        Consensus consensus = member.consensus();
-        consensus.applyWith(journal.around(member.applier()));
         backup =
                 new Backup(
                         journal,
-                        opened.archives(),
+                        () -> opened.archives().apply(opened.target()),
                         Schedule.of(settings, opened.pace()),
-                        new Backup.Member(
-                                new MemberLeadership(consensus.member(), member.store()),
-                                member.backend(),
-                                around.clock(),
-                                new SecureRandom(),
-                                around.metrics(),
+                        record(member, journal, new SecureRandom()));
+        share(() ->
+                new SharedBackups(
+                        settings,
+                        opened.target(),
+                        opened.archives(),
+                        opened.pace(),
+                        around.clock(),
+                        around.metrics()));
+        parts.onClose("backups of keyspaces", () -> share(null));
+    }
+
+    /** Fills a journal from its file, and lets it record a store's entries from now on. */
+    static Backup.Member record(OpenedMember member, Journal journal, RandomGenerator random) {
+        Surroundings around = member.around();
+        member.parts()
+                .onClose(
+                        "backup's journal file",
+                        new JournalFile(
+                                journal,
+                                member.backend().get(),
+                                member.store().currentRevision(),
+                                around.disk(),
+                                around.dir().member(),
                                 around.log()));
+        Consensus consensus = member.consensus();
+        consensus.applyWith(journal.around(member.applier()));
+        return new Backup.Member(
+                new MemberLeadership(consensus.member(), member.store()),
+                member.backend(),
+                around.clock(),
+                random,
+                around.metrics(),
+                around.log());
+    }
+
+    private synchronized void share(@Nullable Supplier<SharedBackups> next) {
+        if (shared != null) {
+            shared.close();
+        }
+        shared = null;
+        sharing = next;
+    }
+
+    @Override
+    public synchronized MemberExtension forKeyspace(KeyspaceHost keyspace) {
+        if (sharing == null) {
+            // This only tells ctl backup that there is none.
+            return new MemberExtension() {
+                @Override
+                public void attach(RunningMember replica) {
+                    new BackupService(replica.services(), null).attach(replica);
+                }
+            };
+        }
+        if (shared == null) {
+            shared = sharing.get();
+        }
+        return shared.forKeyspace(keyspace.name());
     }
 
     @Override
@@ -124,7 +172,8 @@ final class BackupExtension implements MemberExtension {
             Path keyFile = settings.keyFile();
             KeyFile keys = keyFile == null ? null : KeyFile.read(keyFile, libraries);
             return new Opened(
-                    () -> new Archive(target, libraries, keys),
+                    target,
+                    folder -> new Archive(folder, libraries, keys),
                     target instanceof FileTarget ? Schedule.Pace.DIRECTORY : Schedule.Pace.BUCKET);
         } catch (IOException e) {
             throw new StartException(flag + ": " + Failures.text(e), e);

@@ -57,6 +57,11 @@ final class Copier {
     private @Nullable Job job;
     private boolean mayResume = true;
 
+    /** Whether it has one of the places of {@link Backup.Shared#copies}, or waits for one. */
+    private boolean hasPlace;
+
+    private boolean isWaiting;
+
     /** The proof from before the last copy, which says nothing about the next one. */
     private Shift.@Nullable Proof outdated;
 
@@ -90,9 +95,41 @@ final class Copier {
 
     /** Does one step, if one is due. Returns whether it did. */
     boolean doWork() throws IOException {
+        try {
+            return step();
+        } finally {
+            if (job == null) {
+                leavePlace();
+            }
+        }
+    }
+
+    /** Whether a copy is due, but the member has too many under way. */
+    boolean isWaiting() {
+        return isWaiting;
+    }
+
+    private boolean takePlace() {
+        Backup.Shared shared = context.shared();
+        hasPlace = shared != null && shared.copies().tryAcquire();
+        isWaiting = shared != null && !hasPlace;
+        return !isWaiting;
+    }
+
+    /** Call this after the last step. */
+    void leavePlace() {
+        Backup.Shared shared = context.shared();
+        if (hasPlace && shared != null) {
+            hasPlace = false;
+            shared.copies().release();
+        }
+    }
+
+    private boolean step() throws IOException {
         Job running = job;
         if (running == null) {
-            return isDue() && start();
+            isWaiting = false;
+            return isDue() && takePlace() && start();
         }
         Moment ready = running.ready;
         return ready == null
@@ -109,11 +146,24 @@ final class Copier {
         if (newest == null || proof.wantsCopy()) {
             return true;
         }
-        // A copy from the future has a wrong time, or else this member has.
-        long ageMillis = Math.abs(context.clock().wallMillis() - newest.ready().millis());
+
         return newest.start().index() < context.progress().wantedCopy.get()
-                || (ageMillis >= context.schedule().copyIntervalMillis()
-                        && newest.ready().index() < shift.uploaded.moment().index());
+                || (isOld(newest) && newest.ready().index() < shift.uploaded.moment().index());
+    }
+
+    private boolean isOld(Copy copy) {
+        long nowMillis = context.clock().wallMillis();
+        long interval = context.schedule().copyIntervalMillis();
+        if (!context.pace().rests()) {
+            // A copy from the future has a wrong time, or else this member has.
+            return Math.abs(nowMillis - copy.ready().millis()) >= interval;
+        }
+        // Keyspaces that have begun together must not stay together, so each has its own times.
+        long offset =
+                Long.remainderUnsigned(
+                        Long.parseUnsignedLong(context.member().cluster(), 16), interval);
+        return (nowMillis + offset) / interval > (copy.ready().millis() + offset) / interval
+                || copy.ready().millis() - nowMillis >= interval;
     }
 
     private boolean start() throws IOException {

@@ -22,8 +22,8 @@ import org.jspecify.annotations.Nullable;
  * What the latest entries have written to the database, in the format of a piece. Every member
  * keeps one, so a new leader has the changes that the old one did not upload.
  *
- * <p>It has a fixed size and never makes the apply loop wait for the target: new entries overwrite
- * the oldest. An entry costs a checksum of its data and one copy of its rows.
+ * <p>It has a limited size and never makes the apply loop wait for the target: new entries
+ * overwrite the oldest. An entry costs a checksum of its data and one copy of its rows.
  *
  * <p>Any thread may read. A reader copies without the lock, and then checks with the lock that
  * nothing was overwritten in the meantime.
@@ -74,7 +74,11 @@ public final class Journal implements ChangeListener {
 
     private long olderMark;
 
+    /** The place after the last entry that {@link #trim} has dropped. */
+    private @Nullable Place trimmed;
+
     private volatile Runnable beforeCheckpoint = () -> {};
+    private volatile Runnable afterEntry = () -> {};
 
     /**
      * Creates a journal before the first entry is applied.
@@ -83,10 +87,14 @@ public final class Journal implements ChangeListener {
      */
     public Journal(
             Supplier<Backend> backend, KeyValueStore store, Clock clock, MemorySegment memory) {
+        this(backend, store, clock, new FlatRing(memory));
+    }
+
+    Journal(Supplier<Backend> backend, KeyValueStore store, Clock clock, Ring ring) {
         this.backend = backend;
         this.store = store;
         this.clock = clock;
-        this.ring = new Ring(memory);
+        this.ring = ring;
         this.followed = backend.get();
         followed.onChange(this);
     }
@@ -102,6 +110,7 @@ public final class Journal implements ChangeListener {
             crc.reset();
             crc.update(data, offset, length);
             record(current, before, (int) crc.getValue(), millis);
+            afterEntry.run();
         };
     }
 
@@ -130,6 +139,11 @@ public final class Journal implements ChangeListener {
     @Override
     public void beforeCheckpoint() {
         beforeCheckpoint.run();
+    }
+
+    /** Sets what runs after each entry, on the apply loop and without this journal's lock. */
+    void onEntry(Runnable action) {
+        afterEntry = action;
     }
 
     /** Sets what runs before each checkpoint of the database. */
@@ -193,9 +207,10 @@ public final class Journal implements ChangeListener {
         while (ring.end() + Math.max(size, Records.ENTRY_BYTES) - oldest > ring.capacity()) {
             oldest = loadHeader(oldest);
         }
+        ring.release(oldest);
         newest = ring.end();
         lastHole = size == HOLE ? newest : lastHole;
-        if (newest - newerMark >= ring.capacity() / ENTRY_SHARE) {
+        if (newest - newerMark >= ring.savedBytes() / ENTRY_SHARE) {
             olderMark = newerMark;
             newerMark = newest;
         }
@@ -227,6 +242,31 @@ public final class Journal implements ChangeListener {
         olderMark = oldest;
         newerMark = oldest;
         newest = -1;
+        trimmed = null;
+        ring.release(oldest);
+    }
+
+    synchronized long heldBytes() {
+        return ring.end() - oldest;
+    }
+
+    /**
+     * Drops the oldest entries until at most so many bytes are left, and returns the freed bytes.
+     *
+     * @param beforeMillis only earlier entries go
+     */
+    synchronized long trim(long keptBytes, long beforeMillis) {
+        long from = oldest;
+        while (ring.end() - oldest > keptBytes) {
+            Place next = placeAfter(oldest);
+            if (next.moment().millis() >= beforeMillis) {
+                break;
+            }
+            trimmed = next;
+            oldest = next.position();
+        }
+        ring.release(oldest);
+        return oldest - from;
     }
 
     /**
@@ -248,8 +288,14 @@ public final class Journal implements ChangeListener {
         }
     }
 
-    long capacity() {
-        return ring.capacity();
+    /** See {@link Ring#likelyBytes}. */
+    long likelyBytes() {
+        return ring.likelyBytes();
+    }
+
+    /** See {@link Ring#savedBytes}. */
+    long savedBytes() {
+        return ring.savedBytes();
     }
 
     /** Reads the start of an entry into {@link #header}. Returns the position of the next one. */
@@ -263,9 +309,13 @@ public final class Journal implements ChangeListener {
         return new Place(Records.moment(header, 0), next);
     }
 
+    private @Nullable Place afterNewest() {
+        return newest < oldest ? trimmed : placeAfter(newest);
+    }
+
     /** The place that corresponds to the database now; null if no entry was applied to it yet. */
     synchronized @Nullable Place end() {
-        Place end = newest < 0 || isReplaced() ? null : placeAfter(newest);
+        Place end = isReplaced() ? null : afterNewest();
         return end == null || end.moment().index() == 0 ? null : end;
     }
 
@@ -289,8 +339,14 @@ public final class Journal implements ChangeListener {
 
     /** The place after an entry, if this member has applied the same one and still has it. */
     synchronized @Nullable Place find(Moment wanted) {
-        if (newest < 0 || placeAfter(newest).moment().index() < wanted.index()) {
+        Place last = afterNewest();
+        if (last == null || last.moment().index() < wanted.index()) {
             return null;
+        }
+        if (trimmed != null
+                && trimmed.position() == oldest
+                && trimmed.moment().isSameEntry(wanted)) {
+            return new Place(wanted, oldest);
         }
         for (long at = oldest; at < ring.end(); ) {
             at = loadHeader(at);

@@ -37,6 +37,7 @@ public final class JournalFile implements AutoCloseable {
     private static final String NAME = "backup-journal";
     private static final int FRAME_BYTES = 2 * Integer.BYTES;
     private static final int BLOCK_BYTES = 64 << 10;
+    private static final ByteBuffer NO_BUFFER = ByteBuffer.allocate(0);
 
     private final Journal journal;
     private final Disk disk;
@@ -44,9 +45,9 @@ public final class JournalFile implements AutoCloseable {
     private final Path path;
     private final Log log;
 
-    // Guarded by this.
-    private ByteBuffer block = ByteBuffer.allocate(2 * BLOCK_BYTES);
-    private final ByteBuffer window = ByteBuffer.allocate(BLOCK_BYTES);
+    // Guarded by this. The buffers only exist during a save, since each keyspace has such a file.
+    private ByteBuffer block = NO_BUFFER;
+    private ByteBuffer window = NO_BUFFER;
     private long windowStart;
     private long fileBytes;
     private boolean hasWarned;
@@ -151,7 +152,7 @@ public final class JournalFile implements AutoCloseable {
         try {
             if (before != null
                     && before.to() >= tail.from()
-                    && tail.to() - before.from() <= journal.capacity()) {
+                    && tail.to() - before.from() <= journal.savedBytes()) {
                 write(path, before.to(), tail);
                 saved = new Journal.Tail(before.from(), tail.to(), tail.index());
             } else {
@@ -179,8 +180,11 @@ public final class JournalFile implements AutoCloseable {
             if (fileBytes == 0) {
                 file.ftruncate(0);
             }
-            window.limit(0);
-            block.clear().position(FRAME_BYTES + Long.BYTES);
+            int bytes = (int) Math.min(BLOCK_BYTES, tail.to() - from);
+            window = ByteBuffer.allocate(bytes).limit(0);
+            block =
+                    ByteBuffer.allocate(FRAME_BYTES + Long.BYTES + 2 * bytes)
+                            .position(FRAME_BYTES + Long.BYTES);
             for (long at = from; at < tail.to(); ) {
                 at = addOutline(at, tail.to());
                 if (block.position() >= BLOCK_BYTES) {
@@ -189,6 +193,9 @@ public final class JournalFile implements AutoCloseable {
             }
             writeBlock(file, tail.index());
             file.fdatasync();
+        } finally {
+            block = NO_BUFFER;
+            window = NO_BUFFER;
         }
     }
 

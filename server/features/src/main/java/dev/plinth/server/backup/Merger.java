@@ -46,7 +46,7 @@ final class Merger {
         long pieces = count - piecesBefore;
         long bytes = to.position() - from.position();
         long bytesMax =
-                Math.min(context.schedule().objectBytes(), context.journal().capacity() / 2);
+                Math.min(context.schedule().objectBytes(), context.journal().likelyBytes() / 2);
         if (pieces < context.pace().mergedPieces() && bytes < bytesMax * 3 / 4) {
             return false;
         }
@@ -60,6 +60,10 @@ final class Merger {
         from = to;
         piecesBefore = count;
         return true;
+    }
+
+    boolean hasDeletionsAhead() {
+        return !merged.isEmpty();
     }
 
     /** Deletes what a merged piece replaces, once readers have had time to see that. */

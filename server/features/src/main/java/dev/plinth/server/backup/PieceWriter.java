@@ -31,10 +31,12 @@ final class PieceWriter {
      */
     @Nullable Written write(String segment, Journal.Place from, long bytes) throws IOException {
         int objectBytes = context.schedule().objectBytes();
-        if (buffer.length < Math.min(bytes, objectBytes)) {
+        boolean keepsBuffer = !context.pace().rests();
+        if (keepsBuffer && buffer.length < Math.min(bytes, objectBytes)) {
             buffer = new byte[(int) Math.min(2 * bytes, objectBytes)];
         }
-        Journal.Batch batch = context.journal().read(from, bytes, buffer);
+        byte[] room = keepsBuffer ? buffer : new byte[(int) Math.min(bytes, objectBytes)];
+        Journal.Batch batch = context.journal().read(from, bytes, room);
         if (batch == null) {
             return null;
         }

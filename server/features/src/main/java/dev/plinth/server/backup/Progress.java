@@ -47,10 +47,12 @@ final class Progress {
     private final Leadership member;
     private final Clock clock;
     private final long validNanos;
+    private final long restNanos;
 
     Progress(Leadership member, Clock clock, Schedule.Pace pace) {
         this.member = member;
         this.clock = clock;
+        this.restNanos = pace.restNanos();
         this.validNanos = CHECKS_VALID * Math.max(pace.checkNanos(), pace.heartbeatNanos() / 2);
     }
 
@@ -65,13 +67,14 @@ final class Progress {
 
     /** Whether whatever is uploaded can be restored. */
     boolean isWhole() {
-        return extendsToUploads(proof());
+        Shift current = shift;
+        Shift.Proof proof = proof(current);
+        return current != null && proof != null && extendsToUploads(current, proof);
     }
 
-    private boolean extendsToUploads(Shift.@Nullable Proof proof) {
-        return proof != null
-                && proof.isWhole()
-                && clock.monotonicNanos() - proof.nanos() < validNanos;
+    private boolean extendsToUploads(Shift current, Shift.Proof proof) {
+        long nanos = validNanos + (proof.reaches(current.uploaded.moment()) ? restNanos : 0);
+        return proof.isWhole() && clock.monotonicNanos() - proof.nanos() < nanos;
     }
 
     /** The newest moment that can be restored with this member's key; null if it knows none. */
@@ -81,7 +84,7 @@ final class Progress {
         if (current == null || proof == null) {
             return null;
         }
-        return extendsToUploads(proof) ? current.uploaded.moment() : proof.reached();
+        return extendsToUploads(current, proof) ? current.uploaded.moment() : proof.reached();
     }
 
     double lagSeconds() {

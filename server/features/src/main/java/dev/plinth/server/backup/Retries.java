@@ -9,6 +9,9 @@ final class Retries {
     private static final long FIRST_PAUSE_NANOS = TimeUnit.MILLISECONDS.toNanos(100);
     private static final long LOG_NANOS = TimeUnit.MINUTES.toNanos(1);
 
+    /** A target that is down fails for all keyspaces at once. */
+    private static final long KEYSPACE_LOG_NANOS = TimeUnit.HOURS.toNanos(1);
+
     /** A step. It returns whether it did something. */
     interface Step {
         boolean run() throws IOException;
@@ -56,11 +59,17 @@ final class Retries {
         context.metrics().failures.increment();
         context.progress().problems.put(work, error);
         failedNanos = context.clock().monotonicNanos();
-        if (pauseNanos == 0 || failedNanos - loggedNanos >= LOG_NANOS) {
+        long logNanos = context.pace().rests() ? KEYSPACE_LOG_NANOS : LOG_NANOS;
+        if (pauseNanos == 0 || failedNanos - loggedNanos >= logNanos) {
             loggedNanos = failedNanos;
             context.log().warn("the backup fails and will try again", "work", work, "error", error);
         }
         pauseNanos = Math.min(Math.max(2 * pauseNanos, FIRST_PAUSE_NANOS), pauseNanosMax);
+    }
+
+    /** The time until the next attempt; {@link Progress#NEVER} unless the last one has failed. */
+    long nanosLeft() {
+        return pauseNanos == 0 ? Progress.NEVER : context.nanosLeft(pauseNanos, failedNanos);
     }
 
     /** Ends a pause, because the work that failed is no longer this member's. */

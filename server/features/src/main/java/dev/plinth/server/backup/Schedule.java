@@ -22,13 +22,16 @@ public record Schedule(
     /** Large enough that the delay of a request hardly counts, and small enough for the heap. */
     public static final int OBJECT_BYTES = 4 << 20;
 
+    /** Many keyspaces upload at the same time. */
+    private static final int KEYSPACE_OBJECT_BYTES = 1 << 20;
+
     static Schedule of(BackupConfig config, Pace pace) {
         return new Schedule(
                 config.intervalNanos(),
                 TimeUnit.NANOSECONDS.toMillis(config.copyIntervalNanos()),
                 TimeUnit.NANOSECONDS.toMillis(config.retentionNanos()),
                 config.retentionCount(),
-                OBJECT_BYTES,
+                pace.rests() ? KEYSPACE_OBJECT_BYTES : OBJECT_BYTES,
                 pace);
     }
 
@@ -39,9 +42,15 @@ public record Schedule(
      * @param checkNanos the time between two checks of the target
      * @param checksEachUpload whether an upload counts only if the segment's label is still there
      * @param mergedPieces how many small pieces become one
+     * @param restNanos the time between two checks while nothing changes; 0 if the backup is the
+     *     member's own, which does not rest
      */
     public record Pace(
-            long heartbeatNanos, long checkNanos, boolean checksEachUpload, int mergedPieces) {
+            long heartbeatNanos,
+            long checkNanos,
+            boolean checksEachUpload,
+            int mergedPieces,
+            long restNanos) {
         private static final long MINUTE = TimeUnit.MINUTES.toNanos(1);
 
         /** Requests are free, and an unmounted volume takes uploads without an error. */
@@ -49,6 +58,26 @@ public record Schedule(
 
         /** Each request costs money. */
         public static final Pace BUCKET = new Pace(MINUTE, MINUTE, false, 300);
+
+        /** A pace that does not rest. */
+        public Pace(
+                long heartbeatNanos, long checkNanos, boolean checksEachUpload, int mergedPieces) {
+            this(heartbeatNanos, checkNanos, checksEachUpload, mergedPieces, 0);
+        }
+
+        /** This pace for one of many keyspaces. It sends no heartbeats. */
+        Pace forKeyspace() {
+            return new Pace(
+                    heartbeatNanos,
+                    heartbeatNanos,
+                    checksEachUpload,
+                    mergedPieces,
+                    360 * heartbeatNanos);
+        }
+
+        boolean rests() {
+            return restNanos > 0;
+        }
 
         /** So many heartbeats, in milliseconds. */
         long beatsMillis(int count) {

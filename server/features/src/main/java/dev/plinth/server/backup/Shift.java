@@ -30,7 +30,11 @@ final class Shift {
             @Nullable Moment reached,
             boolean isWhole,
             boolean wantsCopy,
-            long nanos) {}
+            long nanos) {
+        boolean reaches(Moment moment) {
+            return reached != null && reached.index() >= moment.index();
+        }
+    }
 
     final String segment;
     final Label label;

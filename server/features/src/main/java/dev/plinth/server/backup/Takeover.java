@@ -97,6 +97,11 @@ final class Takeover {
         long term = context.member().term();
         List<String> names = archive.segments();
         requireKey(names);
+        Backup.Shared shared = context.shared();
+        if (shared != null && archive.keyId().isEmpty()) {
+            // A new keyspace has no segment that could show the mistake.
+            requireKey(shared.main().segments());
+        }
         awaitVolume(names);
         List<Segment> newest = new ArrayList<>();
         int labelled = 0;

@@ -10,6 +10,7 @@ import org.jspecify.annotations.Nullable;
 /** All that a leader does besides uploading changes: check, copy, merge and delete. One thread. */
 final class Upkeep {
     private static final long PAUSE_NANOS_MAX = TimeUnit.SECONDS.toNanos(10);
+    private static final long POLL_NANOS = TimeUnit.SECONDS.toNanos(1);
 
     /** The work for one shift. */
     private final class Duties {
@@ -40,7 +41,7 @@ final class Upkeep {
             hasWorked |= merging.attempt(merger::merge);
             hasWorked |= replacing.attempt(merger::deleteReplaced);
             // Not before the copier has looked for parts to resume, which may seem abandoned.
-            if (mayExpire && (!hasWorked || copier.running() != null)) {
+            if (mayExpire && !copier.isWaiting() && (!hasWorked || copier.running() != null)) {
                 hasWorked |= expiring.attempt(() -> retention.doWork(copier.running()));
             }
             return hasWorked;
@@ -83,6 +84,7 @@ final class Upkeep {
         boolean isClockTrusted = watchClock();
         Shift current = context.progress().shift;
         if (duties != null && !duties.shift.equals(current)) {
+            stop();
             duties = null;
             List.of(checking, copying, merging, replacing, expiring).forEach(Retries::forget);
         }
@@ -92,6 +94,31 @@ final class Upkeep {
         boolean hasWorked = duties != null && !duties.shift.isLost && duties.doWork(isClockTrusted);
         context.progress().copiedParts = duties == null ? -1 : duties.copier.parts();
         return hasWorked;
+    }
+
+    /** The time until the next step, unless the uploads move first. */
+    long pauseNanos() {
+        if (duties == null) {
+            return Progress.NEVER;
+        }
+        if (duties.copier.running() != null || duties.copier.isWaiting()) {
+            return POLL_NANOS;
+        }
+        long nanos = duties.auditor.pauseNanos();
+        if (duties.merger.hasDeletionsAhead()) {
+            nanos = Math.min(nanos, context.pace().checkNanos());
+        }
+        for (Retries each : List.of(checking, copying, merging, replacing, expiring)) {
+            nanos = Math.min(nanos, each.nanosLeft());
+        }
+        return Math.max(POLL_NANOS, nanos);
+    }
+
+    /** Gives back what a copy in progress has taken from the member. */
+    void stop() {
+        if (duties != null) {
+            duties.copier.leavePlace();
+        }
     }
 
     /**

@@ -14,6 +14,8 @@ import org.jspecify.annotations.Nullable;
  */
 final class Uploader {
     private static final long PAUSE_NANOS_MAX = TimeUnit.SECONDS.toNanos(2);
+    private static final long KEYSPACE_PAUSE_NANOS_MAX = TimeUnit.SECONDS.toNanos(10);
+    private static final long POLL_NANOS = TimeUnit.MILLISECONDS.toNanos(50);
 
     private final Archive archive;
     private final Takeover takeover;
@@ -40,7 +42,9 @@ final class Uploader {
         this.retries =
                 new Retries(
                         "upload changes",
-                        Math.min(PAUSE_NANOS_MAX, context.pace().checkNanos()),
+                        Math.min(
+                                context.pace().rests() ? KEYSPACE_PAUSE_NANOS_MAX : PAUSE_NANOS_MAX,
+                                context.pace().checkNanos()),
                         context);
     }
 
@@ -49,7 +53,26 @@ final class Uploader {
         // The journal's end is not enough. A member whose attributes have not changed gets here
         // once it has applied the term's empty entry, which the journal leaves out.
         Journal.Place end = journal.awaitEnd();
-        ownFromIndex = Math.max(journal.appliedIndex(), end == null ? 0 : end.moment().index());
+        long applied = Math.max(journal.appliedIndex(), end == null ? 0 : end.moment().index());
+        // A replica that restarts announces nothing, so only its next entry is its cluster's own.
+        ownFromIndex = context.pace().rests() ? applied + 1 : applied;
+    }
+
+    /** The time until the next step, unless an entry or a change of the leader comes first. */
+    long pauseNanos() {
+        if (!context.member().leads() || ownFromIndex == Long.MAX_VALUE) {
+            return Progress.NEVER;
+        }
+        Shift current = progress.shift;
+        if (retries.nanosLeft() != Progress.NEVER) {
+            return Math.max(POLL_NANOS, retries.nanosLeft());
+        }
+        if (current == null) {
+            return POLL_NANOS;
+        }
+        return journal.bytesAfter(current.uploaded) == 0
+                ? Progress.NEVER
+                : context.nanosLeft(context.schedule().intervalNanos(), uploadedNanos);
     }
 
     /** Does one step, if one is due. Returns whether it did. */
@@ -137,7 +160,9 @@ final class Uploader {
     /** Without an entry now and then, an idle cluster's backup would look like one that stopped. */
     private void beatIfDue() {
         long pause = Math.max(context.pace().heartbeatNanos(), context.schedule().intervalNanos());
-        if (heartbeat.isDone() && context.hasPassed(pause, heartbeatNanos)) {
+        if (!context.pace().rests()
+                && heartbeat.isDone()
+                && context.hasPassed(pause, heartbeatNanos)) {
             heartbeatNanos = context.clock().monotonicNanos();
             heartbeat = context.member().catchUp();
         }

@@ -4,6 +4,7 @@ import dev.plinth.keyspaces.catalog.Address;
 import dev.plinth.keyspaces.catalog.Change;
 import dev.plinth.keyspaces.catalog.Keyspace;
 import dev.plinth.keyspaces.local.KeyspaceControl;
+import dev.plinth.server.backup.archive.Lineage;
 import dev.plinth.server.error.EtcdError;
 import dev.plinth.server.state.cluster.MemberIds;
 import dev.plinth.server.state.result.RefusedException;
@@ -49,7 +50,12 @@ final class Control implements KeyspaceControl {
 
     private CompletionStage<Keyspace> begin(Creation.Order order) {
         return inTurn(done -> {
-            long clusterId = desk.host().random().nextLong();
+            Keyspace replaced =
+                    order.keepMillis() == null ? null : desk.store().catalog().byName(order.name());
+            long clusterId =
+                    replaced == null
+                            ? desk.host().random().nextLong()
+                            : Lineage.next(replaced.clusterId(), desk.host().random());
             Creation creation = new Creation(order, clusterId, desk, done);
             creations.put(clusterId, creation);
             creation.start();

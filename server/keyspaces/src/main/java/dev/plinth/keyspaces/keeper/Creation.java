@@ -4,6 +4,7 @@ import dev.plinth.keyspaces.catalog.Address;
 import dev.plinth.keyspaces.catalog.Change;
 import dev.plinth.keyspaces.catalog.Keyspace;
 import dev.plinth.keyspaces.replica.Replica;
+import dev.plinth.server.backup.archive.Lineage;
 import dev.plinth.server.error.EtcdError;
 import dev.plinth.server.state.result.RefusedException;
 import java.nio.file.Path;
@@ -76,6 +77,10 @@ final class Creation {
                 order.keepMillis() == null ? null : desk.store().catalog().byName(order.name());
         if (order.keepMillis() != null && replaced == null) {
             fail("there is no keyspace of that name to restore; create it from the snapshot");
+            return;
+        }
+        if (replaced != null && !Lineage.isSame(replaced.clusterId(), clusterId)) {
+            fail("nothing was changed, because the keyspace of that name is a new one; try again");
             return;
         }
         Change.Create change =

@@ -285,11 +285,14 @@ final class Editor {
                         "no replica tells the keyspace's revision. If its clients have seen a higher one"
                                 + " than the new one, restore again with a larger --bump-revision");
             }
+            if (flags.isGiven("to-time")) {
+                new FreshBackup(run, members).request(survey, id);
+            }
             Outcome outcome =
                     new Proposal(run, members, first)
                             .make(
                                     change(Action.RESTORE, id, null, keep),
-                                    snapshot.build(name, revision, bump),
+                                    snapshot.build(name, id, revision, bump),
                                     snapshot.revision());
             announcements.print(
                     "Restored keyspace %s. It goes on at revision %s, and all earlier ones count as compacted."

@@ -84,6 +84,16 @@ public final class PreparedSnapshot implements AutoCloseable {
      * @param liveRevision that of the keyspace that it replaces
      */
     public Path build(String keyspace, long liveRevision, long bump) throws ToolFailure {
+        return build(keyspace, "", liveRevision, bump);
+    }
+
+    /**
+     * The same for a keyspace that exists. From the backup under its name, it takes no history of
+     * an earlier keyspace of that name, unless {@code --history} says so.
+     *
+     * @param id its cluster ID
+     */
+    public Path build(String keyspace, String id, long liveRevision, long bump) throws ToolFailure {
         boolean isBackup = URL.matcher(from).matches();
         boolean skipsCheck = flags.isOn("skip-hash-check");
         Path temporary =
@@ -100,7 +110,10 @@ public final class PreparedSnapshot implements AutoCloseable {
             database.toFile().deleteOnExit();
             seenRevision = liveRevision;
             if (isBackup) {
-                replay(backupOf(keyspace, from), database);
+                String url = backupOf(keyspace, from);
+                boolean isOwn =
+                        url.replaceFirst("(?s)/*(\\?.*)?$", "").endsWith("/keyspaces/" + keyspace);
+                replay(url, isOwn ? id : "", database);
             } else {
                 SnapshotCopy.copy(context.path(from), database, skipsCheck, context.console());
                 CopiedChecksums.require(context.disk(), context.path(from), database);
@@ -121,7 +134,7 @@ public final class PreparedSnapshot implements AutoCloseable {
         }
     }
 
-    private void replay(String url, Path database) throws ToolFailure {
+    private void replay(String url, String id, Path database) throws ToolFailure {
         context.console().error("reading the backup " + url.replaceFirst("(?s)\\?.*", ""));
         BackupSource.use(
                 context,
@@ -129,6 +142,9 @@ public final class PreparedSnapshot implements AutoCloseable {
                 flags,
                 url,
                 source -> {
+                    if (flags.text("history").isEmpty()) {
+                        source.choice().keepKeyspace(id);
+                    }
                     var _ = new BackupRestore(context).build(source, database);
                     seenRevision = Math.max(seenRevision, source.choice().highestRevision());
                 });

@@ -47,6 +47,7 @@ import java.util.HexFormat;
 import java.util.List;
 import java.util.Random;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.Semaphore;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
@@ -69,6 +70,11 @@ final class BackupSite implements Clock, Replay.Observer, AutoCloseable {
     int bufferBytes = 16 << 10;
     final List<String> warnings = new ArrayList<>();
     @Nullable KeyFile keys;
+
+    /** If it is set, the members that start from now on are replicas of keyspaces. */
+    @Nullable JournalPool pool;
+
+    final Semaphore copies = new Semaphore(8);
 
     private final Path folder;
     final MemoryDisk disk = new MemoryDisk();
@@ -204,7 +210,7 @@ final class BackupSite implements Clock, Replay.Observer, AutoCloseable {
         long term;
 
         private final Cluster cluster;
-        private final Journal journal;
+        final Journal journal;
         private final JournalFile file;
 
         Member(Cluster cluster, Path directory) {
@@ -220,11 +226,13 @@ final class BackupSite implements Clock, Replay.Observer, AutoCloseable {
             backend = open(disk, directory.resolve("db"));
             store = store(backend);
             journal =
-                    new Journal(
-                            () -> backend,
-                            store,
-                            BackupSite.this,
-                            MemorySegment.ofArray(new byte[bufferBytes]));
+                    pool != null
+                            ? pool.add(() -> backend, store)
+                            : new Journal(
+                                    () -> backend,
+                                    store,
+                                    BackupSite.this,
+                                    MemorySegment.ofArray(new byte[bufferBytes]));
             file =
                     new JournalFile(
                             journal, backend, store.currentRevision(), disk, directory, log.log());
@@ -239,7 +247,8 @@ final class BackupSite implements Clock, Replay.Observer, AutoCloseable {
                                     BackupSite.this,
                                     random,
                                     registry,
-                                    log.log()));
+                                    log.log()),
+                            pool == null ? null : new Backup.Shared(archive(), copies));
             all.add(this);
         }
 
@@ -401,6 +410,9 @@ final class BackupSite implements Clock, Replay.Observer, AutoCloseable {
     @Override
     public void close() throws IOException {
         all.forEach(Member::close);
+        if (pool != null) {
+            pool.close();
+        }
         disk.close();
     }
 }

@@ -22,6 +22,7 @@ import org.jspecify.annotations.Nullable;
 public final class Archive {
     private static final Pattern PART = Pattern.compile("(" + Ids.ID + ")_\\d{6}");
     private static final int ALL = Integer.MAX_VALUE;
+    private static final Gson JSON = new Gson();
 
     /** A stored part, whether or not its copy is complete. */
     public record Part(String name, String run, long bytes) {}
@@ -37,7 +38,6 @@ public final class Archive {
     private final Envelope envelope;
     private final Envelope clear;
     private final List<String> keyIds;
-    private final Gson json = new Gson();
 
     /**
      * @param keys null if the backup is not encrypted
@@ -58,6 +58,12 @@ public final class Archive {
     /** The same target, for reading what is not encrypted. */
     public Archive withoutKeys() {
         return new Archive(target, libraries, null);
+    }
+
+    /** Frees the memory that writing has needed. Only for the thread that writes. */
+    public void dropBuffer() {
+        envelope.dropBuffer();
+        clear.dropBuffer();
     }
 
     /** The ID of the key that encrypts; empty if there is none. */
@@ -211,7 +217,7 @@ public final class Archive {
     }
 
     private int writeNote(String name, Record note) throws IOException {
-        byte[] text = json.toJson(note).getBytes(UTF_8);
+        byte[] text = JSON.toJson(note).getBytes(UTF_8);
         return put(name, clear.seal(name, new Chunk(text, text.length)));
     }
 
@@ -242,7 +248,7 @@ public final class Archive {
             return null;
         }
         try {
-            return Objects.requireNonNull(json.fromJson(new String(text, UTF_8), type));
+            return Objects.requireNonNull(JSON.fromJson(new String(text, UTF_8), type));
         } catch (RuntimeException _) {
             // Gson wraps what a constructor throws in a plain RuntimeException.
             throw new BadObjectException(name, "is damaged: a field is missing or malformed");

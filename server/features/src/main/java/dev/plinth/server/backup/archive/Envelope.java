@@ -47,6 +47,10 @@ final class Envelope {
         this.keys = keys;
     }
 
+    void dropBuffer() {
+        buffer = new byte[0];
+    }
+
     /** Returns the object, which is valid until the next call. */
     Chunk seal(String name, Chunk content) throws IOException {
         int length = content.length();

@@ -60,6 +60,11 @@ public final class FileTarget implements Target {
     }
 
     @Override
+    public Target within(String folder) {
+        return new FileTarget(root.resolve(folder), reserve);
+    }
+
+    @Override
     public void put(String name, byte[] data, int length) throws IOException {
         Path file = root.resolve(name);
         Path folder = Objects.requireNonNull(file.getParent());

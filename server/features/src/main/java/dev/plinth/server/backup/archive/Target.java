@@ -44,6 +44,11 @@ public interface Target extends AutoCloseable {
     /** The names of the folders at the top, in order. */
     List<String> folders() throws IOException;
 
+    /** A folder as a target of its own. It shares the connections, and needs no closing. */
+    default Target within(String folder) {
+        throw new UnsupportedOperationException("this target has no room for keyspaces");
+    }
+
     /** Deletes an object, if it exists. */
     void delete(String name) throws IOException;
 

@@ -5,6 +5,7 @@ import dev.plinth.server.backup.archive.Catalog;
 import dev.plinth.server.backup.archive.Copy;
 import dev.plinth.server.backup.archive.History;
 import dev.plinth.server.backup.archive.Label;
+import dev.plinth.server.backup.archive.Lineage;
 import dev.plinth.server.backup.archive.Moment;
 import dev.plinth.server.backup.archive.Segment;
 import java.io.IOException;
@@ -78,6 +79,32 @@ public final class HistoryChoice {
                             history,
                             copies.isEmpty() ? null : copies.getFirst().ready(),
                             Objects.requireNonNull(history.last().end())));
+        }
+    }
+
+    /**
+     * Leaves only the histories of one keyspace, in a folder that others of its name may have used.
+     *
+     * @param cluster the keyspace's cluster ID; empty for the only keyspace that the folder has
+     * @throws IOException if there is no such history
+     */
+    public void keepKeyspace(String cluster) throws IOException {
+        String wanted = cluster.isEmpty() ? all.getLast().cluster() : cluster;
+        List<Extent> own =
+                all.stream().filter(each -> Lineage.isSame(each.cluster(), wanted)).toList();
+        if (cluster.isEmpty() && own.size() < all.size() && all.size() > 1) {
+            throw new IOException(
+                    "several keyspaces have had this name; choose a history with --history:"
+                            + lines(all));
+        }
+        if (!cluster.isEmpty() && own.isEmpty()) {
+            throw new IOException(
+                    "the backup only has other keyspaces that had this name. If you do want their"
+                            + " data, choose a history with --history:"
+                            + lines(all));
+        }
+        if (!own.isEmpty()) {
+            all.retainAll(own);
         }
     }
 
@@ -168,6 +195,12 @@ public final class HistoryChoice {
             }
         }
         for (Extent other : all) {
+            // Of the groups that a keyspace has had, only one is active at a time.
+            if (!other.cluster().equals(extent.cluster())
+                    && Lineage.isSame(other.cluster(), extent.cluster())
+                    && other.history().last().number() > last.number()) {
+                return true;
+            }
             boolean isUnlabelled = other.cluster().isEmpty() || extent.cluster().isEmpty();
             if ((isUnlabelled && continuesLog(other, extent))
                     || catalog.overtakes(other.history().last(), last)) {

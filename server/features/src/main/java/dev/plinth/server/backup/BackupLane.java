@@ -1,0 +1,101 @@
+package dev.plinth.server.backup;
+
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.Executor;
+import java.util.concurrent.Future;
+import java.util.function.LongSupplier;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Runs the steps of one kind of work on shared threads, one at a time. Each step queues behind
+ * those of the other keyspaces. While there is nothing to do, it has no task and at most one alarm.
+ * Any thread.
+ */
+final class BackupLane {
+    /** Runs a short task later. */
+    interface Alarms {
+        Future<?> after(long nanos, Runnable task);
+    }
+
+    private final Executor threads;
+    private final Alarms alarms;
+    private final LongSupplier step;
+    private final CompletableFuture<Void> ended = new CompletableFuture<>();
+
+    // Guarded by this.
+    private @Nullable Future<?> alarm;
+    private boolean hasTask;
+    private boolean isRunning;
+    private boolean isWoken;
+    private boolean isClosed;
+
+    /**
+     * @param step returns the time until the next one, or {@link Progress#NEVER}. It must not throw
+     */
+    BackupLane(Executor threads, Alarms alarms, LongSupplier step) {
+        this.threads = threads;
+        this.alarms = alarms;
+        this.step = step;
+    }
+
+    synchronized void wake() {
+        isWoken = true;
+        if (!hasTask && !isClosed) {
+            cancelAlarm();
+            hasTask = true;
+            threads.execute(this::run);
+        }
+    }
+
+    /** Wakes it, unless an alarm will. */
+    synchronized void wakeInTime() {
+        if (alarm == null) {
+            wake();
+        }
+    }
+
+    private void run() {
+        synchronized (this) {
+            if (isClosed) {
+                return;
+            }
+            isRunning = true;
+            isWoken = false;
+        }
+        long pauseNanos = Progress.NEVER;
+        try {
+            pauseNanos = step.getAsLong();
+        } finally {
+            plan(pauseNanos);
+        }
+    }
+
+    private synchronized void plan(long pauseNanos) {
+        isRunning = false;
+        hasTask = false;
+        if (isClosed) {
+            ended.complete(null);
+        } else if (isWoken || pauseNanos <= 0) {
+            wake();
+        } else if (pauseNanos != Progress.NEVER) {
+            alarm = alarms.after(pauseNanos, this::wake);
+        }
+    }
+
+    private void cancelAlarm() {
+        if (alarm != null) {
+            alarm.cancel(false);
+            alarm = null;
+        }
+    }
+
+    /** Allows no further step. The result completes when none runs. */
+    synchronized CompletableFuture<Void> close() {
+        isClosed = true;
+        cancelAlarm();
+        if (!isRunning) {
+            ended.complete(null);
+        }
+        return ended;
+    }
+}

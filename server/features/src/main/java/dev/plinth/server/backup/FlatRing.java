@@ -1,0 +1,44 @@
+package dev.plinth.server.backup;
+
+import java.lang.foreign.MemorySegment;
+
+/** A ring with memory of its own. */
+final class FlatRing implements Ring {
+    private final MemorySegment memory;
+    private long end;
+
+    FlatRing(MemorySegment memory) {
+        this.memory = memory;
+    }
+
+    @Override
+    public long capacity() {
+        return memory.byteSize();
+    }
+
+    @Override
+    public long end() {
+        return end;
+    }
+
+    @Override
+    public void append(MemorySegment source, long at, long length) {
+        long offset = end % capacity();
+        long first = Math.min(length, capacity() - offset);
+        MemorySegment.copy(source, at, memory, offset, first);
+        if (first < length) {
+            MemorySegment.copy(source, at + first, memory, 0, length - first);
+        }
+        end += length;
+    }
+
+    @Override
+    public void read(long position, MemorySegment target, long length) {
+        long offset = position % capacity();
+        long first = Math.min(length, capacity() - offset);
+        MemorySegment.copy(memory, offset, target, 0, first);
+        if (first < length) {
+            MemorySegment.copy(memory, 0, target, first, length - first);
+        }
+    }
+}

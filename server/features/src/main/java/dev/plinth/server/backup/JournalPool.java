@@ -1,0 +1,224 @@
+package dev.plinth.server.backup;
+
+import dev.plinth.mvcc.KeyValueStore;
+import dev.plinth.mvcc.backend.Backend;
+import dev.plinth.walio.io.Clock;
+import java.lang.foreign.Arena;
+import java.lang.foreign.MemorySegment;
+import java.util.ArrayDeque;
+import java.util.Comparator;
+import java.util.Deque;
+import java.util.List;
+import java.util.Set;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.atomic.AtomicLong;
+import java.util.concurrent.locks.ReentrantLock;
+import java.util.function.Supplier;
+
+/**
+ * The memory of the journals of all keyspaces. A journal takes pages as it grows. When they hold
+ * more than the budget together, old entries go first, and then those of the largest journals. Half
+ * of the budget is divided equally, so a flood never takes another keyspace's latest changes. Any
+ * thread.
+ */
+final class JournalPool implements AutoCloseable {
+    static final int PAGE_BYTES = 4 << 10;
+
+    private static final int SLAB_PAGES = 64;
+
+    /** A leader has uploaded an entry of this age, unless the target fails. */
+    private static final long OLD_MILLIS = 30_000;
+
+    /** A start reads this much of each keyspace's history at most. */
+    private static final long SAVED_BYTES_MAX = 2 << 20;
+
+    private record Holder(Journal journal, long bytes) {}
+
+    private final long budgetBytes;
+    private final Clock clock;
+    private final Set<Journal> journals = ConcurrentHashMap.newKeySet();
+    private final ReentrantLock balancing = new ReentrantLock();
+    private final AtomicLong usedPages = new AtomicLong();
+
+    // Guarded by this.
+    private final Arena arena = Arena.ofShared();
+    private final Deque<MemorySegment> free = new ArrayDeque<>();
+
+    JournalPool(long budgetBytes, Clock clock) {
+        this.budgetBytes = budgetBytes;
+        this.clock = clock;
+    }
+
+    /** Call {@link #balance} after each entry, and {@link #remove} after the last one. */
+    Journal add(Supplier<Backend> backend, KeyValueStore store) {
+        Journal journal = new Journal(backend, store, clock, new PagedRing());
+        journals.add(journal);
+        return journal;
+    }
+
+    void remove(Journal journal) {
+        journals.remove(journal);
+        journal.clear();
+    }
+
+    long usedBytes() {
+        return usedPages.get() * PAGE_BYTES;
+    }
+
+    private long assuredBytes() {
+        return budgetBytes / (2L * Math.max(1, journals.size()));
+    }
+
+    /** Makes room if necessary. The caller must not hold the lock of a journal. */
+    void balance() {
+        // The first and the last page of each journal are only partly used.
+        if (usedBytes() > budgetBytes + 2L * PAGE_BYTES * journals.size() && balancing.tryLock()) {
+            try {
+                makeRoom();
+            } finally {
+                balancing.unlock();
+            }
+        }
+    }
+
+    private void makeRoom() {
+        long wantedBytes = budgetBytes - budgetBytes / 16;
+        long excess = journals.stream().mapToLong(Journal::heldBytes).sum() - wantedBytes;
+        long oldMillis = clock.wallMillis() - OLD_MILLIS;
+        for (Holder holder : smallestFirst().reversed()) {
+            if (excess > 0) {
+                excess -=
+                        holder.journal()
+                                .trim(Math.max(assuredBytes(), holder.bytes() - excess), oldMillis);
+            }
+        }
+        if (excess <= 0) {
+            return;
+        }
+        // Each gets an equal part of what the smaller ones leave.
+        List<Holder> holders = smallestFirst();
+        long leftBytes = wantedBytes;
+        for (int i = 0; i < holders.size(); i++) {
+            Holder holder = holders.get(i);
+            long partBytes = leftBytes / (holders.size() - i);
+            var _ = holder.journal().trim(partBytes, Long.MAX_VALUE);
+            leftBytes -= Math.min(partBytes, holder.bytes());
+        }
+    }
+
+    private List<Holder> smallestFirst() {
+        return journals.stream()
+                .map(journal -> new Holder(journal, journal.heldBytes()))
+                .sorted(Comparator.comparingLong(Holder::bytes))
+                .toList();
+    }
+
+    private synchronized MemorySegment take() {
+        if (free.isEmpty()) {
+            MemorySegment slab = arena.allocate((long) SLAB_PAGES * PAGE_BYTES);
+            for (long at = 0; at < slab.byteSize(); at += PAGE_BYTES) {
+                free.add(slab.asSlice(at, PAGE_BYTES));
+            }
+        }
+        usedPages.incrementAndGet();
+        return free.pop();
+    }
+
+    private synchronized void give(MemorySegment page) {
+        usedPages.decrementAndGet();
+        free.push(page);
+    }
+
+    /** Remove all journals first. */
+    @Override
+    public synchronized void close() {
+        arena.close();
+    }
+
+    /** It reads under its lock, because a page that it gives back goes to another keyspace. */
+    private final class PagedRing implements Ring {
+        /** The page with a number is at that number modulo the length. */
+        private MemorySegment[] pages = new MemorySegment[2];
+
+        private long firstPage;
+        private long nextPage;
+        private long end;
+
+        @Override
+        public long capacity() {
+            return budgetBytes;
+        }
+
+        @Override
+        public synchronized long likelyBytes() {
+            return Math.max(assuredBytes(), (nextPage - firstPage) * PAGE_BYTES);
+        }
+
+        @Override
+        public long savedBytes() {
+            return Math.min(budgetBytes, SAVED_BYTES_MAX);
+        }
+
+        @Override
+        public synchronized long end() {
+            return end;
+        }
+
+        private MemorySegment page(long number) {
+            return pages[(int) (number % pages.length)];
+        }
+
+        @Override
+        public synchronized void append(MemorySegment source, long at, long length) {
+            for (long done = 0; done < length; ) {
+                long number = end / PAGE_BYTES;
+                if (number == nextPage) {
+                    addPage();
+                }
+                long offset = end % PAGE_BYTES;
+                long bytes = Math.min(length - done, PAGE_BYTES - offset);
+                MemorySegment.copy(source, at + done, page(number), offset, bytes);
+                done += bytes;
+                end += bytes;
+            }
+        }
+
+        private void addPage() {
+            if (nextPage - firstPage == pages.length) {
+                MemorySegment[] larger = new MemorySegment[2 * pages.length];
+                for (long number = firstPage; number < nextPage; number++) {
+                    larger[(int) (number % larger.length)] = page(number);
+                }
+                pages = larger;
+            }
+            pages[(int) (nextPage++ % pages.length)] = take();
+        }
+
+        @Override
+        public synchronized void read(long position, MemorySegment target, long length) {
+            if (position < firstPage * PAGE_BYTES || position + length > nextPage * PAGE_BYTES) {
+                return;
+            }
+            for (long done = 0; done < length; ) {
+                long offset = (position + done) % PAGE_BYTES;
+                long bytes = Math.min(length - done, PAGE_BYTES - offset);
+                MemorySegment.copy(
+                        page((position + done) / PAGE_BYTES), offset, target, done, bytes);
+                done += bytes;
+            }
+        }
+
+        @Override
+        public synchronized void release(long position) {
+            boolean isEmpty = position == end;
+            long keptPage = isEmpty ? nextPage : position / PAGE_BYTES;
+            while (firstPage < keptPage) {
+                give(page(firstPage++));
+            }
+            if (isEmpty) {
+                firstPage = end / PAGE_BYTES;
+                nextPage = firstPage;
+            }
+        }
+    }
+}

@@ -1,0 +1,30 @@
+package dev.plinth.server.backup.archive;
+
+import java.util.random.RandomGenerator;
+
+/**
+ * Says which groups are one keyspace. A restore gives a keyspace a new cluster ID, but keeps the
+ * lower half of the old one. A keyspace that only takes the name of a deleted one shares nothing
+ * with it. So the labels of a backup show whose data each history has, without the catalog.
+ */
+public final class Lineage {
+    private static final long KEPT = 0xffff_ffffL;
+
+    private Lineage() {}
+
+    /** The cluster ID of a group that replaces this one. */
+    public static long next(long clusterId, RandomGenerator random) {
+        return clusterId ^ (random.nextLong(1, KEPT + 1) << Integer.SIZE);
+    }
+
+    public static boolean isSame(long clusterId, long otherId) {
+        return ((clusterId ^ otherId) & KEPT) == 0;
+    }
+
+    /** The same for IDs in hexadecimal. An empty one belongs to nobody. */
+    public static boolean isSame(String cluster, String other) {
+        return !cluster.isEmpty()
+                && !other.isEmpty()
+                && isSame(Long.parseUnsignedLong(cluster, 16), Long.parseUnsignedLong(other, 16));
+    }
+}

@@ -1,0 +1,64 @@
+package dev.plinth.tools.keyspace;
+
+import dev.plinth.keyspaces.admin.KeyspaceCalls;
+import dev.plinth.keyspaces.admin.MemberReport;
+import dev.plinth.keyspaces.admin.ReplicaReport;
+import dev.plinth.server.backup.BackupReport;
+import dev.plinth.server.backup.BackupStatus;
+import dev.plinth.server.clients.api.InsightCalls;
+import dev.plinth.tools.client.CallFailure;
+import dev.plinth.tools.client.EtcdClient;
+import dev.plinth.tools.insight.Layout;
+import io.grpc.Deadline;
+import io.grpc.MethodDescriptor;
+import java.util.concurrent.TimeUnit;
+
+/**
+ * Makes the backup of a keyspace reach the present. That of an idle one ends with its last change,
+ * so it could not vouch for any later time.
+ */
+record FreshBackup(Invocation run, Members members) {
+    private static final long WAIT_SECONDS = 10;
+    private static final long POLL_NANOS = TimeUnit.MILLISECONDS.toNanos(100);
+
+    /** A failure is only a warning: the keyspace may be broken, and its backup good enough. */
+    void request(Members.Survey<MemberReport> survey, String id) {
+        for (Members.Response<MemberReport> response : survey.responses().values()) {
+            if (response.document().replicas().stream()
+                    .anyMatch(replica ->
+                            replica.keyspaceId().equals(id)
+                                    && replica.role() == ReplicaReport.Role.LEADER)) {
+                try {
+                    await(response.endpoint());
+                } catch (CallFailure e) {
+                    run.warn("cannot back up its present state first: " + Layout.safe(e.text()));
+                }
+                return;
+            }
+        }
+    }
+
+    private void await(String leader) throws CallFailure {
+        Deadline end = Deadline.after(WAIT_SECONDS, TimeUnit.SECONDS);
+        long index = ask(leader, InsightCalls.BACKUP_NOW).awaitedIndex();
+        while (index > 0) {
+            BackupStatus status = ask(leader, InsightCalls.BACKUP_STATUS).status();
+            if (status == null || status.checkedIndex() >= index) {
+                return;
+            }
+            if (end.isExpired() || Thread.currentThread().isInterrupted()) {
+                throw CallFailure.local("see plinth ctl backup status --keyspace " + run.name());
+            }
+            EtcdClient.pause(POLL_NANOS);
+        }
+    }
+
+    private BackupReport ask(String endpoint, MethodDescriptor<?, ?> method) throws CallFailure {
+        return members.call(
+                endpoint,
+                KeyspaceCalls.FORWARD,
+                new KeyspaceCalls.Forwarded(
+                        run.name(), String.valueOf(method.getBareMethodName()), "{}"),
+                BackupReport.class);
+    }
+}

@@ -1,0 +1,275 @@
+package dev.plinth.server.backup;
+
+import static dev.plinth.server.backup.BackupSite.HOUR;
+import static dev.plinth.server.backup.BackupSite.MINUTE;
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
+import dev.plinth.client.Cluster;
+import dev.plinth.server.backup.archive.Lineage;
+import dev.plinth.server.backup.restore.Goal;
+import dev.plinth.server.backup.restore.HistoryChoice;
+import java.io.IOException;
+import java.nio.file.Path;
+import java.util.ArrayDeque;
+import java.util.Comparator;
+import java.util.Deque;
+import java.util.List;
+import java.util.PriorityQueue;
+import java.util.Queue;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.Future;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+
+/** The backups of keyspaces, which only get the steps that their events and alarms bring about. */
+class KeyspaceBackupTest {
+    private static final int BUDGET_BYTES = 256 << 10;
+    private static final long SECOND = 1000;
+
+    private record Alarm(long millis, Runnable task, CompletableFuture<Void> handle) {}
+
+    @TempDir private Path folder = Path.of("");
+
+    private BackupSite site;
+    private JournalPool pool;
+    private final Deque<Runnable> tasks = new ArrayDeque<>();
+    private final Queue<Alarm> alarms =
+            new PriorityQueue<>(Comparator.comparingLong(Alarm::millis));
+    private int steps;
+
+    /** A group with one replica. */
+    private final class Group {
+        final BackupSite.Cluster cluster = site.new Cluster();
+        BackupSite.Member member;
+        KeyspaceBackup driver;
+
+        Group(String id) {
+            cluster.id = id;
+            member = cluster.start();
+            driver = lead(member);
+        }
+
+        void restart() {
+            var _ = driver.stop();
+            pass(1);
+            member.backend.forceCommit();
+            member = cluster.restart(member);
+            driver = lead(member);
+        }
+
+        void put(String value) {
+            cluster.put("k", value);
+            pass(2 * SECOND);
+        }
+    }
+
+    private KeyspaceBackup lead(BackupSite.Member member) {
+        KeyspaceBackup driver =
+                new KeyspaceBackup(member.backup, tasks::add, tasks::add, this::after);
+        member.journal.onEntry(() -> {
+            pool.balance();
+            driver.applied();
+        });
+        member.leads = true;
+        driver.announced();
+        pass(5 * SECOND);
+        return driver;
+    }
+
+    @BeforeEach
+    void open() throws IOException {
+        site = new BackupSite(folder);
+        pool = new JournalPool(BUDGET_BYTES, site);
+        site.pool = pool;
+        site.schedule =
+                new Schedule(
+                        1_000_000_000L,
+                        6 * HOUR,
+                        72 * HOUR,
+                        3,
+                        16 << 10,
+                        Schedule.Pace.BUCKET.forKeyspace());
+    }
+
+    @AfterEach
+    void close() throws IOException {
+        site.close();
+    }
+
+    private Future<?> after(long nanos, Runnable task) {
+        Alarm alarm =
+                new Alarm(
+                        site.millis + Math.ceilDiv(nanos, 1_000_000),
+                        task,
+                        new CompletableFuture<>());
+        alarms.add(alarm);
+        return alarm.handle();
+    }
+
+    private void pass(long millis) {
+        long end = site.millis + millis;
+        while (!tasks.isEmpty() || (!alarms.isEmpty() && alarms.element().millis() <= end)) {
+            if (!tasks.isEmpty()) {
+                assertThat(++steps).as("steps without an end").isLessThan(100_000);
+                tasks.remove().run();
+                continue;
+            }
+            Alarm next = alarms.remove();
+            if (!next.handle().isCancelled()) {
+                site.millis = Math.max(site.millis, next.millis());
+                next.task().run();
+            }
+        }
+        site.millis = Math.max(site.millis, end);
+    }
+
+    private String get(String keyspace, Goal goal) throws IOException {
+        HistoryChoice choice = new HistoryChoice(site.archive());
+        choice.keepKeyspace(keyspace);
+        return site.get(choice.choose("", goal, site::warn).name(), goal, "k");
+    }
+
+    @Test
+    void idleKeyspaceCostsNoEntryAndFewRequests_andALossIsStillFound() throws IOException {
+        Group shop = new Group("a");
+        shop.put("1");
+        pass(12 * HOUR);
+        int entries = shop.cluster.entries.size();
+        site.target.dearRequests.set(0);
+        steps = 0;
+
+        pass(24 * HOUR);
+
+        assertThat(shop.cluster.entries).hasSize(entries);
+        assertThat(steps).isLessThan(40);
+        assertThat(site.target.dearRequests.get()).isBetween(4, 60);
+        assertThat(shop.member.lagSeconds()).isZero();
+
+        site.target.names("/parts/").forEach(site.target.objects::remove);
+        pass(6 * HOUR);
+        assertThat(get("a", Goal.NEWEST)).isEqualTo("1");
+        shop.put("2");
+        assertThat(get("a", Goal.NEWEST)).isEqualTo("2");
+        assertThat(shop.member.lagSeconds()).isZero();
+    }
+
+    @Test
+    void followerHasNoSteps() {
+        Group shop = new Group("a");
+        shop.member.leads = false;
+        shop.driver.leaderChanged();
+        pass(SECOND);
+        steps = 0;
+
+        shop.put("1");
+        pass(24 * HOUR);
+
+        assertThat(steps).isZero();
+    }
+
+    @Test
+    void uploadsGoOnAfterAFailureWithoutAnotherWrite_andAStopUploadsTheRest() throws IOException {
+        Group shop = new Group("a");
+        site.target.isDown = true;
+        shop.put("1");
+        pass(10 * MINUTE);
+        assertThat(shop.member.lagSeconds()).isGreaterThan(600);
+        site.target.isDown = false;
+        pass(11 * SECOND);
+        assertThat(get("a", Goal.NEWEST)).isEqualTo("1");
+
+        shop.cluster.put("k", "2");
+        CompletableFuture<Void> stopped = shop.driver.stop();
+        pass(0);
+        assertThat(stopped).isCompleted();
+        assertThat(get("a", Goal.NEWEST)).isEqualTo("2");
+    }
+
+    @Test
+    void floodStaysWithinTheBudget_andCostsAnotherKeyspaceNoChange() throws IOException {
+        Group shop = new Group("a");
+        Group hog = new Group("b");
+        site.target.isDown = true;
+        shop.put("1");
+        long between = site.millis;
+        shop.put("2");
+        pass(MINUTE);
+        for (int i = 0; i < 200; i++) {
+            hog.cluster.put("k", "x".repeat(10_000));
+            assertThat(pool.usedBytes())
+                    .isLessThanOrEqualTo(BUDGET_BYTES + 4 * JournalPool.PAGE_BYTES);
+        }
+        site.target.isDown = false;
+        pass(MINUTE);
+
+        assertThat(get("a", BackupSite.time(between))).isEqualTo("1");
+        assertThat(shop.member.metric("histories_total")).isOne();
+        assertThat(hog.member.metric("histories_total")).isEqualTo(2);
+        assertThat(get("b", Goal.NEWEST)).hasSize(10_000);
+    }
+
+    @Test
+    void historyGoesOnAfterAllEntriesHaveLeftTheMemory_andAfterARestart() throws IOException {
+        Group shop = new Group("a");
+        shop.put("1");
+        assertThat(shop.member.journal.trim(0, Long.MAX_VALUE)).isPositive();
+        assertThat(pool.usedBytes()).isZero();
+        shop.member.term++;
+        shop.driver.leaderChanged();
+        pass(SECOND);
+        shop.put("2".repeat(9000));
+        shop.restart();
+        shop.put("3");
+
+        assertThat(site.histories()).hasSize(1);
+        assertThat(get("a", BackupSite.revision(3))).isEqualTo("2".repeat(9000));
+        assertThat(site.restore("", Goal.NEWEST)).isEqualTo(shop.member.state());
+    }
+
+    @Test
+    void copiesWaitForAPlace_andEachKeyspaceHasItsOwnTimes() {
+        int places = site.copies.drainPermits();
+        List<Group> both = List.of(new Group("1"), new Group(Long.toHexString(3 * HOUR)));
+        assertThat(site.target.names("/copies/")).isEmpty();
+        site.copies.release(places);
+        pass(2 * SECOND);
+        assertThat(site.target.names("/copies/")).hasSize(2);
+
+        for (int copies = 3; copies <= 4; copies++) {
+            pass(3 * HOUR);
+            both.forEach(each -> each.put("later"));
+            assertThat(site.target.names("/copies/")).hasSize(copies);
+        }
+        assertThat(site.copies.availablePermits()).isEqualTo(places);
+    }
+
+    @Test
+    void restoreFindsEarlierGroupsOfItsKeyspace_butNoEarlierKeyspaceOfItsName() throws IOException {
+        Group first = new Group("10000000a");
+        first.put("first");
+        long duringFirst = site.millis;
+        first.put("mistake");
+        var _ = first.driver.stop();
+        Group second = new Group(Long.toHexString(Lineage.next(0x10000000aL, site.random)));
+        second.put("second");
+        long duringSecond = site.millis;
+        second.put("last");
+        var _ = second.driver.stop();
+        String shop = second.cluster.id;
+
+        assertThat(get(shop, BackupSite.time(duringFirst))).isEqualTo("first");
+        assertThat(get(shop, BackupSite.time(duringSecond))).isEqualTo("second");
+        assertThat(get("", Goal.NEWEST)).isEqualTo("last");
+        assertThatThrownBy(() -> get("10000000b", Goal.NEWEST))
+                .hasMessageContaining("only has other keyspaces");
+
+        new Group("10000000b").put("stranger");
+        assertThat(get(shop, Goal.NEWEST)).isEqualTo("last");
+        assertThatThrownBy(() -> get("10000000b", BackupSite.time(duringSecond)))
+                .hasMessageContaining("does not have");
+        assertThatThrownBy(() -> get("", Goal.NEWEST)).hasMessageContaining("several keyspaces");
+    }
+}
