@@ -7,10 +7,15 @@ import dev.plinth.server.clients.api.InsightCalls;
 import dev.plinth.server.insight.latency.SlowCallRecord;
 import dev.plinth.server.shared.config.ServerConfig;
 import dev.plinth.server.shared.observe.Log;
+import dev.plinth.server.state.cluster.ClusterMember;
+import dev.plinth.server.state.cluster.MemberIds;
+import dev.plinth.server.state.cluster.Membership;
 import dev.plinth.server.timeline.Timeline;
 import dev.plinth.server.timeline.Track;
 import dev.plinth.walio.WriteAheadLog;
 import dev.plinth.walio.io.Clock;
+import java.util.LinkedHashMap;
+import java.util.List;
 import java.util.Map;
 import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
@@ -31,12 +36,42 @@ public final class InsightProvider implements ExtensionProvider {
                 // The record needs a timer, and tells of the whole process.
                 SlowCallRecord slowCalls =
                         config.identity().isKeyspace() ? null : recordSlowCalls(member, clock, log);
+                if (config.identity().isKeyspace()) {
+                    showPeers(member);
+                }
                 InsightService service = new InsightService(member.services(), slowCalls);
                 member.serve(InsightCalls.DU, service::du);
                 member.serve(InsightCalls.TOP, service::top);
                 member.serve(InsightCalls.DOCTOR, service::doctor);
             }
         };
+    }
+
+    /**
+     * A replica has no connections of its own that could keep this metric, which the doctor reads.
+     */
+    private static void showPeers(RunningMember replica) {
+        replica.opened()
+                .around()
+                .metrics()
+                .gauges(
+                        "etcd_network_active_peers",
+                        "The current number of active peer connections.",
+                        List.of("Local", "Remote"),
+                        () -> activePeers(replica));
+    }
+
+    private static Map<List<String>, Double> activePeers(RunningMember replica) {
+        Membership group = replica.opened().membership();
+        Map<List<String>, Double> active = new LinkedHashMap<>();
+        for (ClusterMember peer : group.view().list()) {
+            if (peer.id() != group.localId()) {
+                active.put(
+                        List.of(MemberIds.text(group.localId()), MemberIds.text(peer.id())),
+                        replica.transport().connectedSinceNanos(peer.id()).isPresent() ? 1.0 : 0.0);
+            }
+        }
+        return active;
     }
 
     private static SlowCallRecord recordSlowCalls(RunningMember member, Clock clock, Log log) {

@@ -137,7 +137,7 @@ final class StorageRules {
                             ? "Only "
                                     + Amounts.bytes(inUse)
                                     + " are in use: run plinth ctl defrag --cluster."
-                            : "See who takes the space with plinth ctl du. Delete or compact, then defragment; or raise --quota-backend-bytes.");
+                            : "See who takes the space with plinth ctl du. Delete or compact, then defragment; or raise --quota-backend-bytes (for a keyspace: ctl keyspace update --quota).");
         } else if (size > 100 * MIB && inUse < size / 2) {
             exam.found(
                     Severity.NOTE,

@@ -21,7 +21,7 @@ public final class PatientDuty extends ForwardingDuty {
     private long retryAt;
     private long awakeUntil;
     private long askedAt;
-private long rank;
+    private long rank;
 
     public PatientDuty(Duty inner, long intervalNanos) {
         super(inner);
@@ -31,7 +31,7 @@ private long rank;
     @Override
     public boolean isDue(Situation here, long now) {
         askedAt = now;
-rank = here.members().stream().filter(each -> each.id() < here.selfId()).count();
+        rank = here.members().stream().filter(each -> each.id() < here.selfId()).count();
         Facts facts =
                 new Facts(
                         here.appliedIndex(),
@@ -50,7 +50,7 @@ rank = here.members().stream().filter(each -> each.id() < here.selfId()).count()
     void attempted(boolean hasActed, long now) {
         pauseIntervals = hasActed ? 1 : Math.min(2 * pauseIntervals, PAUSE_INTERVALS_MAX);
         // Members that have been in each other's way must not try again together.
-retryAt = now + (pauseIntervals + (hasActed ? 0 : 2 * rank)) * intervalNanos;
+        retryAt = now + (pauseIntervals + (hasActed ? 0 : 2 * rank)) * intervalNanos;
         awakeUntil = retryAt + AWAKE_INTERVALS * intervalNanos;
     }
 

@@ -65,8 +65,8 @@ class KeyspaceCareIT {
 
     private void found() {
         members.add(ClusterNode.plinth("a", dir));
-members.add(members.getLast().neighbour("b", dir));
-members.add(members.getLast().neighbour("c", dir));
+        members.add(members.getLast().neighbour("b", dir));
+        members.add(members.getLast().neighbour("c", dir));
         for (ClusterNode each : members) {
             List<String> flags =
                     new ArrayList<>(
@@ -141,7 +141,7 @@ members.add(members.getLast().neighbour("c", dir));
 
     private Instant restoreBesideAWriterAndAWatcher() throws Exception {
         ManagedChannel channel =
-                NettyChannelBuilder.forAddress("127.0.0.1", ports.get("other"))
+                NettyChannelBuilder.forTarget("127.0.0.1:" + ports.get("other"))
                         .usePlaintext()
                         .build();
         try {
@@ -212,10 +212,13 @@ members.add(members.getLast().neighbour("c", dir));
     private void showsWhatEachHas() throws IOException {
         assertThat(ok(operator("du --keyspace shop"))).contains("price").doesNotContain("tick");
         assertThat(ok(tenant("other", "du"))).contains("tick").doesNotContain("price");
-ok(operator("top --keyspace other --count 1 --interval 200ms"));
-assertThat(tenant("other", "doctor").out()).contains("last full copy");
-assertThat(Http.get("127.0.0.1:" + ports.get("other"), "/metrics")).contains("plinth_backup_lag_seconds", "plinth_autopilot_paused 0");
-assertThat(ok(operator("backup now"))).contains("revision 1 ");
+        ok(operator("top --keyspace other --count 1 --interval 200ms"));
+        assertThat(tenant("other", "doctor").out())
+                .contains("last full copy")
+                .doesNotContain("no connection");
+        assertThat(Http.get("127.0.0.1:" + ports.get("other"), "/metrics"))
+                .contains("plinth_backup_lag_seconds", "plinth_autopilot_paused 0");
+        assertThat(ok(operator("backup now"))).contains("revision 1 ");
         assertThat(Http.get(members.getFirst().endpoint(), "/metrics"))
                 .contains("plinth_keyspace_backup_failing 0");
         List<String> lines = new ArrayList<>();
