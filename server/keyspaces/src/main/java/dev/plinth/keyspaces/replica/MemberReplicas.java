@@ -47,6 +47,7 @@ public final class MemberReplicas implements Replicas, AutoCloseable {
     private final Surroundings main;
     private final Runnable stopThreads;
     private final ReplicaFolders folders;
+    private final WarningLimit warnings;
 
     /** The keyspaces whose files a replica has open, or that a method is changing. */
     private final Set<Long> inUse = ConcurrentHashMap.newKeySet();
@@ -94,6 +95,7 @@ public final class MemberReplicas implements Replicas, AutoCloseable {
         this.main = shared.main();
         this.stopThreads = stopThreads;
         this.folders = new ReplicaFolders(main);
+        this.warnings = new WarningLimit(main.clock(), main.log());
         this.version = shared.version();
         if (main.config().cluster().forceNewCluster()) {
             try {
@@ -200,7 +202,7 @@ public final class MemberReplicas implements Replicas, AutoCloseable {
     @Override
     public Replica open(Keyspace keyspace, Runnable onChange) throws StartException {
         long clusterId = keyspace.clusterId();
-        ReplicaLife life = new ReplicaLife(keyspace.name(), main, onChange);
+        ReplicaLife life = new ReplicaLife(keyspace.name(), main, warnings, onChange);
         RunningParts parts = new RunningParts(life.log());
         take(keyspace);
         parts.onClose(

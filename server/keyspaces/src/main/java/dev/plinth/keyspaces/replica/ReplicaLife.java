@@ -21,10 +21,16 @@ final class ReplicaLife {
     private volatile boolean isClosing;
     private volatile boolean hasFailed;
 
-    ReplicaLife(String keyspace, Surroundings main, Runnable onChange) {
+    ReplicaLife(String keyspace, Surroundings main, WarningLimit warnings, Runnable onChange) {
         this.disk = new FencedDisk(main.disk());
         this.onChange = onChange;
-        this.log = main.log().scoped("keyspace", keyspace, this::isRoutine);
+        this.log =
+                main.log()
+                        .scoped(
+                                "keyspace",
+                                keyspace,
+                                this::isRoutine,
+                                message -> warnings.isSurplus(keyspace, message));
     }
 
     /** Hundreds start and stop at once. After a failure, each part that cannot write complains. */

@@ -27,6 +27,7 @@ import dev.plinth.api.v3lockpb.LockGrpc;
 import dev.plinth.api.v3lockpb.LockRequest;
 import dev.plinth.keyspaces.catalog.Keyspace;
 import dev.plinth.server.shared.memory.MemoryShare.Kind;
+import dev.plinth.server.shared.observe.Log;
 import dev.plinth.server.state.auth.Tokens;
 import dev.plinth.walio.io.Disk;
 import dev.plinth.walio.io.FileSystemStatus;
@@ -235,6 +236,22 @@ class GreedyTenantTest {
         lock.setName(ByteString.copyFromUtf8(LONG.repeat(20)));
         assertRefused(greedy.call(LockGrpc.getLockMethod(), lock.build()), "open calls");
         succeed(KVGrpc.getPutMethod(), put("k"));
+    }
+
+    @Test
+    void oneWarningOfManyKeyspacesTakesFewLines() throws Exception {
+        List<Log> logs = new ArrayList<>(List.of(replica.opened().around().log()));
+        for (int id = 2; id <= 7; id++) {
+            logs.add(found(host, id).opened().around().log());
+        }
+        IntStream.range(0, 50).forEach(_ -> logs.getFirst().warn("too late"));
+        logs.forEach(log -> log.warn("too late"));
+        logs.getLast().warn("something else");
+        List<String> lines = host.lines.text().lines().toList();
+        assertThat(lines).filteredOn(line -> line.contains("too late")).hasSize(5 + 4 + 1);
+        assertThat(lines).anyMatch(line -> line.contains("too late") && line.contains("k2"));
+        assertThat(lines).anyMatch(line -> line.contains("something else"));
+        assertThat(lines).anyMatch(line -> line.contains("keyspaces repeat a warning"));
     }
 
     @Test

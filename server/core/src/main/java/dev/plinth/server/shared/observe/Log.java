@@ -28,7 +28,8 @@ public final class Log implements System.Logger {
     private static final Pattern PLACEHOLDER = Pattern.compile("\\{(\\d{1,2})}");
 
     /** What all loggers of one part of the process have in common. */
-    private record Scope(String key, String value, Predicate<LogLevel> isRoutine) {}
+    private record Scope(
+            String key, String value, Predicate<LogLevel> isRoutine, Predicate<String> isSurplus) {}
 
     private final LogSink sink;
     private final @Nullable Scope scope;
@@ -77,7 +78,17 @@ public final class Log implements System.Logger {
      * @param isRoutine whether lines of a level are only for debugging at the moment
      */
     public Log scoped(String key, String value, Predicate<LogLevel> isRoutine) {
-        return new Log(sink, new Scope(key, value, isRoutine), name, firstFields);
+        return scoped(key, value, isRoutine, _ -> false);
+    }
+
+    /**
+     * The same, for parts that may repeat each other.
+     *
+     * @param isSurplus is asked once for the message of each warning, and makes it a debug line
+     */
+    public Log scoped(
+            String key, String value, Predicate<LogLevel> isRoutine, Predicate<String> isSurplus) {
+        return new Log(sink, new Scope(key, value, isRoutine, isSurplus), name, firstFields);
     }
 
     /**
@@ -88,7 +99,11 @@ public final class Log implements System.Logger {
         Scope own = scope;
         return own == null
                 ? this
-                : scoped(own.key(), own.value(), own.isRoutine().or(LogLevel.INFO::equals));
+                : scoped(
+                        own.key(),
+                        own.value(),
+                        own.isRoutine().or(LogLevel.INFO::equals),
+                        own.isSurplus());
     }
 
     private LogLevel shown(LogLevel level) {
@@ -104,7 +119,10 @@ public final class Log implements System.Logger {
             all[1] = scope.value();
             System.arraycopy(fields, 0, all, 2, fields.length);
         }
-        sink.write(shown(level), shownName, message, all, thrown);
+        LogLevel shown = shown(level);
+        boolean isSurplus =
+                shown == LogLevel.WARN && scope != null && scope.isSurplus().test(message);
+        sink.write(isSurplus ? LogLevel.DEBUG : shown, shownName, message, all, thrown);
     }
 
     private @Nullable Object[] fields(@Nullable Object[] more) {

@@ -1,0 +1,69 @@
+package dev.plinth.keyspaces.replica;
+
+import dev.plinth.server.shared.observe.Log;
+import dev.plinth.walio.io.Clock;
+import java.util.HashMap;
+import java.util.Map;
+import java.util.concurrent.TimeUnit;
+
+/**
+ * Limits the warnings of a member's replicas. A slow disk makes hundreds of them say the same, and
+ * a tenant can cause a warning with each call. Either would hide the lines of the others. Any
+ * thread.
+ */
+final class WarningLimit {
+    private static final long PERIOD_SECONDS = 10;
+    private static final int KEYSPACES_MAX = 5;
+    private static final int LINES_MAX = 5;
+
+    /** Some messages contain numbers. Those beyond this many are not limited. */
+    private static final int MESSAGES_MAX = 1000;
+
+    /** How often each keyspace has had one message in this period. */
+    private static final class Counts {
+        final Map<String, Integer> lines = new HashMap<>();
+        boolean isReported;
+    }
+
+    private final Clock clock;
+    private final Log log;
+    private final Map<String, Counts> messages = new HashMap<>();
+    private long beginNanos;
+
+    /**
+     * @param log the member's own
+     */
+    WarningLimit(Clock clock, Log log) {
+        this.clock = clock;
+        this.log = log;
+        this.beginNanos = clock.monotonicNanos();
+    }
+
+    /** Counts a warning, and returns whether there have been enough like it. */
+    synchronized boolean isSurplus(String keyspace, String message) {
+        long now = clock.monotonicNanos();
+        if (now - beginNanos >= TimeUnit.SECONDS.toNanos(PERIOD_SECONDS)) {
+            beginNanos = now;
+            messages.clear();
+        }
+        if (messages.size() >= MESSAGES_MAX && !messages.containsKey(message)) {
+            return false;
+        }
+        Counts counts = messages.computeIfAbsent(message, _ -> new Counts());
+        boolean hasPlace =
+                counts.lines.size() < KEYSPACES_MAX || counts.lines.containsKey(keyspace);
+        if (hasPlace && counts.lines.merge(keyspace, 1, Integer::sum) <= LINES_MAX) {
+            return false;
+        }
+        if (!counts.isReported) {
+            counts.isReported = true;
+            log.warn(
+                    "keyspaces repeat a warning; the rest of it is logged at debug level",
+                    "warning",
+                    message,
+                    "for-at-most",
+                    PERIOD_SECONDS + "s");
+        }
+        return true;
+    }
+}
