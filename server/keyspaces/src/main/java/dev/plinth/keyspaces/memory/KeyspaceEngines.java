@@ -24,7 +24,7 @@ import org.jspecify.annotations.Nullable;
  * What the engines of all replicas on a member have in common: settings that keep them small, and
  * the memory and the disk that they share with the main store. Any thread.
  */
-public final class KeyspaceEngines {
+public final class KeyspaceEngines implements ReplicaEngines {
     private static final long QUIET_SEGMENT_BYTES = 256 << 10;
 
     /** Most databases need one mapping, and a thousand of them fit any address space. */
@@ -79,17 +79,17 @@ public final class KeyspaceEngines {
         return wal == null ? WritePath.DIRECT_DSYNC : wal.writePath().path();
     }
 
-    /** How to open a replica's files. */
+    @Override
     public EngineOptions options() {
         return options;
     }
 
-    /** What all stores have together; 0 if there is no limit. */
+    @Override
     public long totalBytes(Kind kind) {
         return mainMemory.of(kind).totalBytes();
     }
 
-    /** Gives an opened replica its share of the memory and the disk, until its parts are closed. */
+    @Override
     public void join(Engine engine, RunningParts parts) {
         MemoryShare share = engine.opener().share();
         BackendSlot backend = engine.backend();

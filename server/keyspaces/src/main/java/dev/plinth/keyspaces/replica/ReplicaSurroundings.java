@@ -1,6 +1,6 @@
 package dev.plinth.keyspaces.replica;
 
-import dev.plinth.keyspaces.memory.KeyspaceEngines;
+import dev.plinth.keyspaces.memory.ReplicaEngines;
 import dev.plinth.keyspaces.threads.ReplicaThreads;
 import dev.plinth.server.boot.engine.Surroundings;
 import dev.plinth.server.boot.extension.ExtensionProvider;
@@ -29,7 +29,7 @@ public record ReplicaSurroundings(
         Supplier<ClusterView> members,
         ReplicaNetwork network,
         ReplicaThreads threads,
-        KeyspaceEngines engines,
+        ReplicaEngines engines,
         SecureRandom random,
         List<ExtensionProvider> extensions,
         @Nullable Fairness fairness,
@@ -40,7 +40,7 @@ public record ReplicaSurroundings(
             Supplier<ClusterView> members,
             ReplicaNetwork network,
             ReplicaThreads threads,
-            KeyspaceEngines engines,
+            ReplicaEngines engines,
             SecureRandom random,
             List<ExtensionProvider> extensions,
             @Nullable Fairness fairness) {
@@ -53,7 +53,7 @@ public record ReplicaSurroundings(
             Supplier<ClusterView> members,
             ReplicaNetwork network,
             ReplicaThreads threads,
-            KeyspaceEngines engines,
+            ReplicaEngines engines,
             SecureRandom random,
             List<ExtensionProvider> extensions) {
         this(main, members, network, threads, engines, random, extensions, null);

@@ -114,6 +114,27 @@ public final class CommittedLog {
         return byRequest.get(requestId);
     }
 
+    /**
+     * For a store that is founded with entries that count as applied, and may not be in its log.
+     */
+    public void foundedWith(long index, LogRecord founder) {
+        for (long at = lastIndex() + 1; at <= index; at++) {
+            Entry entry = founder.entry(at);
+            add(entry != null ? entry : Entry.of(0, at, EntryType.NORMAL, null));
+        }
+    }
+
+    /** Brings a model to the state of a snapshot at this index, once that is restored. */
+    public StoreModel restored(StoreModel model, long index) {
+        for (Committed entry : entries.headMap(index, true).values()) {
+            if (entry.request() != null) {
+                var _ = model.apply(entry.request());
+            }
+        }
+        model.forgetAlarms();
+        return model;
+    }
+
     /** Observed store revisions by index of the last applied entry. */
     Map<Long, Long> revisions() {
         return revisions;

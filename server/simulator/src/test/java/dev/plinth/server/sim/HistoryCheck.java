@@ -204,8 +204,7 @@ public final class HistoryCheck {
         List<Runnable> reads = new ArrayList<>();
         for (Operation operation : operations) {
             if (operation.request instanceof PutRequest put && Workload.isRegister(put.getKey())) {
-                RegisterHistory register =
-                        registers.computeIfAbsent(put.getKey(), HistoryCheck::empty);
+                RegisterHistory register = registers.computeIfAbsent(put.getKey(), this::initial);
                 long value = number(put.getValue());
                 register.writeBegan(value, operation.begin);
                 if (operation.isAnswered()) {
@@ -218,7 +217,7 @@ public final class HistoryCheck {
                 long value = range.getKvsCount() == 0 ? 0 : number(range.getKvs(0).getValue());
                 reads.add(() ->
                         registers
-                                .computeIfAbsent(key, HistoryCheck::empty)
+                                .computeIfAbsent(key, this::initial)
                                 .read(value, operation.begin, operation.end));
             }
         }
@@ -230,8 +229,11 @@ public final class HistoryCheck {
         }
     }
 
-    private static RegisterHistory empty(ByteString key) {
-        return new RegisterHistory(0);
+    private RegisterHistory initial(ByteString key) {
+        RangeResponse first =
+                model.range(RangeRequest.newBuilder().setKey(key).build(), revisionAt.getFirst());
+        return new RegisterHistory(
+                first.getKvsCount() == 0 ? 0 : number(first.getKvs(0).getValue()));
     }
 
     private static long number(ByteString value) {

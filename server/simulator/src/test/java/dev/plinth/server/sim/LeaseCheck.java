@@ -16,19 +16,20 @@ import java.util.Set;
  * has acknowledged, even after the revocation, on the fastest clock. Also checks that a renewal
  * agrees with the grants and revocations that were acknowledged before it began.
  */
-final class LeaseCheck {
+public final class LeaseCheck {
     private final SimulationOptions options;
     private final CommittedLog committed;
     private final List<Operation> operations;
 
-    LeaseCheck(SimulationOptions options, CommittedLog committed, List<Operation> operations) {
+    public LeaseCheck(
+            SimulationOptions options, CommittedLog committed, List<Operation> operations) {
         this.options = options;
         this.committed = committed;
         this.operations = operations;
     }
 
     /** Returns how many leases expired. */
-    int check() {
+    public int check() {
         Set<Long> asked = new HashSet<>();
         operations.forEach(operation -> asked.add(operation.requestId));
         int expired = 0;

@@ -33,7 +33,7 @@ public final class LogRecord {
     private long unsyncedSnapshot;
     private long durableSnapshot;
 
-    LogRecord(Timeline time, CommittedLog committed) {
+    public LogRecord(Timeline time, CommittedLog committed) {
         this.time = time;
         this.committed = committed;
     }
@@ -61,7 +61,7 @@ public final class LogRecord {
     }
 
     /** Called after a start, with the entries that recovery has read and synced. */
-    void found(List<Entry> entries) {
+    public void found(List<Entry> entries) {
         unsynced.clear();
         unsyncedSnapshot = 0;
         if (entries.isEmpty()) {
@@ -74,7 +74,7 @@ public final class LogRecord {
     }
 
     /** Wraps the member's log to record what is written and synced. */
-    EntryLog view(EntryLog log, Consumer<List<Entry>> beforeAppend, Runnable beforeSync) {
+    public EntryLog view(EntryLog log, Consumer<List<Entry>> beforeAppend, Runnable beforeSync) {
         return new EntryLog() {
             @Override
             public void append(List<Entry> entries) throws IOException {

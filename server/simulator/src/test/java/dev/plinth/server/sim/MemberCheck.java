@@ -3,17 +3,21 @@ package dev.plinth.server.sim;
 import com.google.protobuf.ByteString;
 import dev.plinth.api.etcdserverpb.RangeRequest;
 import dev.plinth.api.etcdserverpb.RangeResponse;
+import dev.plinth.mvcc.HashResult;
 import dev.plinth.mvcc.RangeResult;
 import dev.plinth.mvcc.ReadView;
 import dev.plinth.mvcc.backend.Backend;
+import dev.plinth.mvcc.backend.SchemaBucket;
 import dev.plinth.mvcc.error.StoreCorruptedException;
 import dev.plinth.pagestore.ReadTransaction;
 import dev.plinth.pagestore.check.CheckOptions;
 import dev.plinth.pagestore.check.Finding;
 import dev.plinth.server.state.apply.RangeBody;
 import dev.plinth.server.state.apply.RangeQueries;
+import java.nio.charset.StandardCharsets;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Set;
 import java.util.TreeSet;
 
 /** Checks that a member's store matches the committed log and that its database file is intact. */
@@ -24,25 +28,54 @@ public final class MemberCheck {
                     .setRangeEnd(ByteString.copyFrom(new byte[1]))
                     .build();
 
-    private final SimulatedMember member;
+    private final StoreSlot member;
     private final StoreModel model;
 
-    public MemberCheck(SimulatedMember member, StoreModel model) {
+    public MemberCheck(StoreSlot member, StoreModel model) {
         this.member = member;
         this.model = model;
     }
 
     public void check() {
         checkContent();
-        TreeSet<Long> leases = new TreeSet<>(member.up().lessor().leases());
+        TreeSet<Long> leases = new TreeSet<>(member.lessor().leases());
         if (!leases.equals(new TreeSet<>(model.leases().keySet()))) {
             throw new Violation("leases", "member %d has %s".formatted(member.index(), leases));
+        }
+        Set<String> users = new TreeSet<>();
+        member.backend()
+                .forEach(
+                        SchemaBucket.AUTH_USERS,
+                        (name, _) -> users.add(new String(name, StandardCharsets.UTF_8)));
+        if (!users.equals(model.users())) {
+            throw new Violation("users", "member %d has %s".formatted(member.index(), users));
         }
         checkFile();
     }
 
+    /** Checks that the members have the same hashes, now and at earlier revisions. */
+    public static void checkHashes(List<? extends StoreSlot> members, StoreModel model) {
+        long oldest = Math.max(1, model.compacted() + 1);
+        for (long revision :
+                new long[] {
+                    0, Math.min(oldest, model.revision()), (oldest + model.revision()) / 2
+                }) {
+            HashResult first = members.getFirst().store().hashKv(revision);
+            for (StoreSlot member : members) {
+                HashResult other = member.store().hashKv(revision);
+                // A member that got a snapshot may not have seen the last compaction.
+                if (first.compactRevision() == other.compactRevision() && !first.equals(other)) {
+                    throw new Violation(
+                            "hash",
+                            "member 0 has %s, member %d %s"
+                                    .formatted(first, member.index(), other));
+                }
+            }
+        }
+    }
+
     private void checkContent() {
-        try (ReadView view = member.up().store().read()) {
+        try (ReadView view = member.store().read()) {
             if (view.revision() != model.revision()
                     || view.compactRevision() != model.compacted()) {
                 throw new Violation(
@@ -83,7 +116,7 @@ public final class MemberCheck {
     }
 
     private void checkFile() {
-        Backend backend = member.up().backend();
+        Backend backend = member.backend();
         try (ReadTransaction read = backend.flushedRead()) {
             List<Finding> findings = new ArrayList<>();
             read.check(CheckOptions.wholeFile(), findings::add);

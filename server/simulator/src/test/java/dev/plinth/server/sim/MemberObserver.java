@@ -1,16 +1,18 @@
 package dev.plinth.server.sim;
 
 import dev.plinth.mvcc.lease.LeaseTimeToLive;
+import dev.plinth.mvcc.lease.Lessor;
 import dev.plinth.raft.Entry;
-import dev.plinth.server.boot.WholeMember;
+import dev.plinth.server.boot.extension.OpenedMember;
 import dev.plinth.server.replication.consensus.ConsensusMember;
 
 /**
  * Records what one process of a member applies, and checks its leadership and leases while it runs.
  */
-final class MemberObserver {
+public final class MemberObserver {
     private final int index;
-    private final WholeMember member;
+    private final OpenedMember member;
+    private final Lessor lessor;
     private final LogRecord record;
     private final CommittedLog committed;
     private final Timeline time;
@@ -19,9 +21,10 @@ final class MemberObserver {
     private long seenApplied;
     private long leaderExpectedUntil;
 
-    MemberObserver(
+    public MemberObserver(
             int index,
-            WholeMember member,
+            OpenedMember member,
+            Lessor lessor,
             LogRecord record,
             CommittedLog committed,
             Timeline time,
@@ -29,12 +32,13 @@ final class MemberObserver {
             SimulationOptions options) {
         this.index = index;
         this.member = member;
+        this.lessor = lessor;
         this.record = record;
         this.committed = committed;
         this.time = time;
         this.clock = clock;
         this.options = options;
-        this.seenApplied = member.backend().consistentIndex();
+        this.seenApplied = member.backend().get().consistentIndex();
     }
 
     /** The last applied entry that is recorded. */
@@ -43,17 +47,17 @@ final class MemberObserver {
     }
 
     boolean isLeader() {
-        return member.member().leaderId() == member.member().memberId();
+        return member.consensus().member().leaderId() == member.consensus().member().memberId();
     }
 
     /** Call this after each piece of the member's work. */
-    void look() {
-        checkLeaderIsExpected(member.member());
+    public void look() {
+        checkLeaderIsExpected(member.consensus().member());
         if (isLeader()) {
-            committed.led(member.member().raftTerm(), time.now());
+            committed.led(member.consensus().member().raftTerm(), time.now());
         }
-        long applied = member.member().appliedIndex();
-        committed.quorums().applied(applied, member.view());
+        long applied = member.consensus().member().appliedIndex();
+        committed.quorums().applied(applied, member.membership().view());
         if (seenApplied < applied) {
             recordApplied(applied);
             committed.reached(index, applied, member.store().currentRevision());
@@ -73,7 +77,7 @@ final class MemberObserver {
         }
     }
 
-    void recordApplied(long applied) {
+    public void recordApplied(long applied) {
         while (seenApplied < applied) {
             Entry entry = record.entry(++seenApplied);
             if (entry != null) {
@@ -88,14 +92,14 @@ final class MemberObserver {
      */
     void requireLeaseUntil(long lease, long acknowledgedNanos) {
         if (!isLeader()
-                || !member.lessor().isPrimary()
-                || !committed.isNewestLeader(member.member().raftTerm())) {
+                || !lessor.isPrimary()
+                || !committed.isNewestLeader(member.consensus().member().raftTerm())) {
             return;
         }
         long left = (long) ((acknowledgedNanos - time.now()) * (1 - options.drift()));
         // The lessor rounds down to whole seconds, so ask what is left one second earlier.
         long before = clock.monotonicNanos() + left - SimulationOptions.SECOND;
-        LeaseTimeToLive found = member.lessor().timeToLive(lease, false, before);
+        LeaseTimeToLive found = lessor.timeToLive(lease, false, before);
         if (left > 0 && found != null && found.remainingSeconds() < 1) {
             throw new Violation(
                     "lease",
@@ -104,9 +108,26 @@ final class MemberObserver {
         }
     }
 
+    /**
+     * Renews a lease as an etcd would, which asks no one as long as it takes itself for the leader.
+     * That can last for two election timeouts after its successor was elected.
+     *
+     * @return the lease's TTL; 0 if it was not renewed
+     */
+    long renewLikeEtcd(long lease) {
+        long deposed = committed.deposedNanos(member.consensus().member().raftTerm(), time.now());
+        if (!lessor.isPrimary() || !lessor.exists(lease) || deposed > 2 * options.electionNanos()) {
+            return 0;
+        }
+        return lessor.renew(lease, clock.monotonicNanos(), () -> {})
+                        instanceof Lessor.Renewal.Renewed(long ttlSeconds)
+                ? ttlSeconds
+                : 0;
+    }
+
     /** A readable summary of the member's raft state. */
-    String state() {
-        ConsensusMember raft = member.member();
+    public String state() {
+        ConsensusMember raft = member.consensus().member();
         return "member %d is %x: term %d, leader %x, committed %d, applied %d, durable %d, progress %s"
                 .formatted(
                         index,
@@ -115,7 +136,7 @@ final class MemberObserver {
                         raft.leaderId(),
                         raft.committedIndex(),
                         raft.appliedIndex(),
-                        member.backend().durableConsistentIndex(),
+                        member.backend().get().durableConsistentIndex(),
                         raft.progress());
     }
 }

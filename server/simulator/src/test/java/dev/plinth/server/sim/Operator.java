@@ -20,7 +20,7 @@ import org.jspecify.annotations.Nullable;
  *
  * <p>The log decides which members must run, not the responses to the operator's requests.
  */
-final class Operator {
+public final class Operator {
     private final Timeline time;
     private final SimulationOptions options;
     private final RandomGenerator random;
@@ -36,7 +36,8 @@ final class Operator {
     /** By member ID, a log index at or after its removal. */
     private final Map<Long, Long> removalSeenAt = new HashMap<>();
 
-    Operator(Timeline time, SimulationOptions options, SimulatedMember[] members, Quorums quorums) {
+    public Operator(
+            Timeline time, SimulationOptions options, SimulatedMember[] members, Quorums quorums) {
         this.time = time;
         this.options = options;
         this.random = SimulationOptions.generator(options.seed(), 3);
@@ -50,12 +51,17 @@ final class Operator {
     }
 
     void start() {
+        startAfter(options.electionNanos());
+    }
+
+    /** Call this while the first member runs. */
+    public void startAfter(long nanos) {
         clusterId = members[0].up().member().clusterId();
-        time.after(options.electionNanos(), this::act);
+        time.after(nanos, this::act);
     }
 
     /** Starts nothing new, but completes the membership changes under way. */
-    void stop() {
+    public void stop() {
         isOver = true;
     }
 
@@ -272,7 +278,7 @@ final class Operator {
     }
 
     /** Whether the simulated members are exactly those that the log lists. */
-    boolean isSettled() {
+    public boolean isSettled() {
         ClusterView view = quorums.newest();
         int running = 0;
         for (SimulatedMember member : members) {

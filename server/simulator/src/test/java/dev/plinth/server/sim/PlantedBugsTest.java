@@ -10,14 +10,14 @@ import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.condition.EnabledIfSystemProperty;
 import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.EnumSource;
 import org.junit.jupiter.params.provider.MethodSource;
 
 /**
  * Checks that the simulator finds each planted bug within a few hundred seeds. Each bug runs in its
- * own copy of all classes, which is slow to warm up, so this needs {@code
+ * own copy of all classes, which is slow to warm up, so the search needs {@code
  * -Dplinth.server.sim.bugs}, with a bug's name or {@code all}.
  */
-@EnabledIfSystemProperty(named = "plinth.server.sim.bugs", matches = ".*")
 class PlantedBugsTest {
     private static final int SEEDS = Integer.getInteger("plinth.server.sim.bug.seeds", 400);
 
@@ -31,6 +31,18 @@ class PlantedBugsTest {
         ServerSimulationCampaign.usualLog();
     }
 
+    @ParameterizedTest
+    @EnumSource(PlantedBug.class)
+    void bugChangesItsTargetMethods(PlantedBug bug) throws ClassNotFoundException {
+        MutantLoader loader = new MutantLoader(bug);
+        assertThat(bug.changes()).isNotEmpty();
+        for (PlantedBug.Change change : bug.changes()) {
+            assertThat(loader.takesEffect(change))
+                    .as("%s.%s", change.className(), change.method())
+                    .isTrue();
+        }
+    }
+
     static List<PlantedBug> chosen() {
         String name = System.getProperty("plinth.server.sim.bugs");
         return Stream.of(PlantedBug.values()).anyMatch(bug -> bug.name().equals(name))
@@ -40,6 +52,7 @@ class PlantedBugsTest {
 
     @ParameterizedTest
     @MethodSource("chosen")
+    @EnabledIfSystemProperty(named = "plinth.server.sim.bugs", matches = ".*")
     void isCaught(PlantedBug bug) throws ReflectiveOperationException {
         String violation = firstViolation(new MutantLoader(bug), SEEDS);
         System.out.println(bug + ": " + violation);
@@ -47,6 +60,7 @@ class PlantedBugsTest {
     }
 
     @Test
+    @EnabledIfSystemProperty(named = "plinth.server.sim.bugs", matches = ".*")
     void copyWithoutBugIsClean() throws ReflectiveOperationException {
         assertThat(firstViolation(new MutantLoader(List.of()), 1)).isEmpty();
     }

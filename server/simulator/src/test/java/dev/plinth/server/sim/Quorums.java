@@ -24,7 +24,7 @@ public final class Quorums {
     private long newestIndex = -1;
 
     /** Registers a member's log. It stays registered after the member is gone. */
-    void has(long memberId, LogRecord log) {
+    public void has(long memberId, LogRecord log) {
         logs.put(memberId, log);
     }
 

@@ -1,6 +1,5 @@
 package dev.plinth.server.sim;
 
-import dev.plinth.mvcc.HashResult;
 import dev.plinth.server.sim.SimulatedMember.End;
 import dev.plinth.server.sim.SimulatedMember.LogChange;
 import java.util.ArrayList;
@@ -17,7 +16,6 @@ import org.jspecify.annotations.Nullable;
  * lost.
  */
 final class ServerSimulation {
-    private static final String TOKEN = "simulation";
 
     /** Slots for members that join later. */
     private static final int SPARE_SLOTS = 2;
@@ -81,7 +79,8 @@ final class ServerSimulation {
         SimulatedNetwork[] later = new SimulatedNetwork[1];
         for (int i = 0; i < members.length; i++) {
             members[i] =
-                    new SimulatedMember(i, time, options, this::flags, later, committed, logChange);
+                    new SimulatedMember(
+                            i, time, options, options::clusterFlags, later, committed, logChange);
         }
         this.network = new SimulatedNetwork(time, options, members);
         later[0] = network;
@@ -105,28 +104,6 @@ final class ServerSimulation {
     /** The current members, running or not. */
     private List<SimulatedMember> present() {
         return Arrays.stream(members).filter(SimulatedMember::isEnrolled).toList();
-    }
-
-    private List<String> flags(int member, String url) {
-        List<String> cluster = new ArrayList<>();
-        for (int i = 0; i < options.members(); i++) {
-            if (i != member) {
-                cluster.add("m%d=http://m%d-0:2380".formatted(i, i));
-            }
-        }
-        cluster.add("m%d=%s".formatted(member, url));
-        List<String> flags = new ArrayList<>(options.memberFlags(member));
-        flags.addAll(
-                List.of(
-                        "--name=m" + member,
-                        "--initial-cluster=" + String.join(",", cluster),
-                        "--initial-cluster-token=" + TOKEN,
-                        "--initial-advertise-peer-urls=" + url));
-        if (options.lacksOldEntries()) {
-            flags.add("--max-wals=1");
-            flags.add("--catch-up-from-disk=" + ((options.seed() + member) % 3 != 0));
-        }
-        return flags;
     }
 
     /** A server purges every 30 seconds, which few runs last. */
@@ -255,10 +232,7 @@ final class ServerSimulation {
         long revision = present().getFirst().up().store().currentRevision();
         boolean isDone = true;
         for (SimulatedWatcher watcher : watchers) {
-            if (watcher.next() <= revision) {
-                watcher.askForProgress();
-                isDone = false;
-            }
+            isDone &= watcher.hasReached(revision);
         }
         return isDone;
     }
@@ -275,27 +249,7 @@ final class ServerSimulation {
         for (SimulatedMember member : present()) {
             new MemberCheck(member, model).check();
         }
-        checkHashes(model);
+        MemberCheck.checkHashes(present(), model);
         restores = backups.check(new StoreModel(options.minTtlSeconds()));
-    }
-
-    private void checkHashes(StoreModel model) {
-        long oldest = Math.max(1, model.compacted() + 1);
-        for (long revision :
-                new long[] {
-                    0, Math.min(oldest, model.revision()), (oldest + model.revision()) / 2
-                }) {
-            HashResult first = present().getFirst().up().store().hashKv(revision);
-            for (SimulatedMember member : present()) {
-                HashResult other = member.up().store().hashKv(revision);
-                // A member that got a snapshot may not have seen the last compaction.
-                if (first.compactRevision() == other.compactRevision() && !first.equals(other)) {
-                    throw new Violation(
-                            "hash",
-                            "member 0 has %s, member %d %s"
-                                    .formatted(first, member.index(), other));
-                }
-            }
-        }
     }
 }

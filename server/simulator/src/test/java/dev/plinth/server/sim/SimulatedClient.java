@@ -45,7 +45,7 @@ public final class SimulatedClient {
     private final Timeline time;
     private final SimulationOptions options;
     private final RandomGenerator random;
-    private final SimulatedMember[] members;
+    private final StoreSlot[] members;
     private final Workload workload;
     private final History history;
 
@@ -68,7 +68,7 @@ public final class SimulatedClient {
             int number,
             Timeline time,
             SimulationOptions options,
-            SimulatedMember[] members,
+            StoreSlot[] members,
             Workload workload,
             History history,
             boolean isHolder) {
@@ -94,7 +94,7 @@ public final class SimulatedClient {
 
     /** Sends large puts to one member at a fixed rate, whether it responds or not. */
     void flood() {
-        SimulatedMember asked = SimulatedMember.any(members, random);
+        StoreSlot asked = SimulatedMember.any(members, random);
         for (int i = 0; i < FLOOD_PUTS; i++) {
             time.after(
                     i * options.pauseNanos(),
@@ -108,7 +108,7 @@ public final class SimulatedClient {
         }
     }
 
-    boolean isIdle() {
+    public boolean isIdle() {
         return pending == null;
     }
 
@@ -137,14 +137,14 @@ public final class SimulatedClient {
         }
         isHasty = false;
         last = operation;
-        SimulatedMember member = members[preferred];
+        StoreSlot member = members[preferred];
         if (operation.kind == Operation.Kind.RENEW) {
             member = leaderAsSeenBy(member);
         }
         if (isHolder) {
             preferred = member.index();
         }
-        SimulatedMember asked = member;
+        StoreSlot asked = member;
         pending = operation;
         history.began(operation);
         time.after(
@@ -167,11 +167,11 @@ public final class SimulatedClient {
     }
 
     /** Members forward lease renewals to the leader that they know. */
-    private SimulatedMember leaderAsSeenBy(SimulatedMember member) {
+    private StoreSlot leaderAsSeenBy(StoreSlot member) {
         if (member.isUp()) {
-            long leader = member.up().member().leaderId();
-            for (SimulatedMember other : members) {
-                if (other.isUp() && other.up().member().memberId() == leader) {
+            long leader = member.member().leaderId();
+            for (StoreSlot other : members) {
+                if (other.isUp() && other.member().memberId() == leader) {
                     return other;
                 }
             }
@@ -189,11 +189,10 @@ public final class SimulatedClient {
         }
     }
 
-    private void execute(Operation operation, SimulatedMember asked) {
+    private void execute(Operation operation, StoreSlot asked) {
         switch (operation.kind) {
             case RANGE ->
-                    asked.up()
-                            .member()
+                    asked.member()
                             .readBarrier(
                                     new Barrier() {
                                         @Override
@@ -212,14 +211,14 @@ public final class SimulatedClient {
         }
     }
 
-    private void renew(Operation operation, SimulatedMember asked) {
+    private void renew(Operation operation, StoreSlot asked) {
         long lease = ((LeaseKeepAliveRequest) operation.request).getID();
-        long ttlSeconds = options.renewsLikeEtcd() ? asked.renewLikeEtcd(lease) : 0;
-        operation.leaderTerm = ttlSeconds > 0 ? 0 : asked.up().member().raftTerm();
+        long ttlSeconds = options.renewsLikeEtcd() ? asked.observer().renewLikeEtcd(lease) : 0;
+        operation.leaderTerm = ttlSeconds > 0 ? 0 : asked.member().raftTerm();
         CompletionStage<Long> renewal =
                 ttlSeconds > 0
                         ? CompletableFuture.completedStage(ttlSeconds)
-                        : asked.up().leases().renew(lease);
+                        : asked.leases().renew(lease);
         var _ = renewal.whenComplete((ttl, failure) -> renewed(operation, ttl, failure));
     }
 
@@ -230,7 +229,7 @@ public final class SimulatedClient {
             time.after(
                     0,
                     () -> {
-                        for (SimulatedMember member : members) {
+                        for (StoreSlot member : members) {
                             if (member.isUp()) {
                                 member.observer().requireLeaseUntil(operation.lease(), until);
                             }
@@ -244,9 +243,9 @@ public final class SimulatedClient {
         }
     }
 
-    private void range(Operation operation, SimulatedMember asked) {
+    private void range(Operation operation, StoreSlot asked) {
         RangeRequest request = (RangeRequest) operation.request;
-        try (ReadView view = asked.up().store().read()) {
+        try (ReadView view = asked.store().read()) {
             RangeResult result = view.range(RangeQueries.of(request));
             answered(
                     operation,
@@ -254,7 +253,7 @@ public final class SimulatedClient {
                     parsed(RangeBody.of(result), RangeResponse.getDefaultInstance()));
         } catch (MvccException e) {
             RefusedException reason = MvccRefusals.refusal(e);
-            refused(operation, asked.up().store().currentRevision(), reason.error());
+            refused(operation, asked.store().currentRevision(), reason.error());
         } catch (DatabaseException.Corrupted e) {
             if (!asked.isDamageExpected()) {
                 throw e;
@@ -263,8 +262,8 @@ public final class SimulatedClient {
         }
     }
 
-    private void propose(Operation operation, SimulatedMember asked) {
-        var member = asked.up().member();
+    private void propose(Operation operation, StoreSlot asked) {
+        var member = asked.member();
         long id = member.nextRequestId();
         operation.requestId = id;
         byte[] entry =
@@ -305,6 +304,10 @@ public final class SimulatedClient {
                             case ApplyResult.Refused(RefusedException reason)
                                     when asked.isDamageExpected()
                                             && reason.error().name().startsWith("DAMAGED") ->
+                                    unknown(operation);
+                            // The member whose quota is reached has applied the write all the same.
+                            case ApplyResult.Refused(RefusedException reason)
+                                    when reason.error() == EtcdError.NO_SPACE ->
                                     unknown(operation);
                             case ApplyResult.Refused(RefusedException reason) ->
                                     refused(operation, 0, reason.error());

@@ -25,7 +25,7 @@ public final class SimulatedClock implements Clock {
     }
 
     /** Converts a duration on this clock to simulated time, rounded up. */
-    long toReal(long nanos) {
+    public long toReal(long nanos) {
         return (long) (nanos / speed) + 2;
     }
 }

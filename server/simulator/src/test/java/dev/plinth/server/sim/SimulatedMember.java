@@ -7,8 +7,10 @@ import dev.plinth.raft.MessageType;
 import dev.plinth.server.boot.WholeMember;
 import dev.plinth.server.boot.WholeMember.Joining;
 import dev.plinth.server.boot.WholeMember.Loop;
+import dev.plinth.server.boot.extension.OpenedMember;
 import dev.plinth.server.boot.formation.ClusterPlan;
 import dev.plinth.server.replication.consensus.EntryLog;
+import dev.plinth.server.replication.member.LeaseCalls;
 import dev.plinth.server.shared.agent.Agent;
 import dev.plinth.server.shared.config.ServerConfig;
 import dev.plinth.server.shared.lifecycle.StartException;
@@ -29,7 +31,7 @@ import org.jspecify.annotations.Nullable;
  * A slot for a member, which crashes and restarts on a simulated disk. Its event loops take turns
  * ({@link LoopSchedule}). Work from outside arrives on its socket's thread.
  */
-public final class SimulatedMember implements SimulatedNetwork.Slot, LoopSchedule.Host {
+public final class SimulatedMember implements SimulatedNetwork.Slot, LoopSchedule.Host, StoreSlot {
 
     /** A resumed process has read its clients' backlog within this time. */
     private static final long BACKLOG_NANOS = 2_000_000;
@@ -157,10 +159,10 @@ public final class SimulatedMember implements SimulatedNetwork.Slot, LoopSchedul
     // --- state ---
 
     /** A random slot that has a member. If all are vacant, any slot. */
-    static SimulatedMember any(SimulatedMember[] members, RandomGenerator random) {
+    public static <T extends StoreSlot> T any(T[] members, RandomGenerator random) {
         int first = random.nextInt(members.length);
         for (int i = 0; i < members.length; i++) {
-            SimulatedMember member = members[(first + i) % members.length];
+            T member = members[(first + i) % members.length];
             if (member.isEnrolled()) {
                 return member;
             }
@@ -168,6 +170,7 @@ public final class SimulatedMember implements SimulatedNetwork.Slot, LoopSchedul
         return members[first];
     }
 
+    @Override
     public int index() {
         return index;
     }
@@ -186,7 +189,8 @@ public final class SimulatedMember implements SimulatedNetwork.Slot, LoopSchedul
     }
 
     /** Whether this slot has a member, running or not. */
-    boolean isEnrolled() {
+    @Override
+    public boolean isEnrolled() {
         return isEnrolled;
     }
 
@@ -245,10 +249,11 @@ public final class SimulatedMember implements SimulatedNetwork.Slot, LoopSchedul
     }
 
     /** Number of ends without a clean shutdown. */
-    int crashes() {
+    public int crashes() {
         return crashes;
     }
 
+    @Override
     public boolean isUp() {
         return member != null;
     }
@@ -268,30 +273,28 @@ public final class SimulatedMember implements SimulatedNetwork.Slot, LoopSchedul
     }
 
     /** Observes the running member. */
-    MemberObserver observer() {
+    @Override
+    public MemberObserver observer() {
         return Objects.requireNonNull(observer);
+    }
+
+    @Override
+    public OpenedMember opened() {
+        return up().opened();
+    }
+
+    @Override
+    public Lessor lessor() {
+        return up().lessor();
+    }
+
+    @Override
+    public LeaseCalls leases() {
+        return up().leases();
     }
 
     public boolean isLeader() {
         return member != null && observer().isLeader();
-    }
-
-    /**
-     * Renews a lease as an etcd would, which asks no one as long as it takes itself for the leader.
-     * That can last for two election timeouts after its successor was elected.
-     *
-     * @return the lease's TTL; 0 if it was not renewed
-     */
-    long renewLikeEtcd(long lease) {
-        long deposed = committed.deposedNanos(up().member().raftTerm(), time.now());
-        Lessor lessor = up().lessor();
-        if (!lessor.isPrimary() || !lessor.exists(lease) || deposed > 2 * options.electionNanos()) {
-            return 0;
-        }
-        return lessor.renew(lease, clock.monotonicNanos(), () -> {})
-                        instanceof Lessor.Renewal.Renewed(long ttlSeconds)
-                ? ttlSeconds
-                : 0;
     }
 
     @Override
@@ -313,12 +316,14 @@ public final class SimulatedMember implements SimulatedNetwork.Slot, LoopSchedul
     }
 
     /** Runs an action once, when the current process ends. */
-    void onEnd(Runnable action) {
+    @Override
+    public void onEnd(Runnable action) {
         onEnd.add(action);
     }
 
     /** Runs an action after the current turn, when the entries that it applied are recorded. */
-    void afterTurn(Runnable action) {
+    @Override
+    public void afterTurn(Runnable action) {
         afterTurn.add(action);
     }
 
@@ -358,6 +363,7 @@ public final class SimulatedMember implements SimulatedNetwork.Slot, LoopSchedul
     }
 
     /** Runs work on the member, unless that process has ended. Waits if the process is paused. */
+    @Override
     public void call(int forLife, SimulatedNetwork.Work work) {
         if (time.now() < pausedUntil) {
             held.add(() -> time.after(random.nextLong(BACKLOG_NANOS), () -> run(forLife, work)));
@@ -382,13 +388,13 @@ public final class SimulatedMember implements SimulatedNetwork.Slot, LoopSchedul
     }
 
     /** The disk, to inject errors. From now on, an injected error may end the member. */
-    SimulatedDisk faultyDisk() {
+    public SimulatedDisk faultyDisk() {
         isErrorExpected = true;
         return disk;
     }
 
     /** Crashes the process during one of its next {@code calls} calls that change the disk. */
-    void endWithinCall(int calls, End end) {
+    public void endWithinCall(int calls, End end) {
         endWithinCall = end;
         disk.faults().losePowerAtCall(random.nextInt(calls));
     }
@@ -442,7 +448,16 @@ public final class SimulatedMember implements SimulatedNetwork.Slot, LoopSchedul
         memberId = started.member().memberId();
         committed.quorums().has(memberId, record);
         network[0].assign(index, memberId);
-        observer = new MemberObserver(index, started, record, committed, time, clock, options);
+        observer =
+                new MemberObserver(
+                        index,
+                        started.opened(),
+                        started.lessor(),
+                        record,
+                        committed,
+                        time,
+                        clock,
+                        options);
         batchEnd = observer.seenApplied();
         memory = new MemoryCheck(index, started, record, options);
         forwarded = new ForwardedCheck(index, started, clock, options);

@@ -19,7 +19,7 @@ import org.jspecify.annotations.Nullable;
  * A client that watches some keys and wants every change from a revision on. It reads at its own
  * pace. When its member crashes, it resumes at another one, after the last revision that it has.
  */
-final class SimulatedWatcher {
+public final class SimulatedWatcher {
     private sealed interface Response {
         record Events(WatchEvents events, long revision) implements Response {}
 
@@ -74,7 +74,7 @@ final class SimulatedWatcher {
     private final int number;
     private final Timeline time;
     private final RandomGenerator random;
-    private final SimulatedMember[] members;
+    private final StoreSlot[] members;
     private final History history;
     private final ByteString key;
     private final ByteString end;
@@ -89,11 +89,11 @@ final class SimulatedWatcher {
     private @Nullable Session session;
     private boolean isSteady;
 
-    SimulatedWatcher(
+    public SimulatedWatcher(
             int number,
             Timeline time,
             SimulationOptions options,
-            SimulatedMember[] members,
+            StoreSlot[] members,
             History history) {
         this.number = number;
         this.time = time;
@@ -138,7 +138,7 @@ final class SimulatedWatcher {
         return next;
     }
 
-    void start() {
+    public void start() {
         int kind = random.nextInt(3);
         long offset = 1L + random.nextInt(60);
         if (kind > 0) {
@@ -154,7 +154,7 @@ final class SimulatedWatcher {
     }
 
     /** Stops switching members at random. */
-    void steady() {
+    public void steady() {
         isSteady = true;
     }
 
@@ -174,8 +174,15 @@ final class SimulatedWatcher {
         time.after(random.nextLong(3 * SimulationOptions.SECOND), this::switchAtRandom);
     }
 
-    /** Requests a progress notification. */
-    void askForProgress() {
+    /** Whether it has all changes up to a revision. If not, it asks for a progress notification. */
+    public boolean hasReached(long revision) {
+        if (next <= revision) {
+            askForProgress();
+        }
+        return next > revision;
+    }
+
+    private void askForProgress() {
         Session present = session;
         if (present != null) {
             present.askForProgress();
@@ -188,7 +195,7 @@ final class SimulatedWatcher {
     }
 
     private void open() {
-        SimulatedMember member = SimulatedMember.any(members, random);
+        StoreSlot member = SimulatedMember.any(members, random);
         if (session != null) {
             return;
         }
@@ -260,7 +267,7 @@ final class SimulatedWatcher {
 
     /** A watch stream to one process of a member. */
     private final class Session implements WatchSink {
-        private final SimulatedMember member;
+        private final StoreSlot member;
         private final int life;
         private @Nullable Backend backend;
         private final Deque<Response> queue = new ArrayDeque<>();
@@ -270,18 +277,18 @@ final class SimulatedWatcher {
         private boolean isRefusing;
         private boolean isSending;
 
-        Session(SimulatedMember member) {
+        Session(StoreSlot member) {
             this.member = member;
             this.life = member.life();
         }
 
         boolean isHistoryWhole() {
-            return member.isUp() && member.up().backend() == backend;
+            return member.isUp() && member.backend() == backend;
         }
 
         void create() {
-            backend = member.up().backend();
-            WatchStream opened = member.up().store().watchHub().open(this);
+            backend = member.backend();
+            WatchStream opened = member.store().watchHub().open(this);
             stream = opened;
             watchId =
                     opened.watch(
@@ -389,9 +396,7 @@ final class SimulatedWatcher {
 
         private List<Event> parsed(WatchEvents events) {
             List<byte[]> encoded =
-                    wantsPrevious
-                            ? events.encodedWithPrevious(member.up().store())
-                            : events.encoded();
+                    wantsPrevious ? events.encodedWithPrevious(member.store()) : events.encoded();
             List<Event> parsed = new ArrayList<>();
             for (byte[] event : encoded) {
                 try {

@@ -1,6 +1,7 @@
 package dev.plinth.server.sim;
 
 import dev.plinth.server.boot.WholeMember.Limits;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.random.RandomGenerator;
 import java.util.random.RandomGeneratorFactory;
@@ -83,7 +84,7 @@ public record SimulationOptions(
     };
 
     /** Kinds of faults. */
-    record Faults(
+    public record Faults(
             boolean crash,
             boolean partition,
             boolean pause,
@@ -181,7 +182,7 @@ public record SimulationOptions(
         return catchesUpFromDisk && seed % 2 == 0;
     }
 
-    long electionNanos() {
+    public long electionNanos() {
         return electionMillis * MILLI;
     }
 
@@ -203,6 +204,29 @@ public record SimulationOptions(
                 "--catch-up-from-disk=" + catchesUpFromDisk,
                 "--compaction-batch-limit=" + compactionBatch,
                 "--wal-write-path=" + writePath);
+    }
+
+    /** All flags of a member of a cluster that is founded with a fixed list. */
+    public List<String> clusterFlags(int member, String url) {
+        List<String> cluster = new ArrayList<>();
+        for (int i = 0; i < members(); i++) {
+            if (i != member) {
+                cluster.add("m%d=http://m%d-0:2380".formatted(i, i));
+            }
+        }
+        cluster.add("m%d=%s".formatted(member, url));
+        List<String> flags = new ArrayList<>(memberFlags(member));
+        flags.addAll(
+                List.of(
+                        "--name=m" + member,
+                        "--initial-cluster=" + String.join(",", cluster),
+                        "--initial-cluster-token=simulation",
+                        "--initial-advertise-peer-urls=" + url));
+        if (lacksOldEntries()) {
+            flags.add("--max-wals=1");
+            flags.add("--catch-up-from-disk=" + ((seed() + member) % 3 != 0));
+        }
+        return flags;
     }
 
     /** These options for a run that is so many times longer, with as many requests and faults. */

@@ -4,6 +4,7 @@ import com.google.protobuf.ByteString;
 import com.google.protobuf.Message;
 import dev.plinth.api.etcdserverpb.AlarmRequest;
 import dev.plinth.api.etcdserverpb.AlarmResponse;
+import dev.plinth.api.etcdserverpb.AlarmType;
 import dev.plinth.api.etcdserverpb.CompactionRequest;
 import dev.plinth.api.etcdserverpb.Compare;
 import dev.plinth.api.etcdserverpb.DeleteRangeRequest;
@@ -28,7 +29,9 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.NavigableMap;
+import java.util.Set;
 import java.util.TreeMap;
+import java.util.TreeSet;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -51,6 +54,11 @@ public final class StoreModel {
             new TreeMap<>(ByteString.unsignedLexicographicalComparator());
     private final List<Event> events = new ArrayList<>();
     private final Map<Long, Long> leases = new HashMap<>();
+    private final Set<String> users = new TreeSet<>();
+
+    /** The members that have raised the alarm NOSPACE. */
+    private final Set<Long> full = new TreeSet<>();
+
     private long revision = 1;
     private long compacted = -1;
     private boolean hasChanged;
@@ -72,6 +80,14 @@ public final class StoreModel {
 
     Map<Long, Long> leases() {
         return leases;
+    }
+
+    Set<String> users() {
+        return users;
+    }
+
+    void forgetAlarms() {
+        full.clear();
     }
 
     /** All changes so far, in order. */
@@ -105,6 +121,10 @@ public final class StoreModel {
     }
 
     private Message execute(InternalRaftRequest request) throws Refusal {
+        if (!full.isEmpty()
+                && (request.hasPut() || request.hasLeaseGrant() || hasPut(request.getTxn()))) {
+            throw new Refusal(EtcdError.NO_SPACE);
+        }
         if (request.hasPut()) {
             requireLease(request.getPut());
             return put(request.getPut()).build();
@@ -124,14 +144,39 @@ public final class StoreModel {
         if (request.hasLeaseRevoke()) {
             return revoke(request.getLeaseRevoke().getID());
         }
-        if (request.hasAlarm() && request.getAlarm().getAction() == AlarmRequest.AlarmAction.GET) {
-            // The backup's heartbeat.
-            return AlarmResponse.getDefaultInstance();
+        if (request.hasAlarm()) {
+            return alarm(request.getAlarm());
+        }
+        if (request.hasAuthUserAdd()) {
+            users.add(request.getAuthUserAdd().getName());
+            return request.getAuthUserAdd();
+        }
+        if (request.hasClusterVersionSet()) {
+            return request.getClusterVersionSet();
         }
         if (request.hasClusterMemberAttrSet()) {
             return request.getClusterMemberAttrSet();
         }
         throw new Violation("log", "unexpected request " + Operation.oneLine(request));
+    }
+
+    private static boolean hasPut(TxnRequest txn) {
+        return txn.getSuccessList().stream().anyMatch(RequestOp::hasRequestPut)
+                || txn.getFailureList().stream().anyMatch(RequestOp::hasRequestPut);
+    }
+
+    /** Heartbeats, probes and changes of the catalog only list the alarms. */
+    private Message alarm(AlarmRequest request) {
+        if (request.getAction() != AlarmRequest.AlarmAction.GET
+                && request.getAlarm() != AlarmType.NOSPACE) {
+            throw new Violation("log", "unexpected alarm " + Operation.oneLine(request));
+        }
+        switch (request.getAction()) {
+            case ACTIVATE -> full.add(request.getMemberID());
+            case DEACTIVATE -> full.remove(request.getMemberID());
+            default -> {}
+        }
+        return AlarmResponse.getDefaultInstance();
     }
 
     /** The revision of the current request's changes. */

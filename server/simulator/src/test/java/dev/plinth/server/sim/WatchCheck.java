@@ -12,17 +12,17 @@ import java.util.List;
  * Checks a watcher's events against the committed log: it must get every change that it asked for,
  * once, in order, and with the correct previous pair.
  */
-final class WatchCheck {
+public final class WatchCheck {
     private static final Comparator<ByteString> ORDER =
             ByteString.unsignedLexicographicalComparator();
 
     private final StoreModel model;
 
-    WatchCheck(StoreModel model) {
+    public WatchCheck(StoreModel model) {
         this.model = model;
     }
 
-    void check(SimulatedWatcher watcher) {
+    public void check(SimulatedWatcher watcher) {
         for (SimulatedWatcher.Stretch stretch : watcher.stretches()) {
             compare(watcher, stretch, Math.min(stretch.to(), watcher.next()));
             if (stretch.compactedAt() > 0 && stretch.syncedTo() > 0) {

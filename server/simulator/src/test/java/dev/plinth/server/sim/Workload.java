@@ -24,6 +24,7 @@ import org.jspecify.annotations.Nullable;
  */
 public final class Workload {
     private static final int REGISTERS = 3;
+    private static final long NUMBERS_EACH = 1_000_000;
     private static final int RENEWALS_PER_LEASE = 50;
     private static final long KEYS_PER_REQUEST_MAX = 6;
     private static final int VALUE_BYTES_MAX = 600;
@@ -57,6 +58,13 @@ public final class Workload {
             keys[1] = ByteString.copyFromUtf8(prefix + 1);
         }
         this.history = history;
+    }
+
+    /** Makes its values and leases differ from those of workloads with other numbers. */
+    public Workload numbered(int number) {
+        values = number * NUMBERS_EACH;
+        leaseIds += values;
+        return this;
     }
 
     private static ByteString[] keys(String form, int count) {

@@ -465,7 +465,7 @@ public final class SimulatedDisk implements Disk {
 
     long freeBytes() {
         long capacity = faults.capacityBytes();
-        return capacity == Long.MAX_VALUE ? capacity : capacity - usedBytes(root);
+        return capacity == Long.MAX_VALUE ? capacity : Math.max(0, capacity - usedBytes(root));
     }
 
     private static long usedBytes(Inode inode) {

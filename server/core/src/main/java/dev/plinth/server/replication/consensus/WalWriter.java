@@ -21,6 +21,7 @@ import java.util.List;
 import java.util.function.BooleanSupplier;
 import java.util.function.Consumer;
 import java.util.function.IntSupplier;
+import java.util.function.UnaryOperator;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -64,7 +65,7 @@ public final class WalWriter implements Agent {
 
     private record Shrink(long durableIndex) {}
 
-    private final EntryLog log;
+    private EntryLog log;
     private final MemoryStorage storage;
     private final Clock clock;
     private final Track writes;
@@ -131,6 +132,11 @@ public final class WalWriter implements Agent {
         this.markedIndex = storage.firstIndex() - 1;
         this.lastIndex = storage.lastIndex();
         this.committedIndex = Math.min(written.commit(), lastIndex);
+    }
+
+    /** Puts something around the log, such as a simulator's record. Only before the first turn. */
+    public void wrapLog(UnaryOperator<EntryLog> wrapper) {
+        log = wrapper.apply(log);
     }
 
     /** Connects the writer. Call this before handing over any work. */

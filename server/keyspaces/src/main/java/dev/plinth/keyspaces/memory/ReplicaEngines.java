@@ -1,0 +1,20 @@
+package dev.plinth.keyspaces.memory;
+
+import dev.plinth.server.boot.engine.Engine;
+import dev.plinth.server.shared.lifecycle.RunningParts;
+import dev.plinth.server.shared.memory.MemoryShare.Kind;
+import dev.plinth.server.state.storage.EngineOptions;
+
+/**
+ * Sizes the engines of replicas: {@link KeyspaceEngines} in a server, and its own in a simulator.
+ */
+public interface ReplicaEngines {
+    /** How to open a replica's files. */
+    EngineOptions options();
+
+    /** What all stores have together; 0 if there is no limit. */
+    long totalBytes(Kind kind);
+
+    /** Gives an opened replica its share of the memory and the disk, until its parts are closed. */
+    void join(Engine engine, RunningParts parts);
+}

@@ -1,0 +1,88 @@
+package dev.plinth.server.sim.keyspaces;
+
+import dev.plinth.keyspaces.catalog.Keyspace;
+import dev.plinth.keyspaces.replica.Replica;
+import dev.plinth.keyspaces.replica.Replicas;
+import dev.plinth.server.shared.lifecycle.StartException;
+import dev.plinth.server.sim.Violation;
+import dev.plinth.server.state.storage.DamageException;
+import java.io.IOException;
+import java.nio.file.Path;
+import java.util.OptionalLong;
+import java.util.Set;
+import java.util.TreeSet;
+import org.jspecify.annotations.Nullable;
+
+/** Passes a keeper's work on to the real replicas, and checks what it does to their files. */
+record CheckedReplicas(KeyspaceProcess process, Replicas real) implements Replicas {
+    private Tenant tenant(long clusterId) {
+        return process.world.tenant(clusterId);
+    }
+
+    @Override
+    public void found(Keyspace keyspace, long replicaId, @Nullable Path snapshot)
+            throws StartException {
+        process.world.founding(keyspace, snapshot);
+        real.found(keyspace, replicaId, snapshot);
+    }
+
+    @Override
+    public void prepare(Keyspace keyspace, long replicaId) throws StartException {
+        if (!process.disk.exists(directory(keyspace))) {
+            tenant(keyspace.clusterId()).making(replicaId);
+        }
+        real.prepare(keyspace, replicaId);
+        if (replicaId != process.machine.memberId()) {
+            process.world.count("replica replaced");
+        }
+    }
+
+    @Override
+    public Replica open(Keyspace keyspace, Runnable onChange) throws StartException {
+        Tenant tenant = tenant(keyspace.clusterId());
+        boolean isDamaged = tenant.isDamaged(real.storedId(keyspace).orElse(0));
+        try {
+            Replica replica = real.open(keyspace, onChange);
+            tenant.slot(process.machine).started(process, replica);
+            return replica;
+        } catch (StartException | RuntimeException | AssertionError e) {
+            boolean isCalledDamage =
+                    e instanceof Exception failure && DamageException.isDamage(failure);
+            if (process.hasPower()
+                    && !isDamaged
+                    && (isCalledDamage || !SimulatedThreads.isInjected(e))) {
+                process.world.fail(
+                        new Violation(
+                                "start of " + tenant + " on member " + process.machine.index(), e));
+            }
+            throw e;
+        }
+    }
+
+    @Override
+    public void delete(long clusterId) throws IOException {
+        process.world.promises.deletingFiles(tenant(clusterId));
+        real.delete(clusterId);
+    }
+
+    @Override
+    public OptionalLong storedId(Keyspace keyspace) throws StartException {
+        return real.storedId(keyspace);
+    }
+
+    @Override
+    public Set<Long> stored() throws IOException {
+        // The order of the real set differs from one JVM to the next.
+        return new TreeSet<>(real.stored());
+    }
+
+    @Override
+    public Path directory(Keyspace keyspace) {
+        return real.directory(keyspace);
+    }
+
+    @Override
+    public void setAside(long clusterId) throws IOException {
+        real.setAside(clusterId);
+    }
+}
