@@ -244,14 +244,16 @@ final class CatalogRules {
         if (!keyspace.origin().wasActive()) {
             throw refused("the creation of keyspace " + name + " never ended; create it again");
         }
-        long remaining =
-                keyspace.seats().keySet().stream().filter(members.members()::containsKey).count();
-        if (remaining * 2 <= keyspace.seats().size()) {
+        // A learner has no vote in the group. A member that is gone may have had one.
+        List<Long> voters = new ArrayList<>(keyspace.seats().keySet());
+        voters.removeAll(members.confState().learners());
+        long remaining = voters.stream().filter(members.members()::containsKey).count();
+        if (remaining * 2 <= voters.size()) {
             throw refused(
                     "only "
                             + remaining
                             + " of the "
-                            + keyspace.seats().size()
+                            + voters.size()
                             + " members that had keyspace "
                             + name
                             + " are still in the cluster; create a new one from its files");

@@ -196,6 +196,18 @@ class CatalogStoreTest {
         refused("only 1 of the 2 members", new Change.Undelete(10));
     }
 
+    /** Its group would come back without a majority, and block all removals of members. */
+    @Test
+    void undeleteDoesNotCountOnLearners() throws RefusedException {
+        active("shop", 10, SHOP);
+        apply(
+                new Change.Seat(10, 2, 2),
+                new Change.Seat(10, 4, 4),
+                new Change.Delete(10, 100, false));
+        members.remove(2L);
+        refused("only 1 of the 2 members", new Change.Undelete(10));
+    }
+
     @Test
     void oldestRetiredNamesAreForgotten() throws RefusedException {
         Address before = clients("first");
