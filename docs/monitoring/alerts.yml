@@ -207,6 +207,20 @@ groups:
           severity: critical
         annotations:
           summary: "the keyspace {{ $labels.keyspace }} has used 90 % of its quota: compact and defragment, or raise the quota"
+      - alert: PlinthKeyspaceBackupBehind
+        expr: plinth_keyspace_backup_lag_seconds{job="plinth"} > 60
+        for: 5m
+        labels:
+          severity: critical
+        annotations:
+          summary: "the backup of a keyspace that {{ $labels.instance }} leads lacks the changes of {{ $value | humanizeDuration }}"
+      - alert: PlinthKeyspaceBackupFails
+        expr: plinth_keyspace_backup_failing{job="plinth"} > 0
+        for: 15m
+        labels:
+          severity: warning
+        annotations:
+          summary: "the backups of {{ $value }} keyspaces keep failing on {{ $labels.instance }}; its log names them"
       - alert: PlinthKeyspacePortClosed
         expr: plinth_keyspace_replicas{job="plinth", condition="port-closed"} > 0
         for: 1m

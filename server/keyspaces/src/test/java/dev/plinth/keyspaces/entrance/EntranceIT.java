@@ -323,13 +323,13 @@ class EntranceIT {
         assertThat(way(metricsPort, "", "shop").get("/metrics").status()).isEqualTo(403);
     }
 
-    /** A rule with a wrong name or label would never fire. */
+    /** A rule with a wrong name or label would never fire. This member has no backup. */
     private static void assertAlertsFindTheirSeries(String metrics) throws Exception {
         String rules =
                 Files.readString(Launcher.ofProject().resolveSibling("docs/monitoring/alerts.yml"));
         assertThat(
                         Pattern.compile(
-                                        "(plinth_keyspace_\\w+\\{)job=\"plinth\"(?:, (\\w+=\"[^\"]+\"))?")
+                                        "(plinth_keyspace_(?!backup_)\\w+\\{)job=\"plinth\"(?:, (\\w+=\"[^\"]+\"))?")
                                 .matcher(rules)
                                 .results()
                                 .map(asked ->
