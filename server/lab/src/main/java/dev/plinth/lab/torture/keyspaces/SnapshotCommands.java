@@ -17,7 +17,7 @@ import java.util.List;
  * A command that fails throws an {@link IOException} with its words.
  */
 record SnapshotCommands(String launcher, ProcessGuardian guardian) {
-    private static final Duration LIMIT = Duration.ofMinutes(1);
+    private static final Duration LIMIT = Duration.ofMinutes(2);
 
     Outcome create(TortureMember member, String name, Path snapshot, int port)
             throws IOException, InterruptedException {
@@ -34,6 +34,8 @@ record SnapshotCommands(String launcher, ProcessGuardian guardian) {
         List<String> command = new ArrayList<>(List.of(launcher, "ctl", "keyspace"));
         command.addAll(words);
         command.addAll(List.of("--from=" + snapshot, "--timeout=20s", "--write-out=json"));
+        // On a busy machine, a new JVM misses the usual limits for its first call.
+        command.addAll(List.of("--dial-timeout=15s", "--command-timeout=15s"));
         command.addAll(member.ctlFlags());
         Path out = Path.of(snapshot + ".out");
         Path errors = Path.of(snapshot + ".errors");
