@@ -51,6 +51,22 @@ final class ApiPage {
                     where,
                     verdicts.get("client" + http.route().paths().getFirst()));
         }
+        page.heading("Keyspaces");
+        page.paragraph(
+                """
+                A [keyspace](../operate/keyspaces.md) serves the client port's calls and paths, with its own users. It refuses
+                changes of the members, `Downgrade`, `/debug/*`, and Plinth's own calls except `Du`, `Top` and `Doctor`.
+                """);
+        page.paragraph(
+                """
+                The metrics port has `/keyspaces/NAME/metrics`, `/keyspaces/NAME/health`, `/keyspaces/NAME/livez` and
+                `/keyspaces/NAME/readyz` for each keyspace. That port responds to a tenant's certificate with 403.
+                """);
+        page.paragraph(
+                """
+                On the peer port, `/plinth/keyspaces/link` upgrades to `plinth-link/1`, which carries the raft messages of all
+                keyspaces. A keyspace's other requests go below `/plinth/keyspaces/CLUSTERID`, and get 404 where it does not run.
+                """);
         page.heading("Peer port");
         page.table("path", "who may call it", "only with", "compared with etcd");
         for (PeerRoute peer : PeerRoute.values()) {

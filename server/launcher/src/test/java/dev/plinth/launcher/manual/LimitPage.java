@@ -25,6 +25,7 @@ final class LimitPage {
                     "--auth-token-ttl",
                     "PASSWORD_BYTES_MAX",
                     "--max-learners",
+                    "KEYSPACES_MAX",
                     "--snapshot-catchup-entries");
 
     private LimitPage() {}
