@@ -222,6 +222,7 @@ public final class TortureCluster implements AutoCloseable {
      */
     public void replace(TortureMember member) throws IOException, InterruptedException {
         if (hasKeyspaces) {
+            member.expectLearner();
             removeFromKeyspaces(member);
         }
         List<ClusterMember> now = changedMembers(member, false);

@@ -58,6 +58,8 @@ public final class TortureMember extends MemberProcess implements AutoCloseable 
     /** The process that should be running; null if it was stopped on purpose or has exited. */
     private @Nullable Process expected;
 
+    private volatile boolean hasRejoinedAsLearner;
+
     /** Whether there is no space on the disk right now. */
     private boolean isDiskFull;
 
@@ -335,6 +337,17 @@ public final class TortureMember extends MemberProcess implements AutoCloseable 
 
     public Path keyspacesFolder() {
         return files().resolve("keyspaces");
+    }
+
+    /** Call this before the member, or one of its replicas, comes back as a learner. */
+    public void expectLearner() {
+        hasRejoinedAsLearner = true;
+    }
+
+    /** Whether this is a refusal that a fault has caused: as in etcd, a learner serves no watch. */
+    public boolean refusesAsLearner(EtcdException failure) {
+        return hasRejoinedAsLearner
+                && String.valueOf(failure.getMessage()).contains("rpc not supported for learner");
     }
 
     /** Starts a member that exits when it has been removed. */

@@ -243,6 +243,12 @@ public final class FaultRunner {
                     victim.kill();
                     cluster.replace(victim);
                     awaitServing(victim);
+                    for (ActiveKeyspace keyspace : keyspaces) {
+                        String flaw = keyspace.awaitWhole();
+                        if (flaw != null) {
+                            throw new IOException(flaw);
+                        }
+                    }
                 } finally {
                     replaceLock.unlock();
                 }

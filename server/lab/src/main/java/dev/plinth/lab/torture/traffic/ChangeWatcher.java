@@ -24,6 +24,7 @@ import java.util.function.LongSupplier;
 public final class ChangeWatcher implements AutoCloseable {
     private static final long RETRY_MILLIS = 50;
 
+    private final StoreAccess access;
     private final String member;
     private final ChangeLog log;
     private final Violations violations;
@@ -34,6 +35,7 @@ public final class ChangeWatcher implements AutoCloseable {
 
     public ChangeWatcher(
             StoreAccess member, ChangeLog log, Violations violations, LongSupplier clock) {
+        this.access = member;
         this.member = member.name();
         this.log = log;
         this.violations = violations;
@@ -58,7 +60,9 @@ public final class ChangeWatcher implements AutoCloseable {
             } catch (EtcdException.Compacted e) {
                 compacted(e.compactRevision());
             } catch (EtcdException e) {
-                if (!isClosing) {
+                if (access.member().refusesAsLearner(e)) {
+                    pause();
+                } else if (!isClosing) {
                     violations.addAt(
                             clock.getAsLong(),
                             "a watch stays open",

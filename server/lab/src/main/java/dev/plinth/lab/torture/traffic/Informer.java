@@ -86,7 +86,7 @@ final class Informer implements AutoCloseable {
         } catch (EtcdException.Compacted e) {
             compacted(opened, e.compactRevision());
         } catch (EtcdException e) {
-            if (!isClosing) {
+            if (!isClosing && !member.member().refusesAsLearner(e)) {
                 stage.broken(
                         "a watch stays open",
                         "the watch of %s at %s ended: %s"
