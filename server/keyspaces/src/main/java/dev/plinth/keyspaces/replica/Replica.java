@@ -45,6 +45,10 @@ public interface Replica extends AutoCloseable {
     /** Whether its group knows it, so that it can serve clients. */
     boolean isAnnounced();
 
+    default boolean isLearner() {
+        return opened().consensus().member().isLearner();
+    }
+
     @Nullable End end();
 
     /** Follows new settings, such as the quota and the port in its client URLs. */

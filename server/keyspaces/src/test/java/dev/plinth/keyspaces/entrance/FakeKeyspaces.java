@@ -19,6 +19,7 @@ import java.util.TreeMap;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.CopyOnWriteArrayList;
+import java.util.function.BooleanSupplier;
 import java.util.function.LongConsumer;
 import org.jspecify.annotations.Nullable;
 
@@ -52,8 +53,13 @@ final class FakeKeyspaces implements LocalKeyspaces {
     }
 
     /** A replica that is ready, and has the services of the member if there is one. */
-    @SuppressWarnings("ReferenceEquality") // this is its equals
     static Replica replica(long clusterId, @Nullable RunningMember member) {
+        return replica(clusterId, member, () -> false);
+    }
+
+    @SuppressWarnings("ReferenceEquality") // this is its equals
+    static Replica replica(
+            long clusterId, @Nullable RunningMember member, BooleanSupplier isLearner) {
         return (Replica)
                 Proxy.newProxyInstance(
                         Replica.class.getClassLoader(),
@@ -62,6 +68,7 @@ final class FakeKeyspaces implements LocalKeyspaces {
                                 switch (method.getName()) {
                                     case "clusterId" -> clusterId;
                                     case "isAnnounced" -> true;
+                                    case "isLearner" -> isLearner.getAsBoolean();
                                     case "end" -> null;
                                     case "services" -> Objects.requireNonNull(member).services();
                                     case "addedCalls" -> Map.of();

@@ -12,6 +12,7 @@ import dev.plinth.keyspaces.replica.Replica;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Random;
+import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.Test;
@@ -95,6 +96,19 @@ class ReceptionTest {
         reception.review();
         assertThat(patient.state).isEqualTo("cut");
         assertThat(connect(1, "").state).isEqualTo("not-running-here");
+    }
+
+    @Test
+    void newReplicaOfAVoterServesOnlyOnceItVotes() {
+        AtomicBoolean isLearner = new AtomicBoolean(true);
+        keyspaces.set(Address.NONE, running(1, ""));
+        keyspaces.running.put(1L, FakeKeyspaces.replica(1, null, isLearner::get));
+        Client client = connect(1, "");
+        assertThat(client.state).isEqualTo("waiting");
+
+        isLearner.set(false);
+        reception.review();
+        assertThat(client.state).isEqualTo("served");
     }
 
     @Test

@@ -339,7 +339,7 @@ public final class TortureMember extends MemberProcess implements AutoCloseable 
         return files().resolve("keyspaces");
     }
 
-    /** Call this before the member, or one of its replicas, comes back as a learner. */
+    /** Call this before the member comes back as a learner. */
     public void expectLearner() {
         hasRejoinedAsLearner = true;
     }

@@ -57,7 +57,6 @@ record Damage(ActiveKeyspace keyspace, Harm harm) {
         // A group that is still taking in a new member may need this copy for its majority.
         require(keyspace.awaitWhole());
         victim.kill();
-        victim.expectLearner();
         try {
             ruin(victim.keyspacesFolder().resolve(keyspace.name() + "." + keyspace.entry().id()));
         } finally {
