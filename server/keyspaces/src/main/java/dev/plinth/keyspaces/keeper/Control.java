@@ -1,6 +1,7 @@
 package dev.plinth.keyspaces.keeper;
 
 import dev.plinth.keyspaces.catalog.Address;
+import dev.plinth.keyspaces.catalog.Catalog;
 import dev.plinth.keyspaces.catalog.Change;
 import dev.plinth.keyspaces.catalog.Keyspace;
 import dev.plinth.keyspaces.local.KeyspaceControl;
@@ -40,7 +41,8 @@ final class Control implements KeyspaceControl {
     @Override
     public CompletionStage<Keyspace> create(
             String name, Address address, long quotaBytes, @Nullable Path snapshot) {
-        return begin(new Creation.Order(name, address, quotaBytes, snapshot, null));
+        return begin(new Creation.Order(name, address, quotaBytes, snapshot, null))
+                .thenCompose(made -> spread(Address.NONE, address).thenApply(_ -> made));
     }
 
     @Override
@@ -65,7 +67,16 @@ final class Control implements KeyspaceControl {
     @Override
     public CompletionStage<Void> update(
             String name, Address before, Address after, long quotaBytes) {
-        return change(new Change.Update(name, before, after, quotaBytes));
+        return change(new Change.Update(name, before, after, quotaBytes))
+                .thenCompose(_ -> spread(name.equals(Catalog.MAIN) ? after : before, after));
+    }
+
+    /** Completes when all members know the names that a keyspace has gained. */
+    private CompletionStage<Void> spread(Address before, Address after) {
+        return before.serverNames().containsAll(after.serverNames())
+                        && before.clientNames().containsAll(after.clientNames())
+                ? CompletableFuture.completedStage(null)
+                : inTurn(done -> new NameCheck(desk, done).start());
     }
 
     @Override

@@ -66,6 +66,7 @@ public final class Keeper implements Agent {
                         new Comparisons(kept, host.peers(), turns, host.clock(), host.log()),
                         due::add);
         control = new Control(desk, this::tender);
+        turns.post(kept::keeperStarted);
         turns.post(this::lookAtAll);
         turns.post(this::listFiles);
     }

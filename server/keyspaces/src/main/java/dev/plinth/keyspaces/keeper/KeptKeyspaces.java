@@ -33,6 +33,7 @@ public final class KeptKeyspaces implements LocalKeyspaces {
     private final Map<Long, String> troubles = new ConcurrentHashMap<>();
     private final List<Runnable> listeners = new CopyOnWriteArrayList<>();
     private final List<LongConsumer> replicaListeners = new CopyOnWriteArrayList<>();
+    private volatile boolean hasKeeper;
 
     /**
      * Creates the view of a member.
@@ -101,6 +102,7 @@ public final class KeptKeyspaces implements LocalKeyspaces {
                 main.clusterId(),
                 store.serial(),
                 clock.wallMillis(),
+                hasKeeper && !store.isBehind(),
                 replica != null && serves ? groups.apply(replica) : null);
     }
 
@@ -109,6 +111,11 @@ public final class KeptKeyspaces implements LocalKeyspaces {
         return store.isBehind()
                 ? CompletableFuture.failedStage(RefusedException.unmapped(BEHIND))
                 : main.propose(store.encode(change));
+    }
+
+    /** The keeper gets its first turn only once the entrance has the client ports. */
+    void keeperStarted() {
+        hasKeeper = true;
     }
 
     CatalogStore store() {

@@ -31,7 +31,7 @@ record Survey(List<Report> reports, List<String> silences) {
         return all;
     }
 
-    private static CompletionStage<Survey> ask(
+    static CompletionStage<Survey> ask(
             MainStore main, Peers peers, long clusterId, ClusterMember member, int url) {
         if (url == member.peerUrls().size()) {
             return CompletableFuture.completedStage(silence(member, "does not respond"));

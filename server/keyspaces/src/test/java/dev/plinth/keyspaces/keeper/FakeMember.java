@@ -100,6 +100,9 @@ final class FakeMember {
     /** Whether it runs a release without keyspaces. */
     boolean isOld;
 
+    /** Whether it gets no entries, although it responds to questions. */
+    boolean isCutOff;
+
     @Nullable Life life;
     private final FakeCluster cluster;
     private Map<String, ByteString> checkpoint = Map.of();
@@ -175,7 +178,7 @@ final class FakeMember {
         if (now == null) {
             return;
         }
-        if (now.applied < cluster.entries.size()) {
+        if (!isCutOff && now.applied < cluster.entries.size()) {
             steps.add(step(() -> apply(now, cluster.entries.get(now.applied++))));
         }
         if (!isOld && (now.isAwake || now.keeper.idleNanosMax() == 0)) {

@@ -362,4 +362,20 @@ class KeeperTest {
         refused("the member is stopping", call);
         assertFalse(cluster.group(id).runsOn(one));
     }
+
+    @Test
+    void newNameSucceedsOnlyOnceEveryMemberKnowsIt() {
+        Address first = new Address(0, List.of("shop.db"), List.of());
+        Address second = new Address(0, List.of("shop.db"), List.of("api"));
+        await(one.control().create("shop", first, 0, null));
+        three.isCutOff = true;
+        refused("but not on member 3 (m3)", one.control().update("shop", first, second, 0));
+        await(one.control().update("shop", second, first, 5));
+        CompletableFuture<Void> call =
+                one.control().update("shop", first, second, 0).toCompletableFuture();
+        cluster.run(1);
+        assertFalse(call.isDone());
+        three.isCutOff = false;
+        await(call);
+    }
 }
