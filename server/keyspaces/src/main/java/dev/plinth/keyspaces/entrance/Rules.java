@@ -124,10 +124,7 @@ public final class Rules {
             return new Choice.Refused(Refusal.UNKNOWN_NAME);
         }
         List<String> listed = keyspace.address().clientNames();
-        boolean isEntitled =
-                listed.isEmpty()
-                        ? !byClientName.containsKey(client) || mainClientNames.contains(client)
-                        : listed.contains(client);
+        boolean isEntitled = listed.isEmpty() ? !isTenant(client) : listed.contains(client);
         return isEntitled ? new Choice.To(keyspace) : new Choice.Refused(Refusal.NOT_ENTITLED);
     }
 

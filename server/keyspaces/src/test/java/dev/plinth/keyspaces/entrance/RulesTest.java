@@ -55,7 +55,7 @@ class RulesTest {
                     11 | shop.test  | stranger | open 1
                     11 | ''         | root     | open 1
                     11 | ''         | both     | open 1
-                    11 | ''         | former   | open 1
+                    11 | ''         | former   | not-entitled
                     11 | ''         | shop     | not-entitled
                     11 | ''         | lost     | not-entitled
                     12 | open.test  | shop     | shop 4
