@@ -34,8 +34,13 @@ final class FairPool implements AutoCloseable {
      * @param width how many tasks run at a time, besides those that are stuck
      * @param threadsMax how many run at most, with those
      * @param stuckNanos after how long a task counts as stuck
+     * @param crowded from so many running tasks on, only a share that runs none starts one
      */
-    record Limits(int width, int threadsMax, long stuckNanos) {}
+    record Limits(int width, int threadsMax, long stuckNanos, int crowded) {
+        Limits(int width, int threadsMax, long stuckNanos) {
+            this(width, threadsMax, stuckNanos, threadsMax);
+        }
+    }
 
     private final Limits limits;
     private final ThreadFactory threads;
@@ -256,14 +261,22 @@ final class FairPool implements AutoCloseable {
 
     private void dispatch() {
         while (!ready.isEmpty() && !isClosed && busy.size() < limits.threadsMax()) {
+            Share next = busy.size() < limits.crowded() ? ready.first() : firstWithoutThread();
+            if (next == null) {
+                return;
+            }
             long now = clock.monotonicNanos();
             Worker worker = !hasRoom(now) ? null : idle.isEmpty() ? newWorker() : idle.pop();
             if (worker == null) {
                 planCheck();
                 return;
             }
-            worker.assign(ready.first(), now);
+            worker.assign(next, now);
         }
+    }
+
+    private @Nullable Share firstWithoutThread() {
+        return ready.stream().filter(share -> share.running == 0).findFirst().orElse(null);
     }
 
     private boolean hasRoom(long nowNanos) {

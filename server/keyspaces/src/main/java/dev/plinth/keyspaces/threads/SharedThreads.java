@@ -79,7 +79,13 @@ public final class SharedThreads implements ReplicaThreads, AutoCloseable {
         deliveries = urgent("watch", cores);
         timers = urgent("timer", 1);
         // These only compute, so more threads would take the cores from everything else.
-        computations = patient("compute", halfOfCores, 2 * cores + 4, 100);
+        // But one can take minutes, so spare threads are kept for keyspaces that have none.
+        int crowded = 2 * cores + 4;
+        computations =
+                pool(
+                        new FairPool.Limits(
+                                halfOfCores, crowded + SPARE_THREADS, 100 * MILLI, crowded),
+                        threads("compute", Scheduling::patiently));
         passwords = patient("login", halfOfCores, cores + 1, 200);
         transfers = patient("transfer", SYNCS_AT_ONCE, TRANSFERS_MAX, 5);
     }

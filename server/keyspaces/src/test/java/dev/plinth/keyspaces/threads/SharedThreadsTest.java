@@ -182,4 +182,25 @@ class SharedThreadsTest {
         assertThatThrownBy(() -> calls.timer().schedule(() -> {}, 0, TimeUnit.SECONDS))
                 .isInstanceOf(RejectedExecutionException.class);
     }
+
+    @Test
+    void longComputationsOfAFewKeyspacesLeaveAThreadForTheNext() throws Exception {
+        Semaphore begun = new Semaphore(0);
+        for (int keyspace = 0; keyspace < 4; keyspace++) {
+            Executor pool = open().calls().get().computations();
+            for (int task = 0; task < 2; task++) {
+                pool.execute(() -> {
+                    begun.release();
+                    try {
+                        new CountDownLatch(1).await();
+                    } catch (InterruptedException _) {
+                        // The test has ended.
+                    }
+                });
+            }
+        }
+        begun.acquire(8);
+        replica.calls().get().computations().execute(begun::release);
+        assertThat(begun.tryAcquire(5, TimeUnit.SECONDS)).isTrue();
+    }
 }
