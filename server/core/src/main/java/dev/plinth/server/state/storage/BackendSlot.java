@@ -1,10 +1,13 @@
 package dev.plinth.server.state.storage;
 
 import dev.plinth.mvcc.backend.Backend;
+import java.util.Set;
+import java.util.concurrent.ConcurrentHashMap;
 import java.util.function.Supplier;
 
 /** Holds the member's current database, which a leader's snapshot may replace at runtime. */
 public final class BackendSlot implements Supplier<Backend>, AutoCloseable {
+    private final Set<Backend> replaced = ConcurrentHashMap.newKeySet();
     private volatile Backend backend;
     private volatile Runnable onSwitch = () -> {};
 
@@ -23,6 +26,24 @@ public final class BackendSlot implements Supplier<Backend>, AutoCloseable {
         onSwitch.run();
     }
 
+    /** Switches, and keeps the previous database until {@link #closeReplaced} or {@link #close}. */
+    void replace(Backend newBackend) {
+        replaced.add(backend);
+        set(newBackend);
+    }
+
+    /** Can be repeated after a failure. */
+    void closeReplaced(Backend old) {
+        if (replaced.remove(old)) {
+            try {
+                old.close();
+            } catch (RuntimeException e) {
+                replaced.add(old);
+                throw e;
+            }
+        }
+    }
+
     /** Sets a callback that runs after each switch. */
     void onSwitch(Runnable callback) {
         onSwitch = callback;
@@ -30,6 +51,10 @@ public final class BackendSlot implements Supplier<Backend>, AutoCloseable {
 
     @Override
     public void close() {
-        backend.close();
+        try {
+            replaced.forEach(this::closeReplaced);
+        } finally {
+            backend.close();
+        }
     }
 }

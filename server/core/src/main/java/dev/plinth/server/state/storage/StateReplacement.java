@@ -77,7 +77,7 @@ public final class StateReplacement implements SnapshotInstaller {
                     "cannot take over the database of the leader's snapshot: " + e.getMessage(), e);
         }
         Backend fresh = opener.open(database);
-        slot.set(fresh);
+        slot.replace(fresh);
         readers.lessor().recover(fresh);
         readers.store().restore(fresh);
         readers.alarms().recover(fresh);
@@ -107,12 +107,12 @@ public final class StateReplacement implements SnapshotInstaller {
             try {
                 // Waits for the responses that still read the old state.
                 readers.store().awaitReplaced();
-                old.close();
+                slot.closeReplaced(old);
                 // Frees the memory of the old index, which other reads could use until now.
                 readers.store().awaitReplaced();
                 return;
             } catch (InterruptedException e) {
-                // The process is ending.
+                // The store is stopping, and the slot closes the file.
                 Thread.currentThread().interrupt();
                 return;
             } catch (RuntimeException e) {

@@ -70,6 +70,22 @@ final class StateReplacementTest {
      */
     @Test
     void closingTheReplacedDatabaseIsRepeatedAfterAFailure() {
+        afterInstallation(() -> {
+            disk.faults().fail(CallKind.WRITE, 1, Errno.EIO);
+            background.remove().run();
+            assertThat(log.text()).containsOnlyOnce("cannot close the replaced database yet");
+            assertThat(disk.openFileCount()).isOne();
+        });
+    }
+
+    /** A replica that stops drops its waiting tasks, and the process goes on. */
+    @Test
+    void stopClosesAReplacedDatabaseThatIsStillOpen() {
+        afterInstallation(background::clear);
+        assertThat(disk.openFileCount()).isZero();
+    }
+
+    private void afterInstallation(Runnable rest) {
         disk.makeDurableDirectory(FOLDER);
         ReceivedSnapshots received =
                 new ReceivedSnapshots(disk, FOLDER, log.log(), new Metrics(), clock);
@@ -110,10 +126,7 @@ final class StateReplacementTest {
             assertThat(disk.openFileCount())
                     .as("both databases, and the old checksums")
                     .isEqualTo(3);
-            disk.faults().fail(CallKind.WRITE, 1, Errno.EIO);
-            background.remove().run();
-            assertThat(log.text()).containsOnlyOnce("cannot close the replaced database yet");
-            assertThat(disk.openFileCount()).isOne();
+            rest.run();
         }
     }
 }
