@@ -134,7 +134,7 @@ public final class Bootstrap {
             dir.prepare();
             Surroundings around =
                     new Surroundings(
-                            plan.isAlone() ? config.withForcedCluster() : config,
+                            settings(config, plan.isAlone(), cluster == null),
                             dir,
                             disk,
                             clock,
@@ -147,6 +147,14 @@ public final class Bootstrap {
             parts.close();
             throw e;
         }
+    }
+
+    /** Only a restart can force a new cluster, and extensions must not do so on their own. */
+    static ServerConfig settings(ServerConfig flags, boolean isAlone, boolean isRestart) {
+        if (!isRestart) {
+            return flags.withoutForcedCluster();
+        }
+        return isAlone ? flags.withForcedCluster() : flags;
     }
 
     private PeerPort peerPort(SocketLoops sockets, RunningParts parts) throws StartException {

@@ -46,6 +46,11 @@ public record ServerConfig(
         return with(cluster.initial(), cluster.token(), true);
     }
 
+    /** Returns these settings for a start without a log, which has no cluster to leave. */
+    public ServerConfig withoutForcedCluster() {
+        return with(cluster.initial(), cluster.token(), false);
+    }
+
     /**
      * Returns the settings of a keyspace's replica on this member. It listens nowhere, and the
      * member's root password, steward and backup are not its own.

@@ -1,0 +1,17 @@
+package dev.plinth.server.boot;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import dev.plinth.server.shared.config.ServerConfig;
+import java.util.List;
+import org.junit.jupiter.api.Test;
+
+final class BootstrapTest {
+    /** Keyspaces follow this setting, and would leave their groups. */
+    @Test
+    void startWithoutALogForcesNoCluster() {
+        ServerConfig flags = WholeMember.config(List.of("--force-new-cluster"));
+        assertThat(Bootstrap.settings(flags, false, true).cluster().forceNewCluster()).isTrue();
+        assertThat(Bootstrap.settings(flags, false, false).cluster().forceNewCluster()).isFalse();
+    }
+}
