@@ -105,7 +105,8 @@ final class CatalogRules {
                 change.founderId(),
                 Map.of(change.founderId(), change.founderId()),
                 0,
-                new Keyspace.Origin(false, Math.max(0, change.keepReplacedMillis()), false));
+                new Keyspace.Origin(
+                        false, Math.max(0, change.keepReplacedMillis()), false, Set.of()));
     }
 
     private void checkNew(String name, Address address) throws RefusedException {
@@ -175,8 +176,7 @@ final class CatalogRules {
         Keyspace replaced = named(keyspace.name(), State.ACTIVE);
         if (replaced != null) {
             long until = change.nowMillis() + keyspace.origin().keepReplacedMillis();
-            content.put(
-                    replaced.with(State.DELETED, until < 0 ? Long.MAX_VALUE : Math.max(1, until)));
+            content.put(deleted(replaced, until < 0 ? Long.MAX_VALUE : until));
         }
         content.put(keyspace.with(State.ACTIVE, 0));
     }
@@ -214,11 +214,22 @@ final class CatalogRules {
             throw refused("the creation of keyspace " + quoted(keyspace.name()) + " has ended");
         }
         if (!keyspace.isExpired()) {
-            content.put(keyspace.with(State.DELETED, Math.max(1, change.keepUntilMillis())));
+            content.put(deleted(keyspace, change.keepUntilMillis()));
         }
         if (keyspace.state() != State.DELETED) {
             retireUnused(keyspace.address());
         }
+    }
+
+    /** Its group follows no later promotion, so this notes who has no vote in it. */
+    private Keyspace deleted(Keyspace keyspace, long keepUntilMillis) {
+        Keyspace deleted = keyspace.with(State.DELETED, Math.max(1, keepUntilMillis));
+        if (keyspace.state() == State.DELETED) {
+            return deleted;
+        }
+        Set<Long> learners = new HashSet<>(members.confState().learners());
+        learners.retainAll(keyspace.seats().keySet());
+        return deleted.withOrigin(keyspace.isOrphan(), learners);
     }
 
     private void retireUnused(Address names) {
@@ -244,9 +255,8 @@ final class CatalogRules {
         if (!keyspace.origin().wasActive()) {
             throw refused("the creation of keyspace " + name + " never ended; create it again");
         }
-        // A learner has no vote in the group. A member that is gone may have had one.
         List<Long> voters = new ArrayList<>(keyspace.seats().keySet());
-        voters.removeAll(members.confState().learners());
+        voters.removeAll(keyspace.origin().learners());
         long remaining = voters.stream().filter(members.members()::containsKey).count();
         if (remaining * 2 <= voters.size()) {
             throw refused(

@@ -5,6 +5,7 @@ import dev.plinth.server.state.apply.Addition;
 import dev.plinth.server.state.cluster.ClusterView;
 import dev.plinth.server.state.result.RefusedException;
 import java.io.IOException;
+import java.util.List;
 import java.util.Map;
 import java.util.TreeMap;
 import java.util.function.Supplier;
@@ -76,6 +77,22 @@ public final class CatalogStore implements Addition {
             }
         }
         listener.replaced();
+    }
+
+    /**
+     * Makes every keyspace an orphan, after a restore of the main store. The members may have their
+     * old IDs and newer files, on which nothing may act by these records. So a deleted keyspace
+     * keeps its files until an operator sets a new time.
+     */
+    public synchronized void disown() {
+        for (Keyspace each : List.copyOf(content.keyspaces())) {
+            Keyspace orphan = each.withOrigin(true, each.origin().learners());
+            content.put(
+                    each.keepUntilMillis() == 0
+                            ? orphan
+                            : orphan.with(each.state(), Long.MAX_VALUE));
+        }
+        List.copyOf(content.leaving()).forEach(member -> content.setLeaving(member, false));
     }
 
     private Content read(Map<String, ByteString> all) throws IOException {

@@ -9,7 +9,9 @@ import java.util.ArrayList;
 import java.util.Collection;
 import java.util.List;
 import java.util.Map;
+import java.util.Set;
 import java.util.TreeMap;
+import java.util.TreeSet;
 
 /**
  * The bytes of changes and rows. They begin with the format's number, followed by protobuf's
@@ -112,6 +114,11 @@ final class Encoding {
         return out.numbers(keyspace.keepUntilMillis())
                 .flag(keyspace.origin().wasActive())
                 .numbers(keyspace.origin().keepReplacedMillis(), keyspace.isOrphan() ? 0 : homeId)
+                .numbers(
+                        keyspace.origin().learners().stream()
+                                .mapToLong(id -> id)
+                                .sorted()
+                                .toArray())
                 .bytes();
     }
 
@@ -126,7 +133,7 @@ final class Encoding {
                 in.number(),
                 in.seats(),
                 in.number(),
-                new Keyspace.Origin(in.flag(), in.number(), in.number() != homeId));
+                new Keyspace.Origin(in.flag(), in.number(), in.number() != homeId, in.rest()));
     }
 
     static final class Out {
@@ -239,6 +246,15 @@ final class Encoding {
                 texts.add(text());
             }
             return texts;
+        }
+
+        /** A list at the end of the bytes needs no size. */
+        private Set<Long> rest() throws IOException {
+            Set<Long> numbers = new TreeSet<>();
+            while (!in.isAtEnd()) {
+                numbers.add(number());
+            }
+            return numbers;
         }
 
         private Map<Long, Long> seats() throws IOException {

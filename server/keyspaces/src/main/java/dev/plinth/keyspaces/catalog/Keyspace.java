@@ -1,6 +1,7 @@
 package dev.plinth.keyspaces.catalog;
 
 import java.util.Map;
+import java.util.Set;
 
 /**
  * One raft group. A restore replaces it with another one of the same name.
@@ -34,8 +35,14 @@ public record Keyspace(
      * @param wasActive whether its creation has ended
      * @param keepReplacedMillis how long the keyspace that it replaces keeps its files
      * @param isOrphan see {@link Keyspace#isOrphan}
+     * @param learners the members with a seat that were learners when it was last deleted
      */
-    public record Origin(boolean wasActive, long keepReplacedMillis, boolean isOrphan) {}
+    public record Origin(
+            boolean wasActive, long keepReplacedMillis, boolean isOrphan, Set<Long> learners) {
+        public Origin {
+            learners = Set.copyOf(learners);
+        }
+    }
 
     public Keyspace {
         seats = Map.copyOf(seats);
@@ -60,12 +67,12 @@ public record Keyspace(
                 founderId,
                 seats,
                 keepUntilMillis,
-                new Origin(state != State.CREATING, 0, false));
+                new Origin(state != State.CREATING, 0, false, Set.of()));
     }
 
     /**
-     * Whether it belongs to another cluster, from whose snapshot the main store was restored. No
-     * replica of it will ever run here. It can be restored or deleted.
+     * Whether its record comes from a snapshot from which the main store was restored. No replica
+     * of it will ever run here. It can be restored or deleted.
      */
     public boolean isOrphan() {
         return origin.isOrphan();
@@ -81,7 +88,8 @@ public record Keyspace(
                 new Origin(
                         origin.wasActive() || newState == State.ACTIVE,
                         origin.keepReplacedMillis(),
-                        origin.isOrphan());
+                        origin.isOrphan(),
+                        origin.learners());
         return new Keyspace(
                 name,
                 clusterId,
@@ -92,6 +100,19 @@ public record Keyspace(
                 seats,
                 newKeepUntilMillis,
                 past);
+    }
+
+    Keyspace withOrigin(boolean isOrphan, Set<Long> learners) {
+        return new Keyspace(
+                name,
+                clusterId,
+                state,
+                address,
+                quotaBytes,
+                founderId,
+                seats,
+                keepUntilMillis,
+                new Origin(origin.wasActive(), origin.keepReplacedMillis(), isOrphan, learners));
     }
 
     Keyspace with(Address newAddress, long newQuotaBytes) {

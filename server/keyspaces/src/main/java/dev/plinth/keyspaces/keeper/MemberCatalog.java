@@ -5,6 +5,7 @@ import dev.plinth.keyspaces.catalog.CatalogStore;
 import dev.plinth.mvcc.backend.Backend;
 import dev.plinth.server.boot.extension.OpenedMember;
 import dev.plinth.server.shared.lifecycle.StartException;
+import dev.plinth.server.state.cluster.ClusterView;
 import dev.plinth.server.state.cluster.Membership;
 import java.io.IOException;
 import java.io.UncheckedIOException;
@@ -37,13 +38,31 @@ public final class MemberCatalog {
     public static MemberCatalog open(OpenedMember member) throws StartException {
         MemberCatalog catalog = new MemberCatalog(member);
         try {
-            catalog.store.load();
+            loadAtStart(catalog.store, catalog.loaded, member.membership().view());
         } catch (IOException e) {
             throw new StartException(unreadable(e), e);
         }
         member.additions().accept(catalog.store);
         member.membership().onChange(catalog::membersChanged);
         return catalog;
+    }
+
+    /**
+     * A restore, also by etcdutl, begins a log with one entry for each member. Any other log has
+     * more than those before it has a keyspace. The marks reach the file with the next index at the
+     * latest.
+     */
+    static void loadAtStart(CatalogStore store, Backend backend, ClusterView members)
+            throws IOException {
+        store.load();
+        if (backend.consistentIndex() <= members.members().size()) {
+            backend.beginMaintenance();
+            try {
+                store.disown();
+            } finally {
+                backend.endMaintenance();
+            }
+        }
     }
 
     @SuppressWarnings("ReferenceEquality")

@@ -84,8 +84,8 @@ final class Tender {
             }
         } else if (keyspace.isOrphan()) {
             String reason =
-                    "the main store was restored from a snapshot of the cluster that had this"
-                            + " keyspace; restore the keyspace from a snapshot of its own, or delete it";
+                    "the main store was restored from a snapshot; restore the keyspace from a snapshot of"
+                            + " its own or from its files, which are left alone, or delete it";
             retire(reason);
             chores.report(reason);
         } else {

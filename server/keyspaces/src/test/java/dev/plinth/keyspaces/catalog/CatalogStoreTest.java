@@ -208,6 +208,20 @@ class CatalogStoreTest {
         refused("only 1 of the 2 members", new Change.Undelete(10));
     }
 
+    /** A deleted keyspace does not follow the promotion. */
+    @Test
+    void undeleteDoesNotCountOnALearnerThatWasPromotedSince() throws RefusedException {
+        active("shop", 10, SHOP);
+        apply(
+                new Change.Seat(10, 2, 2),
+                new Change.Seat(10, 4, 4),
+                new Change.Delete(10, 100, false));
+        members.put(4L, new ClusterMember(4, "m4", List.of(), List.of(), false));
+        apply(new Change.Delete(10, 200, false));
+        members.remove(2L);
+        refused("only 1 of the 2 members", new Change.Undelete(10));
+    }
+
     @Test
     void oldestRetiredNamesAreForgotten() throws RefusedException {
         Address before = clients("first");
