@@ -6,6 +6,7 @@ import dev.plinth.mvcc.error.MvccException;
 import dev.plinth.mvcc.usage.PrefixLevels;
 import dev.plinth.server.clients.activity.CallObservers;
 import dev.plinth.server.clients.api.InsightCalls;
+import dev.plinth.server.clients.budget.TenantMemory;
 import dev.plinth.server.clients.call.MemberState;
 import dev.plinth.server.clients.call.UnaryCall;
 import dev.plinth.server.clients.context.ServiceContext;
@@ -18,6 +19,7 @@ import dev.plinth.server.shared.observe.TextForm;
 import dev.plinth.server.state.apply.MvccRefusals;
 import dev.plinth.server.state.cluster.ClusterMember;
 import dev.plinth.server.state.cluster.MemberIds;
+import dev.plinth.server.state.result.RefusedException;
 import dev.plinth.walio.io.Clock;
 import io.grpc.Status;
 import java.util.concurrent.Executor;
@@ -39,7 +41,7 @@ final class InsightService {
 
     private interface Work {
         Object run(InsightRequest request, PrefixLevels levels, UnaryCall call)
-                throws InterruptedException;
+                throws InterruptedException, RefusedException;
     }
 
     private final ServiceContext context;
@@ -69,7 +71,7 @@ final class InsightService {
 
     /** See {@link InsightCalls#TOP}. */
     void top(StringValue request, UnaryCall call) {
-        serve(request, call, intervals, context.threads().background(), this::record);
+        serve(request, call, intervals, context.threads().background(), this::recordCharged);
     }
 
     /** See {@link InsightCalls#DOCTOR}. */
@@ -134,12 +136,30 @@ final class InsightService {
             InsightCalls.respond(call, document);
         } catch (MvccException refused) {
             call.refuse(MvccRefusals.refusal(refused));
+        } catch (RefusedException refused) {
+            call.refuse(refused);
         } catch (InterruptedException _) {
             Thread.currentThread().interrupt();
             call.fail(EtcdError.STOPPED.status());
         } catch (RuntimeException | Error fault) {
             // No one else would end the call.
             call.failWith(fault);
+        }
+    }
+
+    /** All keyspaces together must fit into the heap. */
+    private TrafficReport recordCharged(InsightRequest request, PrefixLevels levels, UnaryCall call)
+            throws InterruptedException, RefusedException {
+        TenantMemory tenant = state.memory().tenant();
+        if (tenant == null) {
+            return record(request, levels, call);
+        }
+        long bytes = TrafficRecorder.heapBytesMax(levels);
+        tenant.chargeCall(bytes, /* isVital= */ false);
+        try {
+            return record(request, levels, call);
+        } finally {
+            tenant.releaseCall(bytes);
         }
     }
 

@@ -35,6 +35,7 @@ import org.jspecify.annotations.Nullable;
 public final class TrafficRecorder implements CallObserver {
     private static final byte[] NO_KEY = {};
     private static final int NAME_CHARS_MAX = 256;
+    private static final int ROW_BYTES = 176;
 
     private final CallObservers observers;
     private final PrefixLevels levels;
@@ -67,6 +68,11 @@ public final class TrafficRecorder implements CallObserver {
         this.clock = clock;
         this.startNanos = clock.monotonicNanos();
         this.sampler = new Sampler(random, startNanos);
+    }
+
+    /** About the most that the three tables take. */
+    static long heapBytesMax(PrefixLevels levels) {
+        return TrafficTable.ROWS_MAX * (3L * ROW_BYTES + NAME_CHARS_MAX + levels.relevantBytes());
     }
 
     @Override

@@ -15,6 +15,7 @@ import dev.plinth.walio.WalOptions;
 import dev.plinth.walio.WriteAheadLog;
 import dev.plinth.walio.WritePath;
 import java.util.EnumMap;
+import java.util.List;
 import java.util.Map;
 import java.util.function.BooleanSupplier;
 import java.util.function.LongSupplier;
@@ -63,10 +64,10 @@ public final class KeyspaceEngines implements ReplicaEngines {
                                         .withPopulate(false),
                                 EngineOptions.SERVER.backend())
                         .forMemory(MemoryPlan.ofProcess(), MemberCore::memoryBytes);
-        for (Kind kind : Kind.values()) {
-            divisions.put(kind, new MemoryDivision(memory.of(kind)));
-        }
         mainMemory = memory;
+        for (Kind kind : Kind.values()) {
+            divisions.put(kind, new MemoryDivision(memory.of(kind), totalBytes(kind)));
+        }
         disk = new DiskReserve(main.disk(), main.dir().root(), main.clock(), main.log());
         logDisk =
                 main.config().identity().walDir() == null
@@ -84,9 +85,20 @@ public final class KeyspaceEngines implements ReplicaEngines {
         return options;
     }
 
+    /** The limits that only keyspaces have come out of the shared part of the heap. */
     @Override
     public long totalBytes(Kind kind) {
-        return mainMemory.of(kind).totalBytes();
+        long shared = mainMemory.of(Kind.SHARED).totalBytes();
+        for (Kind own : List.of(Kind.SETTINGS, Kind.TOKENS, Kind.CALLS)) {
+            shared -= mainMemory.of(own).totalBytes();
+        }
+        long most =
+                switch (kind) {
+                    case SHARED, REQUESTS -> shared;
+                    case LEASES -> shared - MemoryPlan.REQUEST_BYTES_MIN;
+                    default -> Long.MAX_VALUE;
+                };
+        return Math.min(mainMemory.of(kind).totalBytes(), Math.max(1, most));
     }
 
     @Override

@@ -42,11 +42,11 @@ final class MemoryDivision {
     private volatile Parts parts = new Parts(0, 0, 0);
 
     /**
-     * @param main its total is that of the process; 0 means that nothing is limited
+     * @param totalBytes what all stores have while there are keyspaces; 0 for no limit
      */
-    MemoryDivision(Allowance main) {
+    MemoryDivision(Allowance main, long totalBytes) {
         this.main = main;
-        this.totalBytes = main.totalBytes();
+        this.totalBytes = totalBytes;
         this.mainAccount = new Account(main, true);
     }
 

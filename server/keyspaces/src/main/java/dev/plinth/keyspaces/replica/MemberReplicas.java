@@ -141,7 +141,8 @@ public final class MemberReplicas implements Replicas, AutoCloseable {
                                 snapshot,
                                 new SnapshotCheck(
                                         shared.engines().totalBytes(Kind.SETTINGS),
-                                        shared.engines().totalBytes(Kind.LEASES)));
+                                        shared.engines().totalBytes(Kind.LEASES),
+                                        shared.engines().totalBytes(Kind.INDEX)));
                     }
                 });
     }

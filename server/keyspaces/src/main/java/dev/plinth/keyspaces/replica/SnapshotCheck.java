@@ -18,15 +18,26 @@ import dev.plinth.server.state.auth.AuthSize;
 import java.lang.foreign.MemorySegment;
 import java.lang.foreign.ValueLayout;
 import java.util.Arrays;
+import java.util.BitSet;
 import java.util.function.Consumer;
+import java.util.zip.CRC32C;
 
 /**
  * Reads a tenant's snapshot before a replica depends on it. Its checksum only shows that it has not
- * changed on the way. And a replica loads all users and leases, so too many of them would end every
- * member, again at each start. For one use.
+ * changed on the way. And a replica loads all users, leases and keys, so too many of them would end
+ * every member, again at each start. For one use.
  */
 final class SnapshotCheck {
+    /** What the index takes for a key beside its bytes, and for each revision. */
+    private static final int INDEX_KEY_BYTES = 10;
+
+    private static final int INDEX_REVISION_BYTES = 2;
+
+    /** A megabyte, which is enough to estimate a hundred million keys. */
+    private static final int SEEN_BITS = 1 << 23;
+
     private final long settingsBytesMax;
+    private final long indexBytesMax;
     private final long leaseBytesMax;
     private final AuthSize auth = new AuthSize();
     private final KeyValueView pair = new KeyValueView();
@@ -37,7 +48,15 @@ final class SnapshotCheck {
     private long leasedKeyBytes;
     private long quotaBytes;
 
-    SnapshotCheck(long settingsBytesMax, long leaseBytesMax) {
+    private final BitSet seen = new BitSet(SEEN_BITS);
+    private final CRC32C hash = new CRC32C();
+    private int unseenBits = SEEN_BITS;
+    private double indexBytes;
+
+    SnapshotCheck(long settingsBytesMax, long leaseBytesMax, long indexBytesMax) {
+        // The estimate ignores that keys share prefixes. The memory plan has room for twice the
+        // limit.
+        this.indexBytesMax = 2 * indexBytesMax;
         this.settingsBytesMax = settingsBytesMax;
         this.leaseBytesMax = leaseBytesMax;
     }
@@ -66,6 +85,7 @@ final class SnapshotCheck {
         }
         requireSettings(auth.bytes() + Math.max(0, quotaBytes));
         require(leaseBytes + Math.max(0, leasedKeyBytes), leaseBytesMax, "leases and their keys");
+        require((long) indexBytes, indexBytesMax, "keys and revisions");
     }
 
     private void visit(ReadTransaction read, SchemaBucket name, Consumer<Cursor> visitor) {
@@ -111,6 +131,7 @@ final class SnapshotCheck {
             throw new StoreCorruptedException("bucket key: a pair has no key");
         }
         require(keyLength, leaseBytesMax, "longest keys");
+        countForIndex(pair.key());
         boolean isTombstone = RevisionKey.isTombstone(revision, 0, revision.byteSize());
         int change = isTombstone ? -1 : pair.version() == 1 ? 1 : 0;
         if (isTombstone || pair.lease() != 0) {
@@ -121,6 +142,18 @@ final class SnapshotCheck {
         }
     }
 
+    /** A key that finds its bit free also stands for the new keys that found theirs taken. */
+    private void countForIndex(byte[] key) {
+        indexBytes += INDEX_REVISION_BYTES;
+        hash.reset();
+        hash.update(key);
+        int bit = (int) ((hash.getValue() * 0x9e3779b97f4a7c15L) >>> 32) & (SEEN_BITS - 1);
+        if (!seen.get(bit)) {
+            seen.set(bit);
+            indexBytes += (double) (INDEX_KEY_BYTES + key.length) * SEEN_BITS / unseenBits--;
+        }
+    }
+
     private void requireSettings(long bytes) {
         require(bytes, settingsBytesMax, "users, roles and prefix quotas");
     }
@@ -128,7 +161,7 @@ final class SnapshotCheck {
     private static void require(long bytes, long bytesMax, String what) {
         if (bytesMax > 0 && bytes > bytesMax) {
             throw new IllegalArgumentException(
-                    "its %s need more than the %s that this member has for them; give all members a larger heap"
+                    "its %s need more than the %s that this member has for them; give all members more memory"
                             .formatted(what, ByteSizes.text(bytesMax)));
         }
     }

@@ -36,7 +36,7 @@ class MemoryDivisionTest {
     }
 
     private final Store main = new Store();
-    private final MemoryDivision division = new MemoryDivision(main.allowance);
+    private final MemoryDivision division = new MemoryDivision(main.allowance, TOTAL);
 
     private List<Store> keyspaces(int count) {
         List<Store> stores = Stream.generate(Store::new).limit(count).toList();
@@ -97,7 +97,8 @@ class MemoryDivisionTest {
                         .limit(3)
                         .toList();
         for (Kind kind : Kind.values()) {
-            MemoryDivision shared = new MemoryDivision(all.getFirst().share().of(kind));
+            Allowance first = all.getFirst().share().of(kind);
+            MemoryDivision shared = new MemoryDivision(first, first.totalBytes());
             all.stream().skip(1).forEach(budget -> shared.add(budget.share().of(kind)));
         }
         return all;

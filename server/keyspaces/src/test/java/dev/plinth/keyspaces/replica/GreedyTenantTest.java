@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import com.google.protobuf.ByteString;
 import com.google.protobuf.MessageLite;
+import com.google.protobuf.StringValue;
 import dev.plinth.api.authpb.Permission;
 import dev.plinth.api.authpb.UserAddOptions;
 import dev.plinth.api.etcdserverpb.AlarmRequest;
@@ -17,15 +18,20 @@ import dev.plinth.api.etcdserverpb.AuthUserChangePasswordRequest;
 import dev.plinth.api.etcdserverpb.AuthUserDeleteRequest;
 import dev.plinth.api.etcdserverpb.AuthUserGrantRoleRequest;
 import dev.plinth.api.etcdserverpb.AuthenticateRequest;
+import dev.plinth.api.etcdserverpb.Compare;
 import dev.plinth.api.etcdserverpb.DeleteRangeRequest;
 import dev.plinth.api.etcdserverpb.KVGrpc;
 import dev.plinth.api.etcdserverpb.LeaseGrpc;
 import dev.plinth.api.etcdserverpb.MaintenanceGrpc;
 import dev.plinth.api.etcdserverpb.PutRequest;
+import dev.plinth.api.etcdserverpb.TxnRequest;
 import dev.plinth.api.etcdserverpb.WatchGrpc;
 import dev.plinth.api.v3lockpb.LockGrpc;
 import dev.plinth.api.v3lockpb.LockRequest;
 import dev.plinth.keyspaces.catalog.Keyspace;
+import dev.plinth.server.clients.api.InsightCalls;
+import dev.plinth.server.clients.budget.MemoryBudget;
+import dev.plinth.server.clients.budget.Reservation;
 import dev.plinth.server.shared.memory.MemoryShare.Kind;
 import dev.plinth.server.shared.observe.Log;
 import dev.plinth.server.state.auth.Tokens;
@@ -285,6 +291,45 @@ class GreedyTenantTest {
                     .asString()
                     .contains("database space exceeded");
             assertThat(other.lines.text()).contains("the disk is nearly full");
+        }
+    }
+
+    @Test
+    void pairThatASmallWriteReturnsNeedsMemory() throws Exception {
+        PutRequest large =
+                put("k").toBuilder().setValue(ByteString.copyFromUtf8(LONG.repeat(20))).build();
+        succeed(KVGrpc.getPutMethod(), large);
+        MemoryBudget memory = replica.services().memory();
+        Reservation unread = new Reservation(memory, MemoryBudget.Use.READS);
+        assertThat(unread.tryHold(memory.largestBytes())).isTrue();
+        TxnRequest.Builder update = TxnRequest.newBuilder();
+        update.addCompareBuilder()
+                .setKey(large.getKey())
+                .setTarget(Compare.CompareTarget.MOD)
+                .setModRevision(1);
+        update.addSuccessBuilder().setRequestPut(put("k"));
+        update.addFailureBuilder().getRequestRangeBuilder().setKey(large.getKey());
+        TenantClient.Open call = greedy.send(KVGrpc.getTxnMethod(), update.build());
+        assertThat(call.end()).isNull();
+        assertThat(memory.waitingCalls()).isOne();
+        unread.close();
+        assertThat(call.await()).matches(Status::isOk);
+    }
+
+    @Test
+    void tablesOfTopCount() throws Exception {
+        assertRefused(
+                greedy.call(InsightCalls.TOP, StringValue.of("{\"millis\":100}")), "open calls");
+        succeed(KVGrpc.getPutMethod(), put("k"));
+    }
+
+    @Test
+    void limitsOfTenantsComeOutOfTheSharedPart() {
+        // The member has 64 MiB of each, and 3 MiB for settings, tokens and calls.
+        for (Kind kind : List.of(Kind.SHARED, Kind.REQUESTS)) {
+            assertThat(replica.services().memory().share().of(kind).mostBytes())
+                    .isEqualTo(
+                            replica.services().memory().share().of(Kind.LOG).mostBytes() / 64 * 61);
         }
     }
 }

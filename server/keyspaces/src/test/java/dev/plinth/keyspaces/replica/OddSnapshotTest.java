@@ -14,6 +14,7 @@ import dev.plinth.mvcc.backend.SchemaBucket;
 import dev.plinth.mvcc.codec.RevisionKey;
 import dev.plinth.pagestore.Bucket;
 import dev.plinth.pagestore.Database;
+import dev.plinth.pagestore.ReadTransaction;
 import dev.plinth.pagestore.options.Options;
 import dev.plinth.server.shared.lifecycle.StartException;
 import dev.plinth.server.state.snapshot.SavedSnapshot;
@@ -128,5 +129,29 @@ class OddSnapshotTest {
                     }
                 }),
                 "leases and their keys need more than");
+    }
+
+    @Test
+    void moreKeysThanTheIndexTakes() {
+        Path file =
+                database(in -> {
+                    for (int i = 0; i < 1000; i++) {
+                        ByteString key = ByteString.copyFromUtf8(i % 100 + "k".repeat(1000));
+                        KeyValue pair = KeyValue.newBuilder().setKey(key).setVersion(2 + i).build();
+                        in.apply(SchemaBucket.KEY)
+                                .put(RevisionKey.encode(2 + i, 0, false), pair.toByteArray());
+                    }
+                });
+        try (Database database =
+                        Database.open(
+                                new LinuxDisk(),
+                                file,
+                                Options.etcd().withInitialMapBytes(1 << 20));
+                ReadTransaction read = database.beginRead()) {
+            // Each key counts once.
+            new SnapshotCheck(0, 0, 55_000).run(read);
+            assertThatThrownBy(() -> new SnapshotCheck(0, 0, 45_000).run(read))
+                    .hasMessageContaining("keys and revisions need more than");
+        }
     }
 }

@@ -13,7 +13,6 @@ import dev.plinth.server.rpc.MethodTable;
 import io.grpc.MethodDescriptor;
 import io.grpc.Status;
 import java.util.List;
-import java.util.Map;
 import java.util.concurrent.BlockingQueue;
 import java.util.concurrent.LinkedBlockingQueue;
 import org.jspecify.annotations.Nullable;
@@ -25,7 +24,7 @@ final class TenantClient {
     private final BlockingQueue<Runnable> events = new LinkedBlockingQueue<>();
 
     TenantClient(Replica replica) {
-        Services all = new Services(replica.services(), false, Map.of());
+        Services all = new Services(replica.services(), false, replica.addedCalls());
         services =
                 new LocalServices(
                         new MethodTable(all.methods(_ -> Meter.NONE), _ -> Meter.NONE, 2 << 20),

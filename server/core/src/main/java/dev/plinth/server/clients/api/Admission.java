@@ -143,7 +143,9 @@ final class Admission {
                         context.limits().requestBytesMax(),
                         ServiceLimits.DEFAULT.requestBytesMax());
         long pairs = memory.limitBytes() / UNESTIMATED_BUDGET_PARTS / pairBytes;
-        this.unestimated = new Semaphore(Math.clamp(pairs, 0, Integer.MAX_VALUE));
+        // Such a part for each keyspace would exceed the heap, so they estimate all responses.
+        int permits = storeMemory.tenant() == null ? Math.clamp(pairs, 0, Integer.MAX_VALUE) : 0;
+        this.unestimated = new Semaphore(permits);
         this.endUnestimated = unestimated::release;
     }
 

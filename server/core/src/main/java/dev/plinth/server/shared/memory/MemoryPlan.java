@@ -7,7 +7,7 @@ package dev.plinth.server.shared.memory;
  * <pre>
  *  container = heap + process + 2 x index
  *  heap      = spared + log + forwarded proposals + shared
- *  shared    = leases + watchers + requests
+ *  shared    = leases + watchers + requests (+ calls, settings and tokens of keyspaces)
  * </pre>
  *
  * <p>Requests get what leases and watchers leave of the shared part, up to the budget. So each of
@@ -27,6 +27,7 @@ public record MemoryPlan(long heapBytes) {
     private static final int HEAP_PARTS = 8;
 
     private static final int LEASE_HEAP_PARTS = 3;
+    private static final int TENANT_CALL_PARTS = 5;
     private static final long SPARED_BYTES_MIN = 32L << 20;
     private static final long SHARED_BYTES_MIN = 16L << 20;
     private static final long RESTORE_BYTES_MAX = 128L << 20;
@@ -100,7 +101,7 @@ public record MemoryPlan(long heapBytes) {
 
     /** For the open calls of all keyspaces. */
     public long tenantCallBytes() {
-        return heapBytes / HEAP_PARTS;
+        return sharedBytes() / TENANT_CALL_PARTS;
     }
 
     /** For the users, roles, alarms and quotas of prefixes of all keyspaces. */

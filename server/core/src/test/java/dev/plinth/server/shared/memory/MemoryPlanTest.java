@@ -27,6 +27,8 @@ final class MemoryPlanTest {
                 .isLessThanOrEqualTo(plan.heapBytes());
         assertThat(plan.leaseBytes() + MemoryPlan.REQUEST_BYTES_MIN)
                 .isLessThanOrEqualTo(plan.sharedBytes());
+        assertThat(plan.tenantCallBytes() + plan.tenantSettingBytes() + plan.tenantTokenBytes())
+                .isLessThan(plan.sharedBytes() / 2);
     }
 
     @Test
