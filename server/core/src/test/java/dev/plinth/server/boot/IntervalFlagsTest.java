@@ -92,8 +92,8 @@ class IntervalFlagsTest {
         }
 
         /**
-         * Moves the clock forward and waits until the member's timers have run. A lease expires by
-         * the last of them.
+         * Moves the clock forward and waits until a lease expires. The member's other timers have
+         * run once this has returned twice.
          */
         void pass(Duration time) throws Exception {
             String lease = Long.toString(time.toSeconds() / 2);
@@ -132,6 +132,7 @@ class IntervalFlagsTest {
             assertThat(after.post("/v3/maintenance/status", "{}"))
                     .contains("\"downgradeInfo\":{\"enabled\":true,\"targetVersion\":\"3.6.0\"}");
             after.pass(Duration.ofHours(25));
+            after.pass(HOUR);
             assertThat(after.post("/v3/maintenance/status", "{}"))
                     .doesNotContain("\"enabled\":true");
         }

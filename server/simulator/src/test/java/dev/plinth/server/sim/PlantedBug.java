@@ -205,7 +205,7 @@ public enum PlantedBug {
             in(
                     "dev.plinth.server.replication.proposals.ForwardedProposals",
                     "isFull",
-                    readAs("bytesMax", 1))),
+                    withResultOf("limitBytes", 1))),
 
     /** A compaction deletes revisions that a start needs to bring the saved index up to date. */
     COMPACTION_OVERTAKES_SAVED_INDEX(
@@ -330,6 +330,15 @@ public enum PlantedBug {
                 code.aload(2);
             } else {
                 code.with(element);
+            }
+        };
+    }
+
+    private static CodeTransform withResultOf(String name, long value) {
+        return (code, element) -> {
+            code.with(element);
+            if (element instanceof InvokeInstruction call && call.name().equalsString(name)) {
+                code.pop2().loadConstant(value);
             }
         };
     }

@@ -263,6 +263,8 @@ class KeyspaceCareIT {
     private void scrubReplacesADamagedReplica() throws IOException {
         String value = "this value rots on one disk";
         ok(tenant("other", "put rotting " + value));
+        // A page that changed before its checkpoint would get a checksum that fits.
+        ok(tenant("other", "defrag"));
         Path database;
         try (Stream<Path> folders = Files.list(dir.resolve("a/keyspaces"))) {
             database =
