@@ -138,11 +138,15 @@ final class GroupSettings implements Agent {
     }
 
     private @Nullable CompletionStage<Void> next() {
+        ClusterMember self = self();
+        if (self == null) {
+            // Raft ignores the response of a leader that it does not know as a member yet.
+            return null;
+        }
         if (!isUpToDate) {
             return proposals.afterBarrier().thenRun(() -> isUpToDate = true);
         }
-        ClusterMember self = self();
-        if (self != null && !isPublished(self)) {
+        if (!isPublished(self)) {
             return proposals.executed(
                     InternalRaftRequest.CLUSTER_MEMBER_ATTR_SET_FIELD_NUMBER,
                     ClusterMemberAttrSetRequest.newBuilder()
