@@ -23,7 +23,8 @@ import java.util.function.LongSupplier;
  *
  * <ul>
  *   <li>a keyspace or a user whose call meets those of another one,
- *   <li>a connection that asks for far less than another one of its user, or
+ *   <li>a connection that asks for far less than another one of its user,
+ *   <li>whoever would come next, behind a pile of large writes, or
  *   <li>other members that write far less to a log than this one ({@link SharedLog}).
  * </ul>
  *
@@ -42,6 +43,10 @@ public final class Scheduler {
 
     /** One write each is being copied, synced and applied. */
     private static final int WRITES_MIN = 3;
+
+    // So much of large writes takes long enough to hurt whoever comes next, and gains nothing.
+    private static final long LARGE_COST = 128 << 10;
+    private static final long PILE_COST = 2 << 20;
 
     private static final long GUARD_NANOS_MIN = 1_000_000_000;
     private static final long GUARD_NANOS_MAX = 30_000_000_000L;
@@ -139,6 +144,11 @@ public final class Scheduler {
             Account account = connection.account(lane);
             Account all = root.account(lane);
             Window window = windowOf(lane);
+            if (lane == Lane.WRITES
+                    && cost >= LARGE_COST
+                    && connection.above(Party.USER).load >= PILE_COST) {
+                guard(GUARD_NANOS_MIN, now);
+            }
             boolean skips = isVital && connection.above(Party.USER).skippers < SKIPPERS_MAX;
             boolean starts =
                     skips || (!isGuarding && all.waiting == 0) || account.letsPass(cost, window);

@@ -66,9 +66,18 @@ final class SchedulerTest {
 
     /** Fills the window, and has another user suffer from that. */
     private void flood() {
-        for (int i = 0; i < 100; i++) {
-            assertThat(write(hog, HUGE).state).isEqualTo(State.RUNS);
+        for (int i = 0; i < 1600; i++) {
+            assertThat(write(hog, HUGE / 16).state).isEqualTo(State.RUNS);
         }
+        assertThat(write(other, 1).state).isEqualTo(State.RUNS);
+    }
+
+    @Test
+    void largeWritesDoNotPileUpAheadOfANewcomer() {
+        for (int i = 0; i < 64; i++) {
+            var _ = write(hog, 400_000);
+        }
+        assertThat(scheduler.waiting()).containsEntry(List.of("main", "hog"), 58);
         assertThat(write(other, 1).state).isEqualTo(State.RUNS);
     }
 
