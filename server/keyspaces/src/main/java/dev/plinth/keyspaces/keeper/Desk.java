@@ -20,6 +20,7 @@ record Desk(
         Turns turns,
         Turns.Lane files,
         Turns.Lane surveys,
+        Starts starts,
         Comparisons comparisons,
         LongConsumer look) {
     CatalogStore store() {

@@ -63,6 +63,7 @@ public final class Keeper implements Agent {
                         turns,
                         turns.new Lane(host.parallelism()),
                         turns.new Lane(SURVEYS_MAX),
+                        new Starts(turns, due::add),
                         new Comparisons(kept, host.peers(), turns, host.clock(), host.log()),
                         due::add);
         control = new Control(desk, this::tender);

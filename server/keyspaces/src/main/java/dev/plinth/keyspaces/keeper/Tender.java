@@ -134,6 +134,9 @@ final class Tender {
             ended(end);
             return;
         }
+        if (running.isAnnounced()) {
+            desk.starts().ended(clusterId);
+        }
         if (isOutdated(running.id(), keyspace)) {
             close();
             return;
@@ -197,7 +200,9 @@ final class Tender {
             need(Repair.Cause.ASKED, "an operator has asked for its repair");
         } else if (isSeated(storedId.getAsLong(), keyspace)) {
             // This needs no quorum of the main store.
-            open(keyspace);
+            if (keyspace.state() == Keyspace.State.CREATING || desk.starts().admits(clusterId)) {
+                open(keyspace);
+            }
         } else if (mayTakeSeat()) {
             chores.propose(new Change.Seat(clusterId, desk.memberId(), storedId.getAsLong()));
         }

@@ -70,11 +70,14 @@ public final class SharedThreads implements ReplicaThreads, AutoCloseable {
         halfOfCores = cores / 2;
         alarms = new ScheduledThreadPoolExecutor(1, threads("alarm", Scheduling::urgently));
         alarms.setRemoveOnCancelPolicy(true);
-        agents.put(AgentRunner.Work.RAFT, urgent("raft", cores));
-        agents.put(AgentRunner.Work.LOG, urgent("wal", Math.max(cores, SYNCS_AT_ONCE)));
+        int syncs = Math.max(cores, SYNCS_AT_ONCE);
+        // Raft never blocks. If its turns take long, the cores are full, and more threads would
+        // harm.
+        agents.put(AgentRunner.Work.RAFT, urgent("raft", cores, 2 * cores, 20));
+        agents.put(AgentRunner.Work.LOG, urgent("wal", syncs, syncs + SPARE_THREADS, 50));
         agents.put(AgentRunner.Work.APPLY, urgent("apply", cores));
-        agents.put(AgentRunner.Work.COMMIT, patient("commit", cores, cores + SPARE_THREADS, 5));
-        agents.put(AgentRunner.Work.UPKEEP, patient("upkeep", cores, cores + SPARE_THREADS, 5));
+        agents.put(AgentRunner.Work.COMMIT, patient("commit", cores, cores + SPARE_THREADS, 25));
+        agents.put(AgentRunner.Work.UPKEEP, patient("upkeep", cores, cores + SPARE_THREADS, 25));
         reads = urgent("read", cores);
         deliveries = urgent("watch", cores);
         timers = urgent("timer", 1);
@@ -91,8 +94,12 @@ public final class SharedThreads implements ReplicaThreads, AutoCloseable {
     }
 
     private FairPool urgent(String name, int width) {
+        return urgent(name, width, width + SPARE_THREADS, 4);
+    }
+
+    private FairPool urgent(String name, int width, int threadsMax, long stuckMillis) {
         return pool(
-                new FairPool.Limits(width, width + SPARE_THREADS, 2 * MILLI),
+                new FairPool.Limits(width, threadsMax, stuckMillis * MILLI),
                 threads(name, Scheduling::urgently));
     }
 
