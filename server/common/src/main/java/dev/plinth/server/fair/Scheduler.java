@@ -23,12 +23,12 @@ import java.util.function.LongSupplier;
  *
  * <ul>
  *   <li>a keyspace or a user whose call meets those of another one,
- *   <li>a connection that asks for far less than another one of its user,
- *   <li>whoever would come next, behind a pile of large writes, or
+ *   <li>a connection that asks for far less than another one of its user, or
  *   <li>other members that write far less to a log than this one ({@link SharedLog}).
  * </ul>
  *
- * Otherwise, everything starts at once, and a ticket costs two short turns at a lock.
+ * Otherwise, everything but a pile of large writes starts at once, and a ticket costs two short
+ * turns at a lock.
  *
  * <p>Any thread. No ticket is called with the lock held.
  */
@@ -44,9 +44,13 @@ public final class Scheduler {
     /** One write each is being copied, synced and applied. */
     private static final int WRITES_MIN = 3;
 
-    // So much of large writes takes long enough to hurt whoever comes next, and gains nothing.
+    /**
+     * Large writes never pile up beyond this, because a newcomer would wait behind them. It is more
+     * than raft sends to a member at a time, so it costs no throughput at any distance.
+     */
+    static final long PILE_COST_MAX = 6 << 20;
+
     private static final long LARGE_COST = 128 << 10;
-    private static final long PILE_COST = 2 << 20;
 
     private static final long GUARD_NANOS_MIN = 1_000_000_000;
     private static final long GUARD_NANOS_MAX = 30_000_000_000L;
@@ -144,14 +148,11 @@ public final class Scheduler {
             Account account = connection.account(lane);
             Account all = root.account(lane);
             Window window = windowOf(lane);
-            if (lane == Lane.WRITES
-                    && cost >= LARGE_COST
-                    && connection.above(Party.USER).load >= PILE_COST) {
-                guard(GUARD_NANOS_MIN, now);
-            }
             boolean skips = isVital && connection.above(Party.USER).skippers < SKIPPERS_MAX;
             boolean starts =
-                    skips || (!isGuarding && all.waiting == 0) || account.letsPass(cost, window);
+                    skips
+                            || (!isGuarding && all.waiting == 0 && !pilesUp(lane, cost))
+                            || account.letsPass(cost, window);
             if (connection.above(Party.KEYSPACE).isGone() || (!starts && isFull(account, all))) {
                 return Ticket.Entry.REFUSED;
             }
@@ -168,6 +169,12 @@ public final class Scheduler {
             window.heldBack();
             return Ticket.Entry.WAITING;
         }
+    }
+
+    private boolean pilesUp(Lane lane, long cost) {
+        return lane == Lane.WRITES
+                && cost >= LARGE_COST
+                && root.account(lane).runningCost >= PILE_COST_MAX;
     }
 
     private static boolean isFull(Account account, Account all) {
@@ -318,7 +325,9 @@ public final class Scheduler {
         Window window = windowOf(account.lane);
         while (account.waiting > 0) {
             Ticket next = account.next();
-            if (isGuarding && !account.hasRoom(next.cost, window)) {
+            if (isGuarding
+                    ? !account.hasRoom(next.cost, window)
+                    : pilesUp(account.lane, next.cost)) {
                 return;
             }
             start(next, now);

@@ -74,10 +74,13 @@ final class SchedulerTest {
 
     @Test
     void largeWritesDoNotPileUpAheadOfANewcomer() {
-        for (int i = 0; i < 64; i++) {
-            var _ = write(hog, 400_000);
+        Work first = write(hog, Scheduler.PILE_COST_MAX / 16);
+        for (int i = 1; i < 64; i++) {
+            var _ = write(hog, first.size);
         }
-        assertThat(scheduler.waiting()).containsEntry(List.of("main", "hog"), 58);
+        assertThat(scheduler.waiting()).containsEntry(List.of("main", "hog"), 48);
+        first.leave(true);
+        assertThat(scheduler.waiting()).containsEntry(List.of("main", "hog"), 47);
         assertThat(write(other, 1).state).isEqualTo(State.RUNS);
     }
 

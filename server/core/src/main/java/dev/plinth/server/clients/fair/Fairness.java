@@ -61,7 +61,7 @@ public final class Fairness {
         Labeled<Counter> held =
                 metrics.counters(
                         "plinth_fairness_held_calls_total",
-                        "Calls that were queued behind other clients, or delayed or refused by"
+                        "Calls that were queued behind others, or delayed or refused by"
                                 + " --client-limits.",
                         "how");
         this.queued = held.with("queued");
