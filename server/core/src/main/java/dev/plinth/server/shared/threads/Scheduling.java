@@ -54,9 +54,12 @@ public final class Scheduling {
      * Both compilers, which end at nice 10 and 15. Only if the member has the process to itself.
      */
     public static List<SettlingCompiler> compilers(LongSupplier operations, Log log) {
-        return List.of(
-                settling("C1 Compiler", operations, 1_000, 10, log),
-                settling("C2 Compiler", operations, 10_000, 15 - COMPILER_NICE, log));
+        // On one core, the launcher makes them wait much longer, so an idle one may not have begun.
+        return Runtime.getRuntime().availableProcessors() == 1
+                ? List.of()
+                : List.of(
+                        settling("C1 Compiler", operations, 1_000, 10, log),
+                        settling("C2 Compiler", operations, 10_000, 15 - COMPILER_NICE, log));
     }
 
     private static SettlingCompiler settling(
