@@ -5,7 +5,6 @@ import dev.plinth.keyspaces.catalog.Keyspace;
 import dev.plinth.keyspaces.catalog.Keyspace.State;
 import dev.plinth.keyspaces.local.LocalKeyspaces;
 import dev.plinth.keyspaces.replica.Replica;
-import dev.plinth.server.state.cluster.ClusterMember;
 import dev.plinth.server.state.cluster.ClusterView;
 import java.util.ArrayList;
 import java.util.HashMap;
@@ -183,7 +182,7 @@ public final class Reception {
         Replica replica = keyspaces.replica(clusterId);
         boolean hasEnded = replica != null && replica.end() != null;
         boolean isActive = keyspace.state() == State.ACTIVE;
-        if (isActive && replica != null && !hasEnded && isReady(replica)) {
+        if (isActive && replica != null && !hasEnded && keyspaces.isReady(replica)) {
             return new ToReplica(replica);
         }
         if (keyspace.isOrphan()) {
@@ -198,16 +197,6 @@ public final class Reception {
         }
         boolean hasOthers = keyspaces.members().members().size() > 1;
         return new Refused(hasOthers ? Refusal.NOT_RUNNING_HERE : Refusal.NOT_RUNNING);
-    }
-
-    /**
-     * A new replica of a voter is a learner for a moment. Its clients expect a voter, and would end
-     * their watches at a learner's refusal instead of moving to another member.
-     */
-    private boolean isReady(Replica replica) {
-        ClusterMember self = keyspaces.members().members().get(keyspaces.memberId());
-        return replica.isAnnounced()
-                && (!replica.isLearner() || (self != null && self.isLearner()));
     }
 
     /** Returns what to tell the guest. */

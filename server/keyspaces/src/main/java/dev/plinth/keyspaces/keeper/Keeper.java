@@ -24,6 +24,9 @@ import java.util.random.RandomGenerator;
 public final class Keeper implements Agent {
     private static final int SURVEYS_MAX = 32;
 
+    /** A replica waits longer for its election than for its files. */
+    private static final int STARTS_PER_FILE_TASK = 4;
+
     /**
      * What the keeper works with.
      *
@@ -63,7 +66,7 @@ public final class Keeper implements Agent {
                         turns,
                         turns.new Lane(host.parallelism()),
                         turns.new Lane(SURVEYS_MAX),
-                        new Starts(turns, due::add),
+                        new Starts(STARTS_PER_FILE_TASK * host.parallelism(), turns, due::add),
                         new Comparisons(kept, host.peers(), turns, host.clock(), host.log()),
                         due::add);
         control = new Control(desk, this::tender);

@@ -13,18 +13,18 @@ import java.util.function.LongConsumer;
  * order, so the few find each other.
  */
 final class Starts {
-    static final int STARTING_MAX = 32;
-
     /** A group without a quorum must not keep the others waiting. */
     static final long PATIENCE_NANOS = TimeUnit.SECONDS.toNanos(2);
 
+    private final int startingMax;
     private final Turns turns;
     private final LongConsumer look;
     private final Map<Long, Long> ticketsOfStarting = new HashMap<>();
     private final SequencedSet<Long> waiting = new LinkedHashSet<>();
     private long tickets;
 
-    Starts(Turns turns, LongConsumer look) {
+    Starts(int startingMax, Turns turns, LongConsumer look) {
+        this.startingMax = startingMax;
         this.turns = turns;
         this.look = look;
     }
@@ -32,7 +32,7 @@ final class Starts {
     /** Whether the replica may start now. If not, the keeper looks at it again when it may. */
     boolean admits(long clusterId) {
         if (!ticketsOfStarting.containsKey(clusterId)) {
-            if (ticketsOfStarting.size() >= STARTING_MAX) {
+            if (ticketsOfStarting.size() >= startingMax) {
                 waiting.add(clusterId);
                 return false;
             }

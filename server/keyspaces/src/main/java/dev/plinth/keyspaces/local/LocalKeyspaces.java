@@ -2,6 +2,7 @@ package dev.plinth.keyspaces.local;
 
 import dev.plinth.keyspaces.catalog.Catalog;
 import dev.plinth.keyspaces.replica.Replica;
+import dev.plinth.server.state.cluster.ClusterMember;
 import dev.plinth.server.state.cluster.ClusterView;
 import java.util.Collection;
 import java.util.concurrent.CompletionStage;
@@ -21,6 +22,18 @@ public interface LocalKeyspaces {
     @Nullable Replica replica(long clusterId);
 
     Collection<Replica> replicas();
+
+    /**
+     * Whether clients may use a replica. A voter's new one is a learner for a moment, and its
+     * refusals would end their watches instead of sending them to another member.
+     */
+    default boolean isReady(Replica replica) {
+        if (!replica.isAnnounced()) {
+            return false;
+        }
+        ClusterMember self = members().members().get(memberId());
+        return !replica.refusesAsLearner() || (self != null && self.isLearner());
+    }
 
     /** Why a keyspace's replica does not run here; null if it does, or is only starting. */
     @Nullable String trouble(long clusterId);

@@ -205,6 +205,6 @@ public final class KeyspaceMetrics {
                 keyspace.name(),
                 connections.applyAsInt(keyspace.clusterId()),
                 isClosedPort.test(keyspace.address().port()),
-                Store.of(keyspaces.replica(keyspace.clusterId())));
+                Store.of(keyspaces, keyspace.clusterId()));
     }
 }

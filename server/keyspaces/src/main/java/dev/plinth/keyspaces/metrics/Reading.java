@@ -1,5 +1,6 @@
 package dev.plinth.keyspaces.metrics;
 
+import dev.plinth.keyspaces.local.LocalKeyspaces;
 import dev.plinth.keyspaces.replica.Replica;
 import dev.plinth.server.clients.call.MemberState;
 import org.jspecify.annotations.Nullable;
@@ -26,8 +27,9 @@ record Reading(String name, int connections, boolean isPortClosed, @Nullable Sto
             long sizeBytes,
             long quotaBytes) {
         /** Null unless the replica serves clients. */
-        static @Nullable Store of(@Nullable Replica replica) {
-            if (replica == null || replica.end() != null || !replica.isAnnounced()) {
+        static @Nullable Store of(LocalKeyspaces keyspaces, long clusterId) {
+            Replica replica = keyspaces.replica(clusterId);
+            if (replica == null || replica.end() != null || !keyspaces.isReady(replica)) {
                 return null;
             }
             try {

@@ -45,8 +45,8 @@ public interface Replica extends AutoCloseable {
     /** Whether its group knows it, so that it can serve clients. */
     boolean isAnnounced();
 
-    default boolean isLearner() {
-        return opened().consensus().member().isLearner();
+    default boolean refusesAsLearner() {
+        return opened().consensus().member().isLearner() && !services().state().servesAsLearner();
     }
 
     @Nullable End end();

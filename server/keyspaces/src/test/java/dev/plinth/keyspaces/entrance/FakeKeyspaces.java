@@ -68,7 +68,7 @@ final class FakeKeyspaces implements LocalKeyspaces {
                                 switch (method.getName()) {
                                     case "clusterId" -> clusterId;
                                     case "isAnnounced" -> true;
-                                    case "isLearner" -> isLearner.getAsBoolean();
+                                    case "refusesAsLearner" -> isLearner.getAsBoolean();
                                     case "end" -> null;
                                     case "services" -> Objects.requireNonNull(member).services();
                                     case "addedCalls" -> Map.of();

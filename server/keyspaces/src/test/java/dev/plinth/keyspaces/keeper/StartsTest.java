@@ -12,7 +12,7 @@ class StartsTest implements Clock {
     private long nowNanos;
     private final List<Long> looked = new ArrayList<>();
     private final Turns turns = new Turns(Runnable::run, this, () -> {});
-    private final Starts starts = new Starts(turns, looked::add);
+    private final Starts starts = new Starts(8, turns, looked::add);
 
     @Override
     public long monotonicNanos() {
@@ -26,7 +26,7 @@ class StartsTest implements Clock {
 
     @BeforeEach
     void fill() {
-        for (long id = 1; id <= Starts.STARTING_MAX; id++) {
+        for (long id = 1; id <= 8; id++) {
             assertThat(starts.admits(id)).isTrue();
         }
         assertThat(starts.admits(101)).isFalse();
