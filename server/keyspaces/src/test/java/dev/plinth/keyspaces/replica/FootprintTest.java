@@ -112,7 +112,7 @@ class FootprintTest {
 
         WriteAheadLog wal = Objects.requireNonNull(opened.wal());
         Shrinker shrinker = new Shrinker(wal, opened.consensus(), opened.backend());
-        long applied = busy.member().appliedIndex();
+        long committed = busy.member().committedIndex();
         while (diskBytes(log) > MIB) {
             skippedNanos.addAndGet(TimeUnit.SECONDS.toNanos(30));
             shrinker.turn();
@@ -121,7 +121,7 @@ class FootprintTest {
             wal.purge(5);
         }
         assertThat(opened.consensus().logMemoryBytes()).isLessThan(256 * KIB);
-        assertThat(busy.member().appliedIndex()).as("it needs no entry").isEqualTo(applied);
+        assertThat(busy.member().committedIndex()).as("it needs no entry").isEqualTo(committed);
 
         busy.replica().close();
         Watched again = host.open(keyspace(0)).announced();
