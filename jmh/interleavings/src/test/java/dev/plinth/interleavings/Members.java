@@ -60,7 +60,7 @@ final class Members implements AutoCloseable {
      * With these limits, each turn of the committer flushes, and a checkpoint follows each flush.
      */
     private static final WholeMember.Limits LIMITS =
-            new WholeMember.Limits(128 << 10, 32 << 10, 1, 1, 1, 1 << 30, 0);
+            new WholeMember.Limits(128 << 10, 32 << 10, 1, 1, 1, 1 << 30, 0, false);
 
     private static final class Place {
         SimulatedDisk disk = new SimulatedDisk();

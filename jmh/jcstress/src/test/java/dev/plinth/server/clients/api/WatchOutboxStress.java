@@ -1,8 +1,8 @@
 package dev.plinth.server.clients.api;
 
-import dev.plinth.server.clients.fair.DeliveryTurn;
 import dev.plinth.api.etcdserverpb.WatchResponse;
 import dev.plinth.server.clients.budget.MemoryBudget;
+import dev.plinth.server.clients.fair.DeliveryTurn;
 import dev.plinth.server.shared.observe.Metrics;
 import dev.plinth.walio.io.SystemClock;
 import org.openjdk.jcstress.annotations.Actor;
