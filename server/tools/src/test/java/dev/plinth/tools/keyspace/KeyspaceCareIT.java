@@ -261,7 +261,7 @@ class KeyspaceCareIT {
     }
 
     private void scrubReplacesADamagedReplica() throws IOException {
-        String value = "this value rots on one disk";
+        String value = "this-value-rots-on-one-disk";
         ok(tenant("other", "put rotting " + value));
         // A page that changed before its checkpoint would get a checksum that fits.
         ok(tenant("other", "defrag"));
