@@ -41,6 +41,12 @@ public final class WatchHub {
     private static final long BYTES_PER_ROUND = 1 << 20;
     private static final int SCANNED_PER_ROUND = 10_000;
 
+    /**
+     * How often events may be listed for a further group of watchers at once. Without a limit, one
+     * large delete below many different ranges would fill the heap.
+     */
+    static final int REPEATS_MAX = 1 << 20;
+
     /** A commit for more watchers than this is a fan-out: see {@link WatchEvents#isBulk}. */
     static final int FEW_WATCHERS_MAX = 16;
 
@@ -191,8 +197,16 @@ public final class WatchHub {
             if (synced.isEmpty()) {
                 return;
             }
+            int repeats = 0;
             for (int i = 0; i < changes.count(); i++) {
-                announce(newRevision, changes, i);
+                repeats += announce(newRevision, changes, i);
+                if (repeats > REPEATS_MAX) {
+                    concerned.forEach(WatcherGroup::endDelivery);
+                    concerned.clear();
+                    leaveToHistory(newRevision);
+                    wakeUp();
+                    return;
+                }
             }
             boolean fellBehind = false;
             int watchers = 0;
@@ -222,10 +236,11 @@ public final class WatchHub {
         }
     }
 
-    private void announce(long newRevision, Changes changes, int i) {
+    /** Returns how many groups besides the first want the change. */
+    private int announce(long newRevision, Changes changes, int i) {
         synced.visit(changes.key(i), addToFound);
         if (found.isEmpty()) {
-            return;
+            return 0;
         }
         WatchEvent event = event(newRevision, changes, i);
         for (int g = 0; g < found.size(); g++) {
@@ -233,7 +248,9 @@ public final class WatchHub {
                 concerned.add(found.get(g));
             }
         }
+        int repeats = found.size() - 1;
         found.clear();
+        return repeats;
     }
 
     private static WatchEvent event(long revision, Changes changes, int i) {
@@ -299,19 +316,23 @@ public final class WatchHub {
     public void restored(long newRevision) {
         lock.lock();
         try {
-            List<Watcher> all = synced.all();
             long had = revision;
             revision = newRevision;
-            for (Watcher watcher : all) {
-                long missing = Math.max(watcher.next, had + 1);
-                if (missing <= newRevision) {
-                    fallBehind(watcher, missing);
-                }
-            }
+            leaveToHistory(had + 1);
         } finally {
             lock.unlock();
         }
         wakeUp();
+    }
+
+    /** Makes the watchers in sync read this revision and the later ones from the history. */
+    private void leaveToHistory(long from) {
+        for (Watcher watcher : synced.all()) {
+            long missing = Math.max(watcher.next, from);
+            if (missing <= revision) {
+                fallBehind(watcher, missing);
+            }
+        }
     }
 
     // --- called by the syncer's thread ---
@@ -332,8 +353,16 @@ public final class WatchHub {
             return 0;
         }
         History.Slice slice = readIntact(from, wanted);
+        int watchersMax = 1 + REPEATS_MAX / Math.max(1, slice.events().size());
         lock.lock();
         try {
+            if (round.size() > watchersMax) {
+                // The others keep their places in the queue.
+                round.removeIf(watcher -> watcher.next > slice.upTo());
+                round.subList(Math.min(watchersMax, round.size()), round.size()).clear();
+                wanted = new WatcherIndex();
+                round.forEach(wanted::add);
+            }
             int moved = serve(round, wanted, slice);
             flushTouched();
             return moved;

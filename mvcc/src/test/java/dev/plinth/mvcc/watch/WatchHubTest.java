@@ -9,6 +9,7 @@ import dev.plinth.mvcc.TestMember;
 import dev.plinth.mvcc.WriteView;
 import dev.plinth.mvcc.codec.KeyValueEncoder;
 import dev.plinth.mvcc.error.MvccException;
+import java.lang.reflect.Proxy;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.Arrays;
@@ -82,6 +83,48 @@ class WatchHubTest {
         for (int i = 0; hub().doWork(i) > 0; i++) {
             assertThat(i).isLessThan(10_000);
         }
+    }
+
+    @Test
+    void largeDeleteBelowManyRangesIsDeliveredInRounds() {
+        int ranges = 300;
+        int keys = 2 * WatchHub.REPEATS_MAX / ranges;
+        member().apply(s -> {
+            try (WriteView txn = s.write()) {
+                for (int i = 0; i < keys; i++) {
+                    var _ = txn.put(key("k" + i), NOTHING, 0);
+                }
+                txn.end();
+                return keys;
+            }
+        });
+        List<Integer> batches = new ArrayList<>();
+        WatchStream stream =
+                hub().open(
+                                (WatchSink)
+                                        Proxy.newProxyInstance(
+                                                WatchSink.class.getClassLoader(),
+                                                new Class<?>[] {WatchSink.class},
+                                                (_, method, arguments) ->
+                                                        method.getName().equals("events")
+                                                                && batches.add(
+                                                                        ((WatchEvents) arguments[1])
+                                                                                .size())));
+        for (int i = 0; i < ranges; i++) {
+            stream.watch(on("a" + i, NOTHING, 0));
+        }
+        member().apply(s -> {
+            try (WriteView txn = s.write()) {
+                long deleted = txn.deleteRange(key("k"), NOTHING);
+                txn.end();
+                return deleted;
+            }
+        });
+        assertThat(batches).isEmpty();
+        assertThat(hub().doWork(0)).isBetween(1, ranges / 2 + 1);
+        catchUp();
+        assertThat(batches).hasSize(ranges).containsOnly(keys);
+        assertThat(hub().slowWatcherCount()).isZero();
     }
 
     @Test
