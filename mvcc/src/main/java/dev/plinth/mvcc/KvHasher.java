@@ -2,6 +2,7 @@ package dev.plinth.mvcc;
 
 import static java.nio.charset.StandardCharsets.US_ASCII;
 
+import dev.plinth.mvcc.backend.Paced;
 import dev.plinth.mvcc.backend.SchemaBucket;
 import dev.plinth.mvcc.codec.Crc32c;
 import dev.plinth.mvcc.codec.KeyValueView;
@@ -90,6 +91,7 @@ final class KvHasher {
                 } finally {
                     epochs.unpin(ticket);
                 }
+                Paced.betweenSteps();
             }
         }
         return hashing.crc.value();

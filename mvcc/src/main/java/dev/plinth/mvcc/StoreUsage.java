@@ -1,6 +1,7 @@
 package dev.plinth.mvcc;
 
 import dev.plinth.mvcc.backend.Backend;
+import dev.plinth.mvcc.backend.Paced;
 import dev.plinth.mvcc.backend.SchemaBucket;
 import dev.plinth.mvcc.codec.KeyValueView;
 import dev.plinth.mvcc.codec.RevisionKey;
@@ -68,6 +69,7 @@ final class StoreUsage {
             try (ReadView view = held.read()) {
                 more = some((PinnedView) view, tally);
             }
+            Paced.betweenSteps();
         }
     }
 

@@ -55,6 +55,7 @@ public final class BackendHash {
                 crc.update(view.segment(), view.offset(), view.length());
                 cursor.value(view);
                 crc.update(view.segment(), view.offset(), view.length());
+                Paced.betweenSteps();
             }
         }
         return crc.value();

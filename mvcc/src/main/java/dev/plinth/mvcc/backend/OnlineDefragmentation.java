@@ -60,6 +60,7 @@ final class OnlineDefragmentation {
                 sinceCheckpoint += step.movedPages();
                 var _ = backend.flusher().writeBehind();
                 betweenSteps.run();
+                Paced.betweenSteps();
                 if (step.endsPass()) {
                     long size = backend.sizeBytes();
                     idlePasses = size < smallest ? 0 : idlePasses + 1;

@@ -74,7 +74,11 @@ final class MemberKeyspaces implements AutoCloseable {
                 new StartingControl(this),
                 view(),
                 this::replicas,
-                new MemberDoors(member, view(), this::entrance));
+                new MemberDoors(member, view(), this::entrance),
+                count -> {
+                    RunningKeyspaces started = running;
+                    return started == null ? null : started.engines().obstacle(count);
+                });
     }
 
     /** The keeper reports files that the catalog lacks, or clears up after a failed creation. */

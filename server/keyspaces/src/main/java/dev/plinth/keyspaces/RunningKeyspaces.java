@@ -9,6 +9,7 @@ import dev.plinth.keyspaces.links.sockets.KeyspacePaths;
 import dev.plinth.keyspaces.links.sockets.SharedNetwork;
 import dev.plinth.keyspaces.local.KeyspaceControl;
 import dev.plinth.keyspaces.members.MembersPort;
+import dev.plinth.keyspaces.memory.KeyspaceEngines;
 import dev.plinth.keyspaces.replica.MemberReplicas;
 import dev.plinth.keyspaces.replica.Replicas;
 import dev.plinth.server.boot.engine.Surroundings;
@@ -30,7 +31,11 @@ import java.util.concurrent.TimeUnit;
  * @param parts stops them
  */
 record RunningKeyspaces(
-        KeyspaceControl control, Replicas replicas, Entrance entrance, RunningParts parts) {
+        KeyspaceControl control,
+        Replicas replicas,
+        KeyspaceEngines engines,
+        Entrance entrance,
+        RunningParts parts) {
     /** To open or close a replica is mostly to wait for syncs, which the disk can combine. */
     private static final int FILE_TASKS_PER_CORE = 4;
 
@@ -49,7 +54,9 @@ record RunningKeyspaces(
         try {
             SharedNetwork network = SharedNetwork.start(member, paths);
             parts.onClose("links of keyspaces", network);
-            MemberReplicas replicas = MemberReplicas.of(member, network);
+            KeyspaceEngines engines =
+                    new KeyspaceEngines(member.opened(), member.services().memory().share());
+            MemberReplicas replicas = MemberReplicas.of(member, network, engines);
             parts.onClose("threads of keyspaces", replicas);
             Keeper keeper =
                     new Keeper(
@@ -69,6 +76,8 @@ record RunningKeyspaces(
                                     around.log()));
             Entrance entrance = Entrance.open(member, view);
             parts.onClose("ports of keyspaces", entrance);
+            engines.reclaimWith(
+                    new MemberReclaimer(view, entrance, member.services().threads().timer()));
             CompletableFuture<Void> failed = new CompletableFuture<>();
             events.wakeWith(run(keeper, member, parts, failed));
 
@@ -79,7 +88,7 @@ record RunningKeyspaces(
                                     .join());
             members.start(view, agent -> run(agent, member, parts, failed));
             parts.onClose("leadership of keyspaces", members::handOver);
-            return new RunningKeyspaces(keeper.control(), replicas, entrance, parts);
+            return new RunningKeyspaces(keeper.control(), replicas, engines, entrance, parts);
         } catch (StartException | RuntimeException | Error e) {
             parts.close();
             throw e;

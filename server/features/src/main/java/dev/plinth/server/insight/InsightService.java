@@ -4,8 +4,11 @@ import com.google.gson.JsonParseException;
 import com.google.protobuf.StringValue;
 import dev.plinth.mvcc.error.MvccException;
 import dev.plinth.mvcc.usage.PrefixLevels;
+import dev.plinth.mvcc.usage.UsageTally;
 import dev.plinth.server.clients.activity.CallObservers;
 import dev.plinth.server.clients.api.InsightCalls;
+import dev.plinth.server.clients.budget.MemoryBudget;
+import dev.plinth.server.clients.budget.Reservation;
 import dev.plinth.server.clients.budget.TenantMemory;
 import dev.plinth.server.clients.call.MemberState;
 import dev.plinth.server.clients.call.UnaryCall;
@@ -39,6 +42,12 @@ final class InsightService {
     /** How soon an interval ends after its caller has gone. */
     private static final long CANCELLATION_CHECK_NANOS = 200_000_000L;
 
+    /** A row in the tables of du, without its name. */
+    private static final long GROUP_BYTES = 160;
+
+    /** A row takes at most so many times what one of its keys takes in the index. */
+    private static final long INDEX_COPIES = 12;
+
     private interface Work {
         Object run(InsightRequest request, PrefixLevels levels, UnaryCall call)
                 throws InterruptedException, RefusedException;
@@ -65,8 +74,19 @@ final class InsightService {
                 call,
                 scans,
                 context.threads().computations(),
-                (asked, levels, _) ->
-                        SpaceReport.of(state.store().usage(levels, asked.limit()), true));
+                (asked, levels, _) -> measure(asked, levels));
+    }
+
+    /** Any number of keyspaces may do this at once, so their tables need memory of the budget. */
+    private SpaceReport measure(InsightRequest request, PrefixLevels levels)
+            throws InterruptedException, RefusedException {
+        try (Reservation tables = new Reservation(context.memory(), MemoryBudget.Use.READS)) {
+            if (state.memory().tenant() != null) {
+                long most = UsageTally.GROUPS_MAX * (GROUP_BYTES + levels.relevantBytes());
+                tables.hold(Math.min(most, INDEX_COPIES * state.store().indexUsedBytes()));
+            }
+            return SpaceReport.of(state.store().usage(levels, request.limit()), true);
+        }
     }
 
     /** See {@link InsightCalls#TOP}. */

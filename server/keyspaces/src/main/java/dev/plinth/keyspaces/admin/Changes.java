@@ -92,7 +92,11 @@ final class Changes {
         return switch (change.action()) {
             case CREATE -> examineCreation();
             case UPDATE -> examineAddress(live(), live().address(), settings().address());
-            case UNDELETE -> examineAddress(deleted(), Address.NONE, deleted().address());
+            case UNDELETE -> {
+                Keyspace deleted = deleted();
+                requireMemory();
+                yield examineAddress(deleted, Address.NONE, deleted.address());
+            }
             case RESTORE -> {
                 examineRestore(live());
                 yield MainAccess.UNCHANGED;
@@ -108,6 +112,7 @@ final class Changes {
         if (entries().stream().anyMatch(entry -> !entry.isDeleted())) {
             throw RefusedException.unmapped("keyspace " + change.keyspace() + " exists already");
         }
+        requireMemory();
         Change.Settings settings = settings();
         requireFit(settings.quotaBytes(), "give it a larger --quota");
         Keyspace planned =
@@ -153,6 +158,17 @@ final class Changes {
             throw RefusedException.unmapped(
                     "the keyspace has reached revision %s, so its clients would not notice a restore to revision %s; use a larger --bump-revision"
                             .formatted(revision, content.revision()));
+        }
+    }
+
+    private void requireMemory() throws RefusedException {
+        long live =
+                catalog.keyspaces().stream()
+                        .filter(each -> each.state() != Keyspace.State.DELETED)
+                        .count();
+        String obstacle = parts.memoryObstacle().apply((int) live + 1);
+        if (obstacle != null) {
+            throw RefusedException.unmapped(obstacle);
         }
     }
 

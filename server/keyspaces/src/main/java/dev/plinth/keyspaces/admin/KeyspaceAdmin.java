@@ -15,6 +15,7 @@ import java.io.IOException;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.function.BiConsumer;
+import java.util.function.IntFunction;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
@@ -27,9 +28,14 @@ public final class KeyspaceAdmin implements AutoCloseable {
      * start no thread.
      *
      * @param files is only asked for if keyspaces have files
+     * @param memoryObstacle why the memory is not enough for so many keyspaces; null if it is
      */
     public record Parts(
-            KeyspaceControl control, LocalKeyspaces local, Supplier<Replicas> files, Doors doors) {}
+            KeyspaceControl control,
+            LocalKeyspaces local,
+            Supplier<Replicas> files,
+            Doors doors,
+            IntFunction<@Nullable String> memoryObstacle) {}
 
     private final ServerConfig config;
     private final Disk disk;

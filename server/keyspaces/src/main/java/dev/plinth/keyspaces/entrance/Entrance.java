@@ -151,6 +151,11 @@ public final class Entrance implements AutoCloseable {
         return reception.connections(clusterId);
     }
 
+    /** Closes the connections of a keyspace on this member. Its clients may connect again. */
+    public void disconnect(long clusterId) {
+        reception.disconnect(clusterId);
+    }
+
     /** Completes when the ports and the open connections follow the catalog as it is now. */
     public CompletionStage<Void> settled() {
         CompletableFuture<Void> done = new CompletableFuture<>();

@@ -8,9 +8,11 @@ import dev.plinth.keyspaces.replica.Replica;
 import dev.plinth.server.state.cluster.ClusterView;
 import java.util.ArrayList;
 import java.util.HashMap;
+import java.util.LinkedHashMap;
 import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Map;
+import java.util.SequencedMap;
 import java.util.SequencedSet;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
@@ -39,7 +41,7 @@ public final class Reception {
     private final LocalKeyspaces keyspaces;
     private final List<String> ownUrls;
     private final Shares shares;
-    private final Map<Guest, Stay> stays = new HashMap<>();
+    private final SequencedMap<Guest, Stay> stays = new LinkedHashMap<>();
 
     /** Those in their handshake, and the refused ones; the oldest first. */
     private final SequencedSet<Guest> strangers = new LinkedHashSet<>();
@@ -147,7 +149,8 @@ public final class Reception {
                 Stay stay = entry.getValue();
                 boolean waits = stay.verdict() instanceof Waiting;
                 Verdict now = decide(rules, stay.visitor(), waits);
-                if (now.equals(stay.verdict())) {
+                // One that has waited may have taken this one's place.
+                if (now.equals(stay.verdict()) || !stays.containsKey(guest)) {
                     continue;
                 }
                 if (waits) {
@@ -160,6 +163,21 @@ public final class Reception {
             }
         }
         actions.forEach(Runnable::run);
+    }
+
+    void disconnect(long clusterId) {
+        List<Guest> guests;
+        synchronized (this) {
+            guests = guestsOf(clusterId).toList();
+        }
+        guests.forEach(Guest::cut);
+    }
+
+    /** The newest first. */
+    private Stream<Guest> guestsOf(Object owner) {
+        return stays.reversed().entrySet().stream()
+                .filter(entry -> owner(entry.getValue().verdict()).equals(owner))
+                .map(Map.Entry::getKey);
     }
 
     public synchronized int connections(long clusterId) {
@@ -202,10 +220,23 @@ public final class Reception {
     /** Returns what to tell the guest. */
     private Runnable bind(Guest guest, Visitor visitor, Verdict wanted) {
         left(guest);
-        Verdict verdict =
-                wanted instanceof Refused || shares.hasRoom(owner(wanted))
-                        ? wanted
-                        : new Refused(Refusal.TOO_MANY_CONNECTIONS);
+        if (wanted instanceof Refused || shares.hasRoom(owner(wanted))) {
+            return enter(guest, visitor, wanted);
+        }
+        Object richer = shares.richerThan(owner(wanted));
+        if (richer == null) {
+            return enter(guest, visitor, new Refused(Refusal.TOO_MANY_CONNECTIONS));
+        }
+        Guest ousted = guestsOf(richer).findFirst().orElseThrow();
+        left(ousted);
+        Runnable welcome = enter(guest, visitor, wanted);
+        return () -> {
+            ousted.cut();
+            welcome.run();
+        };
+    }
+
+    private Runnable enter(Guest guest, Visitor visitor, Verdict verdict) {
         stays.put(guest, new Stay(visitor, verdict));
         shares.add(owner(verdict));
         if (verdict instanceof Refused) {

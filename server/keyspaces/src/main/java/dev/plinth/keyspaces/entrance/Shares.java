@@ -2,10 +2,12 @@ package dev.plinth.keyspaces.entrance;
 
 import java.util.HashMap;
 import java.util.Map;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Divides a member's connections. Each owner may hold as many as are still free. So one alone gets
- * half of them, and greedy owners always leave some for the next. Not thread-safe.
+ * about half of them. An owner without room takes a connection from the keyspace that has the most,
+ * so all can reach equal shares. Not thread-safe.
  */
 final class Shares {
     /** The owner of the main store's connections. A keyspace's is its cluster ID. */
@@ -19,6 +21,9 @@ final class Shares {
 
     /** Remains even if the keyspaces may need all descriptors, so that an operator gets in. */
     private static final int CONNECTIONS_MIN = 64;
+
+    /** Keyspaces leave such a part of the descriptors to the main store and to handshakes. */
+    private static final int SPARED_PARTS = 16;
 
     private final Map<Object, Integer> counts = new HashMap<>();
     private final int filesMax;
@@ -41,11 +46,29 @@ final class Shares {
     }
 
     boolean hasRoom(Object owner) {
-        int free = Math.max(filesMax - keptFiles, Math.min(filesMax, CONNECTIONS_MIN)) - total;
+        int files = Math.max(filesMax - keptFiles, Math.min(filesMax, CONNECTIONS_MIN));
+        int free = files - total;
         if (!owner.equals(MAIN)) {
             free = Math.min(free, heapMax - (total - count(MAIN)));
         }
+        if (isKeyspace(owner)) {
+            free -= Math.min(files, heapMax) / SPARED_PARTS;
+        }
         return count(owner) < free;
+    }
+
+    private static boolean isKeyspace(Object owner) {
+        return !owner.equals(MAIN) && !owner.equals(STRANGERS);
+    }
+
+    /** The keyspace with the most connections, unless giving one away would leave it with fewer. */
+    @Nullable Object richerThan(Object owner) {
+        int least = count(owner) + 2;
+        return counts.entrySet().stream()
+                .filter(entry -> entry.getValue() >= least && isKeyspace(entry.getKey()))
+                .max(Map.Entry.comparingByValue())
+                .map(Map.Entry::getKey)
+                .orElse(null);
     }
 
     int count(Object owner) {

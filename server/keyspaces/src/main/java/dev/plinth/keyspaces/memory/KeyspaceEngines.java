@@ -1,5 +1,6 @@
 package dev.plinth.keyspaces.memory;
 
+import dev.plinth.keyspaces.memory.MemoryDivision.Loan;
 import dev.plinth.server.boot.engine.Engine;
 import dev.plinth.server.boot.engine.MemberCore;
 import dev.plinth.server.boot.engine.Surroundings;
@@ -17,7 +18,9 @@ import dev.plinth.walio.WritePath;
 import java.util.EnumMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.function.BooleanSupplier;
+import java.util.function.Consumer;
 import java.util.function.LongSupplier;
 import org.jspecify.annotations.Nullable;
 
@@ -33,6 +36,21 @@ public final class KeyspaceEngines implements ReplicaEngines {
 
     private static final long GROWTH_BYTES = 1 << 20;
 
+    /** The least that is worth guaranteeing: two calls at once, and about 2,000 keys. */
+    private static final Map<Kind, Long> LEAST_BYTES =
+            Map.of(Kind.CALLS, 14L << 10, Kind.INDEX, 128L << 10);
+
+    /** Takes memory from a keyspace that holds more than its share, while another one lacks it. */
+    public interface Reclaimer {
+        /** Runs a short task. */
+        void inASecond(Runnable task);
+
+        /** Closes its connections to this member, which ends their calls and watchers. */
+        void disconnect(long clusterId, Kind lacking);
+
+        void forgetTokens(long clusterId);
+    }
+
     private final EngineOptions options;
     private final Map<Kind, MemoryDivision> divisions = new EnumMap<>(Kind.class);
     private final DiskReserve disk;
@@ -40,6 +58,8 @@ public final class KeyspaceEngines implements ReplicaEngines {
 
     /** Null without {@code --wal-dir}. */
     private final @Nullable DiskReserve logDisk;
+
+    private volatile @Nullable Reclaimer reclaimer;
 
     /**
      * @param memory the main store's; its services must exist
@@ -66,7 +86,12 @@ public final class KeyspaceEngines implements ReplicaEngines {
                         .forMemory(MemoryPlan.ofProcess(), MemberCore::memoryBytes);
         mainMemory = memory;
         for (Kind kind : Kind.values()) {
-            divisions.put(kind, new MemoryDivision(memory.of(kind), totalBytes(kind)));
+            divisions.put(
+                    kind,
+                    new MemoryDivision(
+                            memory.of(kind),
+                            totalBytes(kind),
+                            task -> reclaim(by -> by.inASecond(task))));
         }
         disk = new DiskReserve(main.disk(), main.dir().root(), main.clock(), main.log());
         logDisk =
@@ -95,7 +120,8 @@ public final class KeyspaceEngines implements ReplicaEngines {
         long most =
                 switch (kind) {
                     case SHARED, REQUESTS -> shared;
-                    case LEASES -> shared - MemoryPlan.REQUEST_BYTES_MIN;
+                    // Nobody can take leases back, so they must leave room for the rest.
+                    case LEASES -> Math.min(shared / 2, shared - MemoryPlan.REQUEST_BYTES_MIN);
                     default -> Long.MAX_VALUE;
                 };
         return Math.min(mainMemory.of(kind).totalBytes(), Math.max(1, most));
@@ -106,7 +132,9 @@ public final class KeyspaceEngines implements ReplicaEngines {
         MemoryShare share = engine.opener().share();
         BackendSlot backend = engine.backend();
         LongSupplier sizeBytes = () -> backend.get().sizeBytes();
-        divisions.forEach((kind, division) -> division.add(share.of(kind)));
+        long clusterId = engine.membership().clusterId();
+        divisions.forEach(
+                (kind, division) -> division.add(share.of(kind), loan(kind, share, clusterId)));
         disk.add(sizeBytes);
         BooleanSupplier logMayGrow = joinLogs(engine, parts);
         share.limitDisk(() -> disk.mayGrow(sizeBytes) && logMayGrow.getAsBoolean());
@@ -116,6 +144,69 @@ public final class KeyspaceEngines implements ReplicaEngines {
                     disk.remove(sizeBytes);
                     divisions.forEach((kind, division) -> division.remove(share.of(kind)));
                 });
+    }
+
+    /** Call this before the first replica joins. Without it, nothing is taken back. */
+    public void reclaimWith(Reclaimer newReclaimer) {
+        reclaimer = newReclaimer;
+    }
+
+    private void reclaim(Consumer<Reclaimer> step) {
+        Reclaimer present = reclaimer;
+        if (present != null) {
+            step.accept(present);
+        }
+    }
+
+    private Loan loan(Kind kind, MemoryShare share, long clusterId) {
+        LongSupplier used = share.of(kind)::usedBytes;
+        Runnable disconnect = () -> reclaim(by -> by.disconnect(clusterId, kind));
+        return switch (kind) {
+            case CALLS, REQUESTS, UNRESERVED -> new Loan(used, disconnect);
+            case SHARED ->
+                    new Loan(
+                            () -> used.getAsLong() - share.of(Kind.LEASES).usedBytes(), disconnect);
+            case TOKENS -> new Loan(used, () -> reclaim(by -> by.forgetTokens(clusterId)));
+            case LOG, FORWARDED, WRITE_BUFFER, LEASES, INDEX, SETTINGS -> Loan.NONE;
+        };
+    }
+
+    /** Why this member cannot give each of so many keyspaces a usable guarantee; null if it can. */
+    public @Nullable String obstacle(int keyspaces) {
+        long most =
+                LEAST_BYTES.entrySet().stream()
+                        .mapToLong(least -> division(least.getKey()).keyspacesMax(least.getValue()))
+                        .min()
+                        .orElseThrow();
+        if (keyspaces > most) {
+            return "the member's memory is enough for %s keyspaces; delete one, or give the members more memory"
+                    .formatted(most);
+        }
+        for (Kind kind : List.of(Kind.INDEX, Kind.LEASES, Kind.SETTINGS)) {
+            if (!division(kind).canGuarantee(keyspaces)) {
+                return "the stores have used up the memory for %s, so another keyspace would have none; make room in them, or give the members more memory"
+                        .formatted(label(kind));
+            }
+        }
+        return null;
+    }
+
+    /** What the memory is for, in the words of the manual. */
+    public static String label(Kind kind) {
+        return switch (kind) {
+            case LOG, FORWARDED, WRITE_BUFFER -> "writes";
+            case REQUESTS, UNRESERVED -> "requests";
+            case SHARED -> "watchers and requests";
+            case LEASES -> "leases";
+            case INDEX -> "the key index";
+            case SETTINGS -> "users and roles";
+            case TOKENS -> "tokens";
+            case CALLS -> "open calls";
+        };
+    }
+
+    private MemoryDivision division(Kind kind) {
+        return Objects.requireNonNull(divisions.get(kind));
     }
 
     /** The size of a log follows that of its segments. */

@@ -1,9 +1,15 @@
 package dev.plinth.keyspaces.memory;
 
 import dev.plinth.server.shared.memory.Allowance;
+import java.util.ArrayList;
+import java.util.Comparator;
 import java.util.HashMap;
+import java.util.List;
 import java.util.Map;
+import java.util.concurrent.Executor;
+import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicLong;
+import java.util.function.LongSupplier;
 
 /**
  * Divides one kind of memory between the main store and the keyspaces, by need.
@@ -13,14 +19,20 @@ import java.util.concurrent.atomic.AtomicLong;
  * floods is stopped while there is still much left for the next one. Several that flood get equal
  * parts as their memory turns over.
  *
+ * <p>Some memory does not turn over. So when a store falls short below its equal share, nobody may
+ * grow beyond such a share for a minute. If that does not help within a second, the keyspace that
+ * holds the most has to give it back, and then the next.
+ *
  * <p>Any thread. A store within its guarantee writes nothing that others read. Stores that grow at
  * the same moment may exceed the total, by one operation each.
  */
 final class MemoryDivision {
+    static final int RATIONED_SECONDS = 60;
+
     private static final int MAIN_PARTS = 16;
     private static final int KEYSPACES_PARTS = 8;
 
-    /** A few keyspaces have the guarantee of this many, which leaves more to a busy store. */
+    /** A few keyspaces have the guarantee of this many, so that it need not fall with each one. */
     private static final int PLACES_MIN = 8;
 
     private static final int LEFT_PARTS = 8;
@@ -28,33 +40,57 @@ final class MemoryDivision {
     /** Use counts in steps of this size, so that few operations change the sum. */
     private static final long STEP_BYTES = 16 << 10;
 
-    /** The guarantees, and the rest. They change only with the number of keyspaces. */
-    private record Parts(long main, long keyspace, long common) {}
+    private static final long NO_RATION = Long.MAX_VALUE;
+
+    /**
+     * The part of a store's use that can be taken from it.
+     *
+     * @param takeBack frees all of it, soon
+     */
+    record Loan(LongSupplier bytes, Runnable takeBack) {
+        static final Loan NONE = new Loan(() -> 0, () -> {});
+    }
 
     private final Allowance main;
     private final long totalBytes;
+
+    /** What is guaranteed to nobody. */
+    private final long commonBytes;
+
+    private final Executor inASecond;
     private final Account mainAccount;
     private final Map<Allowance, Account> keyspaces = new HashMap<>();
 
     /** What all stores use beyond their guarantees. */
     private final AtomicLong taken = new AtomicLong();
 
-    private volatile Parts parts = new Parts(0, 0, 0);
+    private final AtomicBoolean isReviewPlanned = new AtomicBoolean();
+
+    /** The guarantee of a keyspace. */
+    private volatile long placeBytes;
+
+    /** The most that a store may have of the common part. */
+    private volatile long rationBytes = NO_RATION;
+
+    /** For how long the ration still holds. Guarded by this. */
+    private int secondsLeft;
 
     /**
      * @param totalBytes what all stores have while there are keyspaces; 0 for no limit
      */
-    MemoryDivision(Allowance main, long totalBytes) {
+    MemoryDivision(Allowance main, long totalBytes, Executor inASecond) {
         this.main = main;
         this.totalBytes = totalBytes;
-        this.mainAccount = new Account(main, true);
+        this.commonBytes = totalBytes - totalBytes / MAIN_PARTS - totalBytes / KEYSPACES_PARTS;
+        this.inASecond = inASecond;
+        this.mainAccount = new Account(main, true, Loan.NONE);
     }
 
-    synchronized void add(Allowance keyspace) {
+    synchronized void add(Allowance keyspace, Loan loan) {
         if (totalBytes == 0) {
             return;
         }
-        Account account = new Account(keyspace, false);
+        Account account = new Account(keyspace, false, loan);
         keyspaces.put(keyspace, account);
         divide();
         main.divideBy(mainAccount);
@@ -77,49 +113,132 @@ final class MemoryDivision {
     }
 
     private void divide() {
-        // A power of two, so that the guarantees seldom change.
-        int places = Math.max(PLACES_MIN, Integer.highestOneBit(2 * keyspaces.size() - 1));
-        long forMain = totalBytes / MAIN_PARTS;
-        long forEach = totalBytes / KEYSPACES_PARTS / places;
-        Parts before = parts;
-        parts = new Parts(forMain, forEach, totalBytes - forMain - keyspaces.size() * forEach);
-        if (before.keyspace() != forEach) {
+        long before = placeBytes;
+        placeBytes = guaranteeOf(keyspaces.size());
+        if (before != placeBytes) {
             keyspaces.values().forEach(Account::refresh);
         }
+    }
+
+    private long guaranteeOf(int count) {
+        // A power of two, so that the guarantees seldom change.
+        int places = Math.max(PLACES_MIN, Integer.highestOneBit(2 * count - 1));
+        return totalBytes / KEYSPACES_PARTS / places;
+    }
+
+    /** How many keyspaces can each be guaranteed so much. A few are always allowed. */
+    long keyspacesMax(long leastBytes) {
+        return totalBytes == 0
+                ? Long.MAX_VALUE
+                : Math.max(
+                        PLACES_MIN, Long.highestOneBit(totalBytes / KEYSPACES_PARTS / leastBytes));
+    }
+
+    /**
+     * Whether so many keyspaces could all have their guarantee. When it falls, the present ones
+     * keep what they hold, and the common part must have room for that.
+     */
+    synchronized boolean canGuarantee(int count) {
+        long bytes = guaranteeOf(count);
+        long beyond =
+                keyspaces.keySet().stream()
+                        .mapToLong(each -> Math.max(0, each.usedBytes() - bytes))
+                        .sum();
+        return bytes >= placeBytes || beyond + mainAccount.own.get() <= commonBytes;
+    }
+
+    private void planReview() {
+        if (!isReviewPlanned.get() && isReviewPlanned.compareAndSet(false, true)) {
+            inASecond.execute(() -> review().takeBack().run());
+        }
+    }
+
+    /** Returns the loan that is due. */
+    private synchronized Loan review() {
+        isReviewPlanned.set(false);
+        List<Account> all = new ArrayList<>(keyspaces.values());
+        all.add(mainAccount);
+        long rivals = all.stream().filter(each -> each.isShort || each.own.get() > 0).count();
+        long equalBytes = mostOf(commonBytes) / Math.max(1, rivals);
+        boolean wasRationed = rationBytes != NO_RATION;
+        Loan largest = wasRationed ? largestLoan(equalBytes) : Loan.NONE;
+        boolean isUnfair = isOverrun();
+        for (Account each : all) {
+            boolean isDeprived = each.isShort && each.attainableBytes() < equalBytes;
+            isUnfair |= isDeprived;
+            // The next review sees whether the ration or that loan has been enough.
+            each.isShort = isDeprived && (!wasRationed || !largest.equals(Loan.NONE));
+        }
+        if (isUnfair) {
+            rationBytes = equalBytes;
+            secondsLeft = RATIONED_SECONDS;
+        } else if (--secondsLeft <= 0) {
+            rationBytes = NO_RATION;
+            return Loan.NONE;
+        }
+        planReview();
+        return isUnfair ? largest : Loan.NONE;
+    }
+
+    /** Logins at other members bring tokens that this one cannot refuse. */
+    private boolean isOverrun() {
+        return taken.get() > 2 * totalBytes;
+    }
+
+    /** A keyspace that mostly holds leases would lose its clients for nothing. */
+    private Loan largestLoan(long equalBytes) {
+        return keyspaces.values().stream()
+                .filter(each -> each.own.get() - STEP_BYTES > equalBytes)
+                .map(each -> each.loan)
+                .filter(loan -> loan.bytes().getAsLong() > equalBytes / 2)
+                .max(Comparator.comparingLong(loan -> loan.bytes().getAsLong()))
+                .orElse(Loan.NONE);
+    }
+
+    private static long mostOf(long leftBytes) {
+        return leftBytes - leftBytes / LEFT_PARTS;
     }
 
     private final class Account implements Allowance.Account {
         private final Allowance allowance;
         private final boolean isMain;
+        private final Loan loan;
 
         /** This store's part of {@link #taken}. */
         private final AtomicLong own = new AtomicLong();
 
+        private volatile boolean isShort;
         private volatile boolean isClosed;
 
-        Account(Allowance allowance, boolean isMain) {
+        Account(Allowance allowance, boolean isMain, Loan loan) {
             this.allowance = allowance;
             this.isMain = isMain;
+            this.loan = loan;
         }
 
-        private long guarantee(Parts now) {
-            return isMain ? now.main() : now.keyspace();
+        private long guarantee() {
+            return isMain ? totalBytes / MAIN_PARTS : placeBytes;
         }
 
         @Override
         public long limitBytes() {
-            return limitBeside(Math.max(0, taken.get() - own.get()));
+            return guarantee() + Math.min(attainableBytes(), rationBytes);
         }
 
         @Override
         public long mostBytes() {
-            return limitBeside(0);
+            return guarantee() + mostOf(commonBytes);
         }
 
-        private long limitBeside(long othersBytes) {
-            Parts now = parts;
-            long left = Math.max(0, now.common() - othersBytes);
-            return guarantee(now) + left - left / LEFT_PARTS;
+        /** What the others let it have of the common part. */
+        private long attainableBytes() {
+            return mostOf(Math.clamp(commonBytes - (taken.get() - own.get()), 0, commonBytes));
+        }
+
+        @Override
+        public void fellShort() {
+            isShort = true;
+            planReview();
         }
 
         /** Looks again after each change, because another thread may just have seen a later use. */
@@ -127,11 +246,14 @@ final class MemoryDivision {
         public void refresh() {
             for (long excess = excess(); excess != own.get(); excess = excess()) {
                 taken.addAndGet(excess - own.getAndSet(excess));
+                if (isOverrun()) {
+                    planReview();
+                }
             }
         }
 
         private long excess() {
-            long bytes = isClosed ? 0 : allowance.usedBytes() - guarantee(parts);
+            long bytes = isClosed ? 0 : allowance.usedBytes() - guarantee();
             return bytes <= 0 ? 0 : Math.ceilDiv(bytes, STEP_BYTES) * STEP_BYTES;
         }
 

@@ -60,7 +60,8 @@ public final class MemberReplicas implements Replicas, AutoCloseable {
      *
      * @param member its services must exist
      */
-    public static MemberReplicas of(RunningMember member, ReplicaNetwork network)
+    public static MemberReplicas of(
+            RunningMember member, ReplicaNetwork network, KeyspaceEngines engines)
             throws StartException {
         OpenedMember main = member.opened();
         SharedThreads threads =
@@ -75,7 +76,7 @@ public final class MemberReplicas implements Replicas, AutoCloseable {
                                 main.membership()::view,
                                 network,
                                 threads,
-                                new KeyspaceEngines(main, member.services().memory().share()),
+                                engines,
                                 new SecureRandom(),
                                 List.of(new InsightProvider()),
                                 member.services().share().fairness(),

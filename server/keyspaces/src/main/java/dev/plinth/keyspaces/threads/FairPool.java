@@ -30,17 +30,17 @@ import org.jspecify.annotations.Nullable;
 final class FairPool implements AutoCloseable {
     private static final long IDLE_NANOS_MAX = TimeUnit.SECONDS.toNanos(30);
 
+    /** After this long, a task is not just waiting for a core, so another thread would help. */
+    static final long ENDLESS_NANOS = TimeUnit.MILLISECONDS.toNanos(100);
+
     /**
      * @param width how many tasks run at a time, besides those that are stuck
      * @param threadsMax how many run at most, with those
      * @param stuckNanos after how long a task counts as stuck
-     * @param crowded from so many running tasks on, only a share that runs none starts one
+     * @param servesEveryShare whether a share that runs no task gets a thread beyond those, while
+     *     the others seem endless
      */
-    record Limits(int width, int threadsMax, long stuckNanos, int crowded) {
-        Limits(int width, int threadsMax, long stuckNanos) {
-            this(width, threadsMax, stuckNanos, threadsMax);
-        }
-    }
+    record Limits(int width, int threadsMax, long stuckNanos, boolean servesEveryShare) {}
 
     private final Limits limits;
     private final ThreadFactory threads;
@@ -260,13 +260,18 @@ final class FairPool implements AutoCloseable {
     }
 
     private void dispatch() {
-        while (!ready.isEmpty() && !isClosed && busy.size() < limits.threadsMax()) {
-            Share next = busy.size() < limits.crowded() ? ready.first() : firstWithoutThread();
+        while (!ready.isEmpty() && !isClosed) {
+            boolean isFull = busy.size() >= limits.threadsMax();
+            Share next =
+                    !isFull
+                            ? ready.first()
+                            : limits.servesEveryShare() ? firstWithoutThread() : null;
             if (next == null) {
                 return;
             }
             long now = clock.monotonicNanos();
-            Worker worker = !hasRoom(now) ? null : idle.isEmpty() ? newWorker() : idle.pop();
+            boolean hasRoom = hasRoom(now, isFull ? ENDLESS_NANOS : limits.stuckNanos());
+            Worker worker = !hasRoom ? null : idle.isEmpty() ? newWorker() : idle.pop();
             if (worker == null) {
                 planCheck();
                 return;
@@ -279,10 +284,10 @@ final class FairPool implements AutoCloseable {
         return ready.stream().filter(share -> share.running == 0).findFirst().orElse(null);
     }
 
-    private boolean hasRoom(long nowNanos) {
+    private boolean hasRoom(long nowNanos, long stuckNanos) {
         int moving = 0;
         for (int i = 0; i < busy.size(); i++) {
-            moving += nowNanos - busy.get(i).beginNanos < limits.stuckNanos() ? 1 : 0;
+            moving += nowNanos - busy.get(i).beginNanos < stuckNanos ? 1 : 0;
         }
         return moving < limits.width();
     }
@@ -310,6 +315,16 @@ final class FairPool implements AutoCloseable {
         try {
             isCheckPlanned = false;
             dispatch();
+        } finally {
+            lock.unlock();
+        }
+    }
+
+    /** How many tasks have a thread. */
+    int running() {
+        lock.lock();
+        try {
+            return busy.size();
         } finally {
             lock.unlock();
         }

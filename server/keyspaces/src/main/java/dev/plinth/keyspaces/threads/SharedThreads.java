@@ -23,6 +23,7 @@ import java.util.concurrent.Semaphore;
 import java.util.concurrent.ThreadFactory;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
+import java.util.concurrent.locks.LockSupport;
 import java.util.function.UnaryOperator;
 
 /**
@@ -40,7 +41,7 @@ public final class SharedThreads implements ReplicaThreads, AutoCloseable {
     private static final int SPARE_THREADS = 48;
 
     /** Snapshots wait for their receivers, and these need threads of the same pool. */
-    private static final int TRANSFERS_MAX = 256;
+    private static final int SPARE_TRANSFERS = 240;
 
     private static final long END_NANOS_MAX = TimeUnit.SECONDS.toNanos(30);
 
@@ -71,42 +72,47 @@ public final class SharedThreads implements ReplicaThreads, AutoCloseable {
         alarms = new ScheduledThreadPoolExecutor(1, threads("alarm", Scheduling::urgently));
         alarms.setRemoveOnCancelPolicy(true);
         int syncs = Math.max(cores, SYNCS_AT_ONCE);
-        // Raft never blocks. If its turns take long, the cores are full, and more threads would
-        // harm.
-        agents.put(AgentRunner.Work.RAFT, urgent("raft", cores, 2 * cores, 20));
-        agents.put(AgentRunner.Work.LOG, urgent("wal", syncs, syncs + SPARE_THREADS, 50));
-        agents.put(AgentRunner.Work.APPLY, urgent("apply", cores));
-        agents.put(AgentRunner.Work.COMMIT, patient("commit", cores, cores + SPARE_THREADS, 25));
-        agents.put(AgentRunner.Work.UPKEEP, patient("upkeep", cores, cores + SPARE_THREADS, 25));
-        reads = urgent("read", cores);
-        deliveries = urgent("watch", cores);
-        timers = urgent("timer", 1);
-        // These only compute, so more threads would take the cores from everything else.
-        // But one can take minutes, so spare threads are kept for keyspaces that have none.
-        int crowded = 2 * cores + 4;
+        // Raft never blocks, and the log waits only for the disk. If their turns take long, more
+        // threads would harm.
+        agents.put(AgentRunner.Work.RAFT, urgent("raft", capped(cores, 2 * cores, 20)));
+        agents.put(AgentRunner.Work.LOG, urgent("wal", capped(syncs, syncs + SPARE_THREADS, 50)));
+        agents.put(AgentRunner.Work.APPLY, urgent("apply", growing(cores, SPARE_THREADS, 4)));
+        agents.put(AgentRunner.Work.COMMIT, patient("commit", growing(cores, SPARE_THREADS, 25)));
+        agents.put(AgentRunner.Work.UPKEEP, patient("upkeep", growing(cores, SPARE_THREADS, 25)));
+        reads = urgent("read", growing(cores, SPARE_THREADS, 4));
+        deliveries = urgent("watch", growing(cores, SPARE_THREADS, 4));
+        timers = urgent("timer", growing(1, SPARE_THREADS, 4));
+        // These only compute, and one can take minutes. So they pause when there are many.
         computations =
-                pool(
-                        new FairPool.Limits(
-                                halfOfCores, crowded + SPARE_THREADS, 100 * MILLI, crowded),
-                        threads("compute", Scheduling::patiently));
-        passwords = patient("login", halfOfCores, cores + 1, 200);
-        transfers = patient("transfer", SYNCS_AT_ONCE, TRANSFERS_MAX, 5);
+                pool(growing(halfOfCores, cores + halfOfCores + 4, 100), this::computingThread);
+        // A check takes about a second at most, and then the next keyspace has its turn.
+        passwords = patient("login", capped(halfOfCores, cores + 1, 200));
+        transfers = patient("transfer", growing(SYNCS_AT_ONCE, SPARE_TRANSFERS, 5));
     }
 
-    private FairPool urgent(String name, int width) {
-        return urgent(name, width, width + SPARE_THREADS, 4);
+    private static FairPool.Limits capped(int width, int threadsMax, long stuckMillis) {
+        return new FairPool.Limits(width, threadsMax, stuckMillis * MILLI, false);
     }
 
-    private FairPool urgent(String name, int width, int threadsMax, long stuckMillis) {
-        return pool(
-                new FairPool.Limits(width, threadsMax, stuckMillis * MILLI),
-                threads(name, Scheduling::urgently));
+    /** For tasks that a tenant can make as long as it likes. */
+    private static FairPool.Limits growing(int width, int spare, long stuckMillis) {
+        return new FairPool.Limits(width, width + spare, stuckMillis * MILLI, true);
     }
 
-    private FairPool patient(String name, int width, int threadsMax, long stuckMillis) {
-        return pool(
-                new FairPool.Limits(width, threadsMax, stuckMillis * MILLI),
-                threads(name, Scheduling::patiently));
+    private FairPool urgent(String name, FairPool.Limits limits) {
+        return pool(limits, threads(name, Scheduling::urgently));
+    }
+
+    private FairPool patient(String name, FairPool.Limits limits) {
+        return pool(limits, threads(name, Scheduling::patiently));
+    }
+
+    private Thread computingThread(Runnable work) {
+        return new ComputingThread(
+                Scheduling.patiently(work),
+                () -> (double) computations.running() / Math.max(2, halfOfCores),
+                clock,
+                LockSupport::parkNanos);
     }
 
     private FairPool pool(FairPool.Limits limits, ThreadFactory threads) {

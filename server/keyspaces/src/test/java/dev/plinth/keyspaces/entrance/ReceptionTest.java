@@ -13,6 +13,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Random;
 import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.stream.IntStream;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.Test;
@@ -126,6 +127,42 @@ class ReceptionTest {
                 .isLessThan(FILES - 3 * Shares.FILES_PER_KEYSPACE);
         assertThat(connect(3, "").state).isEqualTo("served");
         assertThat(connect(0, "").state).isEqualTo("main");
+    }
+
+    @Test
+    void manyGreedyKeyspacesLeaveEqualSharesAndRoomForHandshakes() {
+        Reception large = new Reception(keyspaces, List.of(), 1000, 1000);
+        keyspaces.set(
+                Address.NONE,
+                IntStream.rangeClosed(1, 20)
+                        .mapToObj(id -> running(id, ""))
+                        .toArray(Keyspace[]::new));
+        List<Client> all = new ArrayList<>();
+        for (int port = 1; port <= 20; port++) {
+            for (int i = 0; i < 400; i++) {
+                all.add(new Client(new Visitor(port, "", "", false)));
+                large.arrived(all.getLast(), all.getLast().visitor);
+                if (all.getLast().replica == null) {
+                    large.left(all.getLast());
+                }
+            }
+        }
+        assertThat(large.connections(20)).isGreaterThan(30);
+        assertThat(all.stream().filter(each -> each.state.equals("served")).count())
+                .isLessThan(1000 - 20 * Shares.FILES_PER_KEYSPACE);
+        List<Client> ofMain =
+                Stream.generate(() -> new Client(new Visitor(0, "", "", false))).limit(20).toList();
+        ofMain.forEach(large::accepted);
+        ofMain.forEach(each -> large.arrived(each, each.visitor));
+        assertThat(ofMain).extracting(each -> each.state).containsOnly("main");
+    }
+
+    @Test
+    void disconnectCutsOnlyOneKeyspace() {
+        keyspaces.set(Address.NONE, running(1, ""), running(2, ""));
+        List<Client> all = List.of(connect(0, ""), connect(1, ""), connect(2, ""));
+        reception.disconnect(1);
+        assertThat(all).extracting(each -> each.state).containsExactly("main", "cut", "served");
     }
 
     /** Keyspaces are restored, renamed and deleted, replicas crash, and reviews come late. */

@@ -3,6 +3,7 @@ package dev.plinth.keyspaces.memory;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import dev.plinth.keyspaces.memory.MemoryDivision.Loan;
 import dev.plinth.server.clients.budget.MemoryBudget;
 import dev.plinth.server.clients.budget.MemoryBudget.Use;
 import dev.plinth.server.clients.budget.Reservation;
@@ -11,11 +12,15 @@ import dev.plinth.server.shared.memory.MemoryPlan;
 import dev.plinth.server.shared.memory.MemoryShare;
 import dev.plinth.server.shared.memory.MemoryShare.Kind;
 import dev.plinth.server.state.result.RefusedException;
+import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Queue;
 import java.util.SplittableRandom;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 
 class MemoryDivisionTest {
     private static final long MIB = 1 << 20;
@@ -36,11 +41,19 @@ class MemoryDivisionTest {
     }
 
     private final Store main = new Store();
-    private final MemoryDivision division = new MemoryDivision(main.allowance, TOTAL);
+    private final Queue<Runnable> timer = new ArrayDeque<>();
+    private final MemoryDivision division = new MemoryDivision(main.allowance, TOTAL, timer::add);
+
+    private void pass(int seconds) {
+        for (int i = 0; i < seconds && !timer.isEmpty(); i++) {
+            timer.remove().run();
+        }
+    }
 
     private List<Store> keyspaces(int count) {
         List<Store> stores = Stream.generate(Store::new).limit(count).toList();
-        stores.forEach(store -> division.add(store.allowance));
+        stores.forEach(store ->
+                division.add(store.allowance, new Loan(() -> store.used, () -> store.use(0))));
         return stores;
     }
 
@@ -66,6 +79,88 @@ class MemoryDivisionTest {
             assertThat(store.allowance.limitBytes()).isGreaterThanOrEqualTo(TOTAL / 8 / 256);
             assertThat(main.allowance.limitBytes()).isGreaterThanOrEqualTo(TOTAL / 16);
         }
+    }
+
+    /** Nobody gives anything back, and keyspaces come until a creation is refused. */
+    @ParameterizedTest
+    @ValueSource(ints = {1, 2, 3, 4, 5, 6, 7, 8})
+    void guaranteesFitBesideWhateverEarlierKeyspacesHold(int seed) {
+        SplittableRandom random = new SplittableRandom(seed);
+        int greedFrom = 1 << random.nextInt(10);
+        List<Store> stores = new ArrayList<>();
+        while (stores.size() < 1000 && division.canGuarantee(stores.size() + 1)) {
+            stores.addAll(keyspaces(1));
+            if (stores.size() >= greedFrom) {
+                Store greedy = stores.get(random.nextInt(stores.size()));
+                greedy.use(Math.max(greedy.used, greedy.allowance.limitBytes()));
+            }
+            long stated = TOTAL / Math.max(64, 16 * stores.size());
+            assertThat(stores.getLast().allowance.limitBytes()).isGreaterThanOrEqualTo(stated);
+        }
+        assertThat(stores.size()).isGreaterThanOrEqualTo(greedFrom);
+        stores.add(main);
+        stores.forEach(store -> store.use(Math.max(store.used, store.allowance.limitBytes())));
+        assertThat(main.used).isGreaterThanOrEqualTo(TOTAL / 16);
+        assertThat(stores.stream().mapToLong(each -> each.used).sum()).isLessThanOrEqualTo(TOTAL);
+    }
+
+    /** The greedy ones take again at once whatever they can. */
+    @ParameterizedTest
+    @ValueSource(ints = {1, 3, 40, 199})
+    void storeThatFallsShortGetsAnEqualShare(int greedyCount) {
+        List<Store> stores = keyspaces(200);
+        List<Store> greedy = stores.subList(0, greedyCount);
+        Store modest = stores.getLast();
+        greedy.forEach(Store::flood);
+        modest.allowance.fellShort();
+        for (int second = 0; second < 6; second++) {
+            greedy.forEach(each -> each.allowance.fellShort());
+            pass(1);
+            greedy.forEach(each -> each.use(Math.max(each.used, each.allowance.limitBytes())));
+        }
+        assertThat(modest.allowance.limitBytes()).isGreaterThan(TOTAL * 7 / 10 / (greedyCount + 1));
+
+        stores.forEach(store -> store.use(0));
+        pass(MemoryDivision.RATIONED_SECONDS + 1);
+        assertThat(timer).isEmpty();
+        assertThat(modest.allowance.limitBytes()).isEqualTo(modest.allowance.mostBytes());
+    }
+
+    @Test
+    void nothingIsTakenFromMainOrForAStoreThatHasItsShare() {
+        List<Store> stores = keyspaces(2);
+        stores.getFirst().use(TOTAL / 4);
+        stores.getLast().flood();
+        long flooded = stores.getLast().used;
+        stores.getLast().allowance.fellShort();
+        pass(3);
+        assertThat(stores).extracting(each -> each.used).containsExactly(TOTAL / 4, flooded);
+
+        stores.forEach(store -> store.use(MIB));
+        main.flood();
+        stores.getLast().allowance.fellShort();
+        pass(3);
+        assertThat(main.used).isGreaterThan(TOTAL / 2);
+        assertThat(stores).extracting(each -> each.used).containsOnly(MIB);
+    }
+
+    @Test
+    void memoryThatTurnsOverIsNotTakenByForce() {
+        List<Store> stores = keyspaces(2);
+        stores.getFirst().flood();
+        stores.getLast().allowance.fellShort();
+        pass(1);
+        stores.getFirst().flood();
+        pass(3);
+        assertThat(stores.getFirst().used).isGreaterThan(TOTAL / 3);
+    }
+
+    @Test
+    void whatComesThroughTheLogIsBoundedToo() {
+        Store store = keyspaces(1).getFirst();
+        store.use(3 * TOTAL);
+        pass(2);
+        assertThat(store.used).isZero();
     }
 
     @Test
@@ -98,8 +193,8 @@ class MemoryDivisionTest {
                         .toList();
         for (Kind kind : Kind.values()) {
             Allowance first = all.getFirst().share().of(kind);
-            MemoryDivision shared = new MemoryDivision(first, first.totalBytes());
-            all.stream().skip(1).forEach(budget -> shared.add(budget.share().of(kind)));
+            MemoryDivision shared = new MemoryDivision(first, first.totalBytes(), _ -> {});
+            all.stream().skip(1).forEach(budget -> shared.add(budget.share().of(kind), Loan.NONE));
         }
         return all;
     }

@@ -1,6 +1,7 @@
 package dev.plinth.keyspaces.replica;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import com.google.protobuf.ByteString;
 import com.google.protobuf.MessageLite;
@@ -25,13 +26,19 @@ import dev.plinth.api.etcdserverpb.LeaseGrpc;
 import dev.plinth.api.etcdserverpb.MaintenanceGrpc;
 import dev.plinth.api.etcdserverpb.PutRequest;
 import dev.plinth.api.etcdserverpb.TxnRequest;
+import dev.plinth.api.etcdserverpb.WatchCreateRequest;
 import dev.plinth.api.etcdserverpb.WatchGrpc;
+import dev.plinth.api.etcdserverpb.WatchRequest;
 import dev.plinth.api.v3lockpb.LockGrpc;
 import dev.plinth.api.v3lockpb.LockRequest;
 import dev.plinth.keyspaces.catalog.Keyspace;
+import dev.plinth.keyspaces.memory.KeyspaceEngines;
+import dev.plinth.mvcc.watch.WatchSink;
 import dev.plinth.server.clients.api.InsightCalls;
 import dev.plinth.server.clients.budget.MemoryBudget;
 import dev.plinth.server.clients.budget.Reservation;
+import dev.plinth.server.clients.budget.TenantMemory;
+import dev.plinth.server.shared.memory.Allowance;
 import dev.plinth.server.shared.memory.MemoryShare.Kind;
 import dev.plinth.server.shared.observe.Log;
 import dev.plinth.server.state.auth.Tokens;
@@ -45,9 +52,16 @@ import java.lang.reflect.Proxy;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Objects;
+import java.util.Queue;
 import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.ConcurrentLinkedQueue;
+import java.util.concurrent.Semaphore;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.IntFunction;
 import java.util.stream.IntStream;
+import org.assertj.core.api.ThrowableAssert.ThrowingCallable;
 import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
@@ -233,6 +247,132 @@ class GreedyTenantTest {
 
         streams.forEach(stream -> stream.call.cancel());
         succeed(KVGrpc.getPutMethod(), put("k"));
+    }
+
+    @Test
+    void refusedCallsAndWatchersGetMemoryBackFromAnotherKeyspace() throws Exception {
+        Queue<Runnable> timer = new ConcurrentLinkedQueue<>();
+        List<String> reclaimed = new ArrayList<>();
+        host.engines.reclaimWith(
+                new KeyspaceEngines.Reclaimer() {
+                    @Override
+                    public void inASecond(Runnable task) {
+                        timer.add(task);
+                    }
+
+                    @Override
+                    public void disconnect(long clusterId, Kind lacking) {
+                        reclaimed.add(clusterId + " " + lacking);
+                    }
+
+                    @Override
+                    public void forgetTokens(long clusterId) {
+                        reclaimed.add(clusterId + " tokens");
+                    }
+                });
+        Replica modest = found(host, 2);
+        for (Replica each : List.of(replica, modest)) {
+            TenantMemory tenant = Objects.requireNonNull(each.services().state().memory().tenant());
+            Tokens tokens = each.services().state().auth().tokens();
+            AtomicInteger logins = new AtomicInteger();
+            repeatUntilRefused(() -> tenant.chargeCall(1000, /* isVital= */ false));
+            repeatUntilRefused(() -> each.services().memory().chargeWatcher(100_000));
+            repeatUntilRefused(() -> {
+                tenant.checkLogin();
+                tokens.assign("t", "root", logins.incrementAndGet());
+            });
+        }
+        for (int second = 0; second < 2; second++) {
+            assertThat(reclaimed).isEmpty();
+            for (int due = timer.size(); due > 0; due--) {
+                timer.remove().run();
+            }
+        }
+        assertThat(reclaimed).containsExactlyInAnyOrder("1 CALLS", "1 SHARED", "1 tokens");
+    }
+
+    private static void repeatUntilRefused(ThrowingCallable step) {
+        assertThatThrownBy(
+                        () -> {
+                            for (int i = 0; i < 100_000; i++) {
+                                step.call();
+                            }
+                        })
+                .hasMessageContaining("memory budget exceeded");
+    }
+
+    @Test
+    void numberOfKeyspacesFollowsTheMemory() {
+        assertThat(host.engines.obstacle(8)).isNull();
+        assertThat(host.engines.obstacle(9)).contains("enough for 8 keyspaces");
+    }
+
+    private static WatchRequest watch(String key) {
+        return WatchRequest.newBuilder()
+                .setCreateRequest(
+                        WatchCreateRequest.newBuilder().setKey(ByteString.copyFromUtf8(key)))
+                .build();
+    }
+
+    @Test
+    void keyOfAWatcherCounts() throws Exception {
+        greedy.open(WatchGrpc.getWatchMethod()).exchange(watch(LONG));
+        assertThat(replica.services().memory().chargedBytes(MemoryBudget.Use.WATCHES))
+                .isGreaterThan(LONG.length());
+    }
+
+    /** The test's thread stands for the socket's, and would hang. */
+    @Test
+    void longCommitForWatchersDoesNotHoldTheSocket() throws Exception {
+        Semaphore begun = new Semaphore(0);
+        Semaphore gate = new Semaphore(0);
+        WatchSink slow =
+                (WatchSink)
+                        Proxy.newProxyInstance(
+                                WatchSink.class.getClassLoader(),
+                                new Class<?>[] {WatchSink.class},
+                                (_, method, _) -> {
+                                    if (method.getName().equals("events")) {
+                                        begun.release();
+                                        assertThat(gate.tryAcquire(5, TimeUnit.SECONDS)).isTrue();
+                                    }
+                                    return true;
+                                });
+        replica.opened()
+                .store()
+                .watchHub()
+                .open(slow)
+                .watch(
+                        new dev.plinth.mvcc.watch.WatchRequest(
+                                0, new byte[] {'k'}, null, 0, false, false));
+        TenantClient.Open write = greedy.send(KVGrpc.getPutMethod(), put("k"));
+        assertThat(write.end()).isNull();
+        begun.acquire();
+
+        TenantClient.Open stream = greedy.open(WatchGrpc.getWatchMethod());
+        stream.call.sendRequest(watch("other"));
+        assertThat(stream.end()).isNull();
+        stream.call.cancel();
+        assertThat(greedy.open(WatchGrpc.getWatchMethod()).end()).isNull();
+        gate.release();
+        assertThat(write.await()).matches(Status::isOk);
+    }
+
+    @Test
+    void tablesOfDuCount() throws Exception {
+        succeed(KVGrpc.getPutMethod(), put(LONG));
+        succeed(InsightCalls.DU, StringValue.of("{}"));
+        Allowance requests = replica.services().memory().share().of(Kind.REQUESTS);
+        requests.outOf(() -> LONG.length()).divideBy(null);
+        assertRefused(greedy.call(InsightCalls.DU, StringValue.of("{}")), "a call gets at most");
+    }
+
+    @Test
+    void tokensShareTheNameOfTheirUser() throws Exception {
+        Tokens tokens = replica.services().state().auth().tokens();
+        String first = tokens.assign("t", LONG.repeat(2), 1);
+        String second = tokens.assign("t", LONG.repeat(2), 2);
+        assertThat(tokens.caller(first, 0).user()).isSameAs(tokens.caller(second, 0).user());
     }
 
     @Test

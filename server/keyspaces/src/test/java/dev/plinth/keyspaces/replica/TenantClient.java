@@ -49,6 +49,7 @@ final class TenantClient {
     final class Open implements LocalCall.Caller {
         final LocalCall call;
         private @Nullable Status end;
+        private int responses;
 
         Open(MethodDescriptor<?, ?> method) {
             call = services.call(method, Headers.of(List.of()), client, null, events::add, this);
@@ -69,8 +70,18 @@ final class TenantClient {
             return end;
         }
 
+        /** Sends a request on a stream, and waits for a response. */
+        void exchange(MessageLite request) throws InterruptedException {
+            int before = responses;
+            call.sendRequest(request);
+            while (responses == before) {
+                events.take().run();
+            }
+        }
+
         @Override
         public void response(EncodedResponse response) {
+            responses++;
             response.release();
         }
 

@@ -69,6 +69,7 @@ final class TestHost implements ReplicaNetwork, AutoCloseable {
 
     final CapturedLog lines = new CapturedLog();
     final MemberReplicas replicas;
+    final KeyspaceEngines engines;
     private final Map<List<Long>, MemberCore> network;
     private volatile String version = "3.7.0";
 
@@ -93,6 +94,7 @@ final class TestHost implements ReplicaNetwork, AutoCloseable {
                 new Surroundings(
                         usual.config(), usual.dir(), disk, clock, usual.metrics(), usual.log());
         SharedThreads threads = new SharedThreads(List.of(), 2, main.clock());
+        engines = new KeyspaceEngines(main, WritePath.BUFFERED_DSYNC, mainMemory());
         replicas =
                 new MemberReplicas(
                         new ReplicaSurroundings(
@@ -100,7 +102,7 @@ final class TestHost implements ReplicaNetwork, AutoCloseable {
                                 () -> new ClusterView(new TreeMap<>(), Set.of(), version, null),
                                 this,
                                 threads,
-                                new KeyspaceEngines(main, WritePath.BUFFERED_DSYNC, mainMemory()),
+                                engines,
                                 new SecureRandom(),
                                 List.of(new InsightProvider())),
                         threads::close);

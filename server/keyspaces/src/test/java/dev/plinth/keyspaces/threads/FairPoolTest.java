@@ -49,9 +49,13 @@ class FairPoolTest {
     }
 
     private FairPool pool(int threadsMax) {
+        return pool(threadsMax, /* servesEveryShare= */ false);
+    }
+
+    private FairPool pool(int threadsMax, boolean servesEveryShare) {
         pools.add(
                 new FairPool(
-                        new FairPool.Limits(1, threadsMax, STUCK_NANOS),
+                        new FairPool.Limits(1, threadsMax, STUCK_NANOS, servesEveryShare),
                         Thread.ofPlatform().daemon().factory(),
                         alarms,
                         clock));
@@ -156,5 +160,35 @@ class FairPoolTest {
         });
         share.execute(taking("+next", 0));
         assertThat(next(2)).isEqualTo("fault+next");
+    }
+
+    @Test
+    void firstTaskOfAShareStartsHoweverManyOthersAreEndless() throws Exception {
+        FairPool pool = pool(1, /* servesEveryShare= */ true);
+        share(pool, 1).execute(blocking("-"));
+        assertThat(next(1)).isEqualTo("-");
+        for (int running = 1; running <= 70; running++) {
+            FairPool.Share share = share(pool, 2);
+            share.execute(blocking("first"));
+            share.execute(blocking("second"));
+            assertThat(pool.running()).isEqualTo(running);
+            nowNanos.addAndGet(FairPool.ENDLESS_NANOS);
+            assertThat(next(1)).isEqualTo("first");
+        }
+    }
+
+    @Test
+    void cappedPoolGivesANewShareTheNextTurn() throws Exception {
+        FairPool pool = pool(1);
+        share(pool, 1).execute(blocking("-"));
+        for (String name : List.of("a", "b", "c")) {
+            FairPool.Share greedy = share(pool, 1);
+            for (int i = 0; i < 50; i++) {
+                greedy.execute(taking(name, 1_000_000_000));
+            }
+        }
+        share(pool, 1).execute(taking("N", 1));
+        gate.release();
+        assertThat(next(5)).isEqualTo("-abcN");
     }
 }

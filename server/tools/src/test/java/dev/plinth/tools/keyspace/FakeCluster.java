@@ -124,7 +124,9 @@ final class FakeCluster implements AutoCloseable {
                             WholeMember.config(all),
                             new LinuxDisk(),
                             main.context(),
-                            () -> new KeyspaceAdmin.Parts(this, this, this::files, this));
+                            () ->
+                                    new KeyspaceAdmin.Parts(
+                                            this, this, this::files, this, _ -> null));
             Map<MethodDescriptor<StringValue, StringValue>, UnaryHandler.Method<StringValue>>
                     calls = new HashMap<>();
             admin.attach(calls::put);

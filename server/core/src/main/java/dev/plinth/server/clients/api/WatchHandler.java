@@ -27,6 +27,7 @@ import dev.plinth.server.fair.Costs;
 import dev.plinth.server.fair.Party;
 import dev.plinth.server.key.KeyBytes;
 import dev.plinth.server.rpc.Call;
+import dev.plinth.server.shared.memory.MemoryShare.Kind;
 import dev.plinth.server.shared.observe.Counter;
 import dev.plinth.server.shared.observe.Gauge;
 import dev.plinth.server.state.apply.RangeQueries;
@@ -37,6 +38,7 @@ import java.util.Map;
 import java.util.Objects;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.Future;
+import java.util.concurrent.RejectedExecutionException;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
@@ -56,7 +58,7 @@ final class WatchHandler implements Call.Handler {
     /** The watch id in the response to a failed create request. */
     private static final long NO_WATCHER = -1;
 
-    /** Memory that a watcher needs here and in the hub, without its key. */
+    /** Memory that a watcher needs here and in the hub, without its keys and its user. */
     private static final int WATCHER_BYTES = 512;
 
     private static final long HISTORY_COST = 8 * Costs.CALL;
@@ -107,11 +109,13 @@ final class WatchHandler implements Call.Handler {
         final WatchOutbox.Delivery delivery;
         final boolean wantsProgress;
         final ActiveWatcher description;
+        final long bytes;
 
         /** Whether no event was sent since the last tick. Only then a notification is useful. */
         volatile boolean quiet = true;
 
-        Watcher(WatchCreateRequest request, ActiveWatcher description) {
+        Watcher(WatchCreateRequest request, ActiveWatcher description, long bytes) {
+            this.bytes = bytes;
             this.description = description;
             this.delivery = new WatchOutbox.Delivery(request.getPrevKv(), request.getFragment());
             this.wantsProgress = request.getProgressNotify();
@@ -191,7 +195,7 @@ final class WatchHandler implements Call.Handler {
             try {
                 request = REQUESTS.decode(array, offset, length);
             } catch (StatusRuntimeException malformed) {
-                abort(malformed.getStatus());
+                withHub(() -> abort(malformed.getStatus()));
                 return;
             }
             isCounted = !request.hasCreateRequest() || !context.share().hasLimits();
@@ -223,6 +227,34 @@ final class WatchHandler implements Call.Handler {
                 }
             }
             request = WatchRequest.getDefaultInstance();
+            withHub(() -> handle(next));
+        }
+
+        /**
+         * A commit for many watchers holds the hub's lock for long. A socket's thread must not wait
+         * for that if it serves other stores too.
+         */
+        private void withHub(Runnable step) {
+            if (!context.memory().share().of(Kind.SHARED).isDivided()) {
+                step.run();
+                return;
+            }
+            try {
+                context.threads().deliveries().execute(() -> runOrAbort(step));
+            } catch (RejectedExecutionException _) {
+                step.run(); // The store has stopped, and commits no more.
+            }
+        }
+
+        private void runOrAbort(Runnable step) {
+            try {
+                step.run();
+            } catch (RuntimeException | Error fault) {
+                abort(CallGuard.status(call, fault, context.measurements().log()));
+            }
+        }
+
+        private void handle(WatchRequest next) {
             switch (next.getRequestUnionCase()) {
                 case CREATE_REQUEST -> {
                     create(next.getCreateRequest());
@@ -287,10 +319,15 @@ final class WatchHandler implements Call.Handler {
                 // The stream ended while this request waited for its user.
                 return;
             }
-            context.memory().chargeWatcher(WATCHER_BYTES);
+            long bytes =
+                    (long) WATCHER_BYTES
+                            + key.size()
+                            + request.getRangeEnd().size()
+                            + user.length();
+            context.memory().chargeWatcher(bytes);
             boolean isAdded = false;
             byte[] start = key.toByteArray();
-            creating = new Watcher(request, new ActiveWatcher(origin, user, start));
+            creating = new Watcher(request, new ActiveWatcher(origin, user, start), bytes);
             try {
                 stream.watch(
                         new dev.plinth.mvcc.watch.WatchRequest(
@@ -306,7 +343,7 @@ final class WatchHandler implements Call.Handler {
             } finally {
                 creating = null;
                 if (!isAdded) {
-                    context.memory().releaseWatcher(WATCHER_BYTES);
+                    context.memory().releaseWatcher(bytes);
                 }
             }
             report(request, user, isAdded ? Status.OK : Status.INVALID_ARGUMENT);
@@ -336,8 +373,9 @@ final class WatchHandler implements Call.Handler {
         }
 
         private void forget(long watchId) {
-            if (watchers.remove(watchId) != null) {
-                context.memory().releaseWatcher(WATCHER_BYTES);
+            Watcher watcher = watchers.remove(watchId);
+            if (watcher != null) {
+                context.memory().releaseWatcher(watcher.bytes);
             }
         }
 
@@ -435,7 +473,7 @@ final class WatchHandler implements Call.Handler {
         @Override
         public void ended() {
             super.ended();
-            leave();
+            withHub(this::leave);
             outbox.ended();
         }
     }

@@ -152,6 +152,12 @@ public final class MemoryBudget {
         shared.refresh();
     }
 
+    private void fellShort() {
+        forRequests.fellShort();
+        forUnreserved.fellShort();
+        shared.fellShort();
+    }
+
     /** The allowances of this budget's store. */
     public MemoryShare share() {
         return share;
@@ -233,6 +239,7 @@ public final class MemoryBudget {
     /** Counts a refusal, and returns its error. */
     RefusedException refusal(Use use, long bytes, String why) {
         of(use).refusals().incrementAndGet();
+        fellShort();
         return RefusedException.of(
                 EtcdError.MEMORY_BUDGET_EXCEEDED,
                 "memory budget exceeded: " + use.label() + " of " + bytes + " bytes, " + why);
@@ -280,6 +287,9 @@ public final class MemoryBudget {
         }
         incoming.secondPassed();
         outgoing.secondPassed();
+        if (waitingCalls() > 0) {
+            fellShort();
+        }
     }
 
     /**

@@ -106,6 +106,7 @@ public final class TenantMemory {
         long used = tokens.usedBytes();
         long limit = tokens.limitBytes();
         if (used >= limit) {
+            tokens.fellShort();
             throw refusal("tokens", used, limit, "reuse them, and let the others expire");
         }
     }
@@ -121,6 +122,7 @@ public final class TenantMemory {
         long used = callBytes.getAndAdd(bytes);
         if (used + bytes > limit) {
             releaseCall(bytes);
+            calls.fellShort();
             throw refusal("open calls", used, limit, "close some streams");
         }
         calls.refresh();

@@ -18,6 +18,9 @@ public final class Allowance {
 
         /** Takes note of {@link Allowance#usedBytes}. */
         void refresh();
+
+        /** The store needs more than its limit. */
+        void fellShort();
     }
 
     private volatile LongSupplier total = () -> 0;
@@ -68,6 +71,14 @@ public final class Allowance {
     public long mostBytes() {
         Account present = account;
         return present == null ? totalBytes() : present.mostBytes();
+    }
+
+    /** See {@link Account#fellShort}. */
+    public void fellShort() {
+        Account present = account;
+        if (present != null) {
+            present.fellShort();
+        }
     }
 
     /** Call this when the store's use has changed. It costs one read while nobody shares. */

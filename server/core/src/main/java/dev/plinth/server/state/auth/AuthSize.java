@@ -15,7 +15,7 @@ import java.util.Map;
 /** Estimates the heap that users and roles take. Add all roles before the first user. */
 public final class AuthSize {
     /** Each user has its own tree of the permissions of all its roles. */
-    private static final long RIGHT_BYTES = 256;
+    private static final long RIGHT_BYTES = 288;
 
     private static final long ITEM_BYTES = 512;
     private static final long PART_BYTES = 128;

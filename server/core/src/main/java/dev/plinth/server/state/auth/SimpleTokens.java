@@ -64,7 +64,8 @@ public final class SimpleTokens implements Tokens {
     @Override
     public String assign(String prefix, String user, long index) {
         String token = prefix + "." + Long.toUnsignedString(index);
-        users.put(token, new Entry(user, clock.monotonicNanos() + ttlNanos));
+        // Each login brings its own copy of the name, which may be long.
+        users.put(token, new Entry(user.intern(), clock.monotonicNanos() + ttlNanos));
         return token;
     }
 

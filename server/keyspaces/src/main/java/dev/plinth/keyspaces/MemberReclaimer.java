@@ -1,0 +1,59 @@
+package dev.plinth.keyspaces;
+
+import dev.plinth.keyspaces.entrance.Entrance;
+import dev.plinth.keyspaces.local.LocalKeyspaces;
+import dev.plinth.keyspaces.memory.KeyspaceEngines;
+import dev.plinth.keyspaces.replica.Replica;
+import dev.plinth.server.shared.memory.MemoryShare.Kind;
+import java.util.concurrent.RejectedExecutionException;
+import java.util.concurrent.ScheduledExecutorService;
+import java.util.concurrent.TimeUnit;
+import java.util.function.Consumer;
+
+/**
+ * Takes memory back in ways from which clients recover by themselves: they connect again and resume
+ * their watches, or they log in again.
+ */
+record MemberReclaimer(LocalKeyspaces keyspaces, Entrance entrance, ScheduledExecutorService timer)
+        implements KeyspaceEngines.Reclaimer {
+    @Override
+    public void inASecond(Runnable task) {
+        try {
+            var _ = timer.schedule(task, 1, TimeUnit.SECONDS);
+        } catch (RejectedExecutionException _) {
+            // The member is stopping.
+        }
+    }
+
+    @Override
+    public void disconnect(long clusterId, Kind lacking) {
+        takeBack(
+                clusterId, lacking, "closing its connections", _ -> entrance.disconnect(clusterId));
+    }
+
+    @Override
+    public void forgetTokens(long clusterId) {
+        takeBack(
+                clusterId,
+                Kind.TOKENS,
+                "ending its tokens",
+                replica -> {
+                    replica.services().state().auth().tokens().forgetAll();
+                    replica.services().memory().share().refresh();
+                });
+    }
+
+    private void takeBack(long clusterId, Kind lacking, String action, Consumer<Replica> step) {
+        Replica replica = keyspaces.replica(clusterId);
+        if (replica != null) {
+            replica.opened()
+                    .around()
+                    .log()
+                    .warn(
+                            "the keyspace holds memory that other stores need; " + action,
+                            "memory-for",
+                            KeyspaceEngines.label(lacking));
+            step.accept(replica);
+        }
+    }
+}
