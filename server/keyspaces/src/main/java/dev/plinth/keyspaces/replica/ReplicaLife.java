@@ -3,9 +3,11 @@ package dev.plinth.keyspaces.replica;
 import dev.plinth.keyspaces.replica.Replica.End;
 import dev.plinth.server.boot.engine.Surroundings;
 import dev.plinth.server.boot.process.Lifecycle;
+import dev.plinth.server.shared.observe.LineAllowance;
 import dev.plinth.server.shared.observe.Log;
 import dev.plinth.server.shared.observe.LogLevel;
 import dev.plinth.server.state.storage.DamageException;
+import java.time.Instant;
 import java.util.Objects;
 import java.util.concurrent.atomic.AtomicReference;
 import org.jspecify.annotations.Nullable;
@@ -15,6 +17,7 @@ final class ReplicaLife {
     private final FencedDisk disk;
     private final Runnable onChange;
     private final Log log;
+    private final LineAllowance infoLines;
     private final AtomicReference<@Nullable End> end = new AtomicReference<>();
     private volatile Runnable refusal = () -> {};
     private volatile boolean isAnnounced;
@@ -24,6 +27,8 @@ final class ReplicaLife {
     ReplicaLife(String keyspace, Surroundings main, WarningLimit warnings, Runnable onChange) {
         this.disk = new FencedDisk(main.disk());
         this.onChange = onChange;
+        this.infoLines =
+                new LineAllowance(() -> Instant.EPOCH.plusNanos(main.clock().monotonicNanos()));
         this.log =
                 main.log()
                         .scoped(
@@ -33,9 +38,13 @@ final class ReplicaLife {
                                 message -> warnings.isSurplus(keyspace, message));
     }
 
-    /** Hundreds start and stop at once. After a failure, each part that cannot write complains. */
+    /**
+     * Hundreds start and stop at once, and a tenant can cause a line with each call. After a
+     * failure, each part that cannot write complains.
+     */
     private boolean isRoutine(LogLevel level) {
-        return (isClosing && hasFailed) || (level == LogLevel.INFO && (isClosing || !isAnnounced));
+        return (isClosing && hasFailed)
+                || (level == LogLevel.INFO && (isClosing || !isAnnounced || !infoLines.take()));
     }
 
     FencedDisk disk() {

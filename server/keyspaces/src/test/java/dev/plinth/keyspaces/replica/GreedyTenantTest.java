@@ -401,6 +401,18 @@ class GreedyTenantTest {
     }
 
     @Test
+    void infoLinesOfOneKeyspaceAreLimited() throws Exception {
+        Log other = found(host, 2).opened().around().log();
+        IntStream.range(0, 1000)
+                .forEach(i -> replica.opened().around().log().info("added a role " + i));
+        other.info("added a user");
+        assertThat(host.lines.text().lines())
+                .filteredOn(line -> line.contains("added a role"))
+                .hasSizeBetween(50, 200);
+        assertThat(host.lines.text()).contains("added a user");
+    }
+
+    @Test
     void separateDiskOfTheLogsHasAReserve() throws Exception {
         Path logs = folder.resolve("logs");
         Disk real = new LinuxDisk();
