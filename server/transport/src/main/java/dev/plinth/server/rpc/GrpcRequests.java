@@ -52,6 +52,7 @@ public final class GrpcRequests implements RequestHandler {
             if (others != null) {
                 return others.open(stream, head);
             }
+            stream.readAfterResponse(); // curl drops the status if a reset interrupts its upload.
             String text = "invalid gRPC request content-type \"" + type + "\"";
             return refuse(stream, UNSUPPORTED_MEDIA_TYPE, Status.INTERNAL, text);
         }

@@ -40,6 +40,14 @@ final class GrpcRequestsTest extends OpenCalls {
         assertThat(calls).isEmpty();
     }
 
+    /** curl drops the status if a reset follows while it is still sending. */
+    @Test
+    void plainHttpClientMayFinishItsBodyAfterTheRefusal() {
+        client.headers(1, headers(UNARY).set("content-type", "application/json"), false);
+        assertThat(client.exchange()).singleElement().asString().contains(":status=415");
+        assertThat(client.data(1, Methods.framed("a"), true).exchange()).isEmpty();
+    }
+
     @ParameterizedTest
     @ValueSource(strings = {"application/grpc+proto", "application/grpc;a=b", "Application/GRPC"})
     void variantsOfTheContentTypeAreServed(String type) {
