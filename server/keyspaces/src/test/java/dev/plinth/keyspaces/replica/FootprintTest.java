@@ -8,6 +8,8 @@ import dev.plinth.server.boot.extension.OpenedMember;
 import dev.plinth.server.replication.maintenance.Shrinker;
 import dev.plinth.server.testing.TestClock;
 import dev.plinth.walio.WriteAheadLog;
+import dev.plinth.walio.io.Disk;
+import dev.plinth.walio.io.DiskFile;
 import dev.plinth.walio.io.LinuxDisk;
 import java.io.IOException;
 import java.lang.foreign.Arena;
@@ -18,15 +20,19 @@ import java.lang.foreign.MemorySegment;
 import java.lang.foreign.SegmentAllocator;
 import java.lang.foreign.ValueLayout;
 import java.lang.management.ManagementFactory;
+import java.lang.reflect.InvocationHandler;
+import java.lang.reflect.InvocationTargetException;
+import java.lang.reflect.Proxy;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.Objects;
 import java.util.Optional;
 import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.Semaphore;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicLong;
-import java.util.concurrent.locks.LockSupport;
 import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
@@ -46,6 +52,11 @@ class FootprintTest {
     private static final int USED_BYTES_FIELD = 7;
 
     private final AtomicLong skippedNanos = new AtomicLong();
+
+    /** Gets a permit for each call that one of the replicas' threads has made to the disk. */
+    private final Semaphore diskCalls = new Semaphore(0);
+
+    private volatile @Nullable Thread waiter;
     private TestHost host;
 
     @TempDir Path folder;
@@ -54,7 +65,7 @@ class FootprintTest {
     void start() throws Exception {
         host =
                 new TestHost(
-                        new LinuxDisk(),
+                        observed(Disk.class, new LinuxDisk()),
                         TestClock.ofNanos(() -> System.nanoTime() + skippedNanos.get()),
                         folder,
                         new ConcurrentHashMap<>());
@@ -63,6 +74,26 @@ class FootprintTest {
     @AfterEach
     void stop() {
         host.close();
+    }
+
+    private <T> T observed(Class<T> type, T target) {
+        InvocationHandler handler =
+                (_, method, arguments) -> {
+                    try {
+                        Object result = method.invoke(target, arguments);
+                        return result instanceof DiskFile file
+                                ? observed(DiskFile.class, file)
+                                : result;
+                    } catch (InvocationTargetException e) {
+                        throw Objects.requireNonNull(e.getCause());
+                    } finally {
+                        if (!Thread.currentThread().equals(waiter)) {
+                            diskCalls.release();
+                        }
+                    }
+                };
+        return type.cast(
+                Proxy.newProxyInstance(type.getClassLoader(), new Class<?>[] {type}, handler));
     }
 
     private static Keyspace keyspace(int number) {
@@ -113,12 +144,18 @@ class FootprintTest {
         WriteAheadLog wal = Objects.requireNonNull(opened.wal());
         Shrinker shrinker = new Shrinker(wal, opened.consensus(), opened.backend());
         long committed = busy.member().committedIndex();
-        while (diskBytes(log) > MIB) {
-            skippedNanos.addAndGet(TimeUnit.SECONDS.toNanos(30));
+        waiter = Thread.currentThread();
+        while (true) {
+            var _ = diskCalls.drainPermits();
+            do {
+                skippedNanos.addAndGet(TimeUnit.SECONDS.toNanos(30));
+            } while (wal.review() == WriteAheadLog.Load.BUSY);
             shrinker.turn();
-            // The loops tell nobody when they have shrunk.
-            LockSupport.parkNanos(TimeUnit.MILLISECONDS.toNanos(20));
             wal.purge(5);
+            if (diskBytes(log) <= MIB) {
+                break;
+            }
+            diskCalls.acquire();
         }
         assertThat(opened.consensus().logMemoryBytes()).isLessThan(256 * KIB);
         assertThat(busy.member().committedIndex()).as("it needs no entry").isEqualTo(committed);
