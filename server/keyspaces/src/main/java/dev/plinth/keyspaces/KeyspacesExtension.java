@@ -1,6 +1,7 @@
 package dev.plinth.keyspaces;
 
 import dev.plinth.keyspaces.keeper.MemberCatalog;
+import dev.plinth.server.boot.extension.ClientPorts;
 import dev.plinth.server.boot.extension.MemberExtension;
 import dev.plinth.server.boot.extension.OpenedMember;
 import dev.plinth.server.boot.extension.RunningMember;
@@ -19,8 +20,8 @@ final class KeyspacesExtension implements MemberExtension {
     }
 
     @Override
-    public void attach(RunningMember member) throws StartException {
-        keyspaces = MemberKeyspaces.attach(member, Objects.requireNonNull(catalog));
+    public void attach(RunningMember member, ClientPorts clients) throws StartException {
+        keyspaces = MemberKeyspaces.attach(member, clients, Objects.requireNonNull(catalog));
     }
 
     /** The replicas stop after the last call of a client, while the main store still works. */

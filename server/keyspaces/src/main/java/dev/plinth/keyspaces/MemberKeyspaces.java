@@ -9,6 +9,7 @@ import dev.plinth.keyspaces.links.sockets.KeyspacePaths;
 import dev.plinth.keyspaces.members.MembersPort;
 import dev.plinth.keyspaces.replica.Replicas;
 import dev.plinth.server.boot.engine.Surroundings;
+import dev.plinth.server.boot.extension.ClientPorts;
 import dev.plinth.server.boot.extension.RunningMember;
 import dev.plinth.server.replication.peer.endpoints.PeerRoute;
 import dev.plinth.server.shared.lifecycle.StartException;
@@ -25,6 +26,7 @@ import org.jspecify.annotations.Nullable;
  */
 final class MemberKeyspaces implements AutoCloseable {
     private final RunningMember member;
+    private final ClientPorts clients;
     private final MemberCatalog catalog;
     private final KeyspacePaths paths = new KeyspacePaths();
     private final MembersPort members;
@@ -38,15 +40,16 @@ final class MemberKeyspaces implements AutoCloseable {
     /** Guarded by this. */
     private boolean isClosed;
 
-    private MemberKeyspaces(RunningMember member, MemberCatalog catalog) {
+    private MemberKeyspaces(RunningMember member, ClientPorts clients, MemberCatalog catalog) {
         this.member = member;
+        this.clients = clients;
         this.catalog = catalog;
         this.members = MembersPort.attach(member);
     }
 
-    static MemberKeyspaces attach(RunningMember member, MemberCatalog catalog)
+    static MemberKeyspaces attach(RunningMember member, ClientPorts clients, MemberCatalog catalog)
             throws StartException {
-        MemberKeyspaces keyspaces = new MemberKeyspaces(member, catalog);
+        MemberKeyspaces keyspaces = new MemberKeyspaces(member, clients, catalog);
         // For a start that fails before the extension has given it its place in the order.
         member.opened().parts().onClose("keyspaces", keyspaces);
         keyspaces.serve();
@@ -74,7 +77,7 @@ final class MemberKeyspaces implements AutoCloseable {
                 new StartingControl(this),
                 view(),
                 this::replicas,
-                new MemberDoors(member, view(), this::entrance),
+                new MemberDoors(member, clients, view(), this::entrance),
                 count -> {
                     RunningKeyspaces started = running;
                     return started == null ? null : started.engines().obstacle(count);
@@ -145,7 +148,9 @@ final class MemberKeyspaces implements AutoCloseable {
         }
         RunningKeyspaces started = running;
         if (started == null) {
-            started = RunningKeyspaces.start(member, catalog.events(), view(), paths, members);
+            started =
+                    RunningKeyspaces.start(
+                            member, clients, catalog.events(), view(), paths, members);
             running = started;
         }
         return started;

@@ -13,6 +13,7 @@ import dev.plinth.keyspaces.memory.KeyspaceEngines;
 import dev.plinth.keyspaces.replica.MemberReplicas;
 import dev.plinth.keyspaces.replica.Replicas;
 import dev.plinth.server.boot.engine.Surroundings;
+import dev.plinth.server.boot.extension.ClientPorts;
 import dev.plinth.server.boot.extension.RunningMember;
 import dev.plinth.server.shared.agent.Agent;
 import dev.plinth.server.shared.agent.AgentThread;
@@ -44,6 +45,7 @@ record RunningKeyspaces(
 
     static RunningKeyspaces start(
             RunningMember member,
+            ClientPorts clients,
             Events events,
             KeptKeyspaces view,
             KeyspacePaths paths,
@@ -74,8 +76,9 @@ record RunningKeyspaces(
                                     around.clock(),
                                     new SecureRandom(),
                                     around.log()));
-            Entrance entrance = Entrance.open(member, view);
+            Entrance entrance = Entrance.open(member, clients, view);
             parts.onClose("ports of keyspaces", entrance);
+            view.routeWith(entrance::settled);
             engines.reclaimWith(
                     new MemberReclaimer(view, entrance, member.services().threads().timer()));
             CompletableFuture<Void> failed = new CompletableFuture<>();

@@ -159,7 +159,7 @@ final class Assembly {
                         member.loops(),
                         lifecycle,
                         extensions);
-        extensions.attach(running);
+        extensions.attach(running, clients);
         AuthStore auth = core.auth();
         peerPort.serve(
                 parts,

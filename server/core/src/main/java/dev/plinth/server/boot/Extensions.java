@@ -1,5 +1,6 @@
 package dev.plinth.server.boot;
 
+import dev.plinth.server.boot.extension.ClientPorts;
 import dev.plinth.server.boot.extension.ExtensionProvider;
 import dev.plinth.server.boot.extension.KeyspaceHost;
 import dev.plinth.server.boot.extension.MemberExtension;
@@ -95,6 +96,13 @@ final class Extensions implements MemberExtension {
     public void attach(RunningMember member) throws StartException {
         for (MemberExtension each : all) {
             each.attach(member);
+        }
+    }
+
+    @Override
+    public void attach(RunningMember member, ClientPorts clients) throws StartException {
+        for (MemberExtension each : all) {
+            each.attach(member, clients);
         }
     }
 

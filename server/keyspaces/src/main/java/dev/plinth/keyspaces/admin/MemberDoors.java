@@ -3,6 +3,7 @@ package dev.plinth.keyspaces.admin;
 import dev.plinth.keyspaces.catalog.Catalog;
 import dev.plinth.keyspaces.entrance.Entrance;
 import dev.plinth.keyspaces.local.LocalKeyspaces;
+import dev.plinth.server.boot.extension.ClientPorts;
 import dev.plinth.server.boot.extension.RunningMember;
 import java.util.Comparator;
 import java.util.List;
@@ -17,21 +18,24 @@ import org.jspecify.annotations.Nullable;
  * @param entrance returns null until the cluster has had a keyspace
  */
 public record MemberDoors(
-        RunningMember member, LocalKeyspaces local, Supplier<@Nullable Entrance> entrance)
+        RunningMember member,
+        ClientPorts clients,
+        LocalKeyspaces local,
+        Supplier<@Nullable Entrance> entrance)
         implements Doors {
     @Override
     public boolean hasTls() {
-        return member.clients().hasTls();
+        return clients.hasTls();
     }
 
     @Override
     public boolean verifiesCertificates() {
-        return member.clients().verifiesCertificates();
+        return clients.verifiesCertificates();
     }
 
     @Override
     public @Nullable String portObstacle(int port) {
-        return member.clients().portObstacle(port);
+        return clients.portObstacle(port);
     }
 
     @Override
@@ -42,7 +46,7 @@ public record MemberDoors(
 
     @Override
     public List<Names> lockedOut(Catalog next) {
-        return Entrance.lockedOut(member, local, next).stream()
+        return Entrance.lockedOut(member, clients, local, next).stream()
                 .map(visitor -> new Names(visitor.serverName(), visitor.clientName()))
                 .distinct()
                 .sorted(Comparator.comparing(Names::clientName).thenComparing(Names::serverName))

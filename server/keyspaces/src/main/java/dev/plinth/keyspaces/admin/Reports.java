@@ -177,6 +177,10 @@ record Reports(LocalKeyspaces local, Doors doors, LocalMember main, KeyspaceFind
         if (closed != null) {
             problems.add("port " + port + " is not open: " + closed);
         }
+        String hold = local.holdOn(entry.address());
+        if (hold != null) {
+            problems.add(hold);
+        }
         String damage = member.damage();
         if (damage != null) {
             problems.add("a damaged page stops its writes: " + damage);

@@ -24,6 +24,7 @@ public final class Catalog {
     private final Address main;
     private final Set<Long> leaving;
     private final Address retired;
+    private final Map<String, Hold> holds;
     private final Map<Long, Keyspace> byClusterId = new HashMap<>();
     private final Map<String, Keyspace> byName = new HashMap<>();
 
@@ -32,10 +33,20 @@ public final class Catalog {
     }
 
     public Catalog(List<Keyspace> keyspaces, Address main, Set<Long> leaving, Address retired) {
+        this(keyspaces, main, leaving, retired, Map.of());
+    }
+
+    public Catalog(
+            List<Keyspace> keyspaces,
+            Address main,
+            Set<Long> leaving,
+            Address retired,
+            Map<String, Hold> holds) {
         this.keyspaces = List.copyOf(keyspaces);
         this.main = main;
         this.leaving = Set.copyOf(leaving);
         this.retired = retired;
+        this.holds = Map.copyOf(holds);
         for (Keyspace each : this.keyspaces) {
             byClusterId.put(each.clusterId(), each);
             if (each.state() == Keyspace.State.ACTIVE) {
@@ -62,11 +73,16 @@ public final class Catalog {
     }
 
     /**
-     * The latest names that have led to a keyspace, and that nothing has now. Their clients must
-     * not reach the main store instead.
+     * The latest names that have led to a keyspace, and that none has now. Their clients must not
+     * reach another store instead, unless that lists them.
      */
     public Address retired() {
         return retired;
+    }
+
+    /** By {@link Route#key}. */
+    public Map<String, Hold> holds() {
+        return holds;
     }
 
     public @Nullable Keyspace byClusterId(long clusterId) {
@@ -84,16 +100,25 @@ public final class Catalog {
                 && keyspaces.equals(that.keyspaces)
                 && main.equals(that.main)
                 && leaving.equals(that.leaving)
-                && retired.equals(that.retired);
+                && retired.equals(that.retired)
+                && holds.equals(that.holds);
     }
 
     @Override
     public int hashCode() {
-        return Objects.hash(keyspaces, main, leaving, retired);
+        return Objects.hash(keyspaces, main, leaving, retired, holds);
     }
 
     @Override
     public String toString() {
-        return keyspaces + ", main " + main + ", leaving " + leaving + ", retired " + retired;
+        return keyspaces
+                + ", main "
+                + main
+                + ", leaving "
+                + leaving
+                + ", retired "
+                + retired
+                + ", holds "
+                + holds;
     }
 }

@@ -32,7 +32,12 @@ final class CatalogRules {
         this.members = members;
     }
 
-    void apply(Change change) throws RefusedException {
+    /**
+     * @param serial the number of its entry
+     */
+    void apply(Change change, long serial) throws RefusedException {
+        HoldRules holds = new HoldRules(content, members.members().keySet());
+        Map<Route, Long> owners = holds.owners(change);
         switch (change) {
             case Change.Create it -> create(it);
             case Change.Seat it -> seat(it);
@@ -43,8 +48,10 @@ final class CatalogRules {
             case Change.Expire it -> expire(it);
             case Change.Release it -> release(it);
             case Change.Leave it -> leave(it);
+            case Change.Confirm it -> holds.confirm(it);
             case Change.Compare _, Change.Copy _ -> {}
         }
+        holds.holdMoved(owners, serial);
     }
 
     private void create(Change.Create change) throws RefusedException {
@@ -203,8 +210,8 @@ final class CatalogRules {
             checkQuota(change.quotaBytes());
             groups.forEach(each -> content.put(each.with(change.after(), change.quotaBytes())));
             retireUnused(before);
+            content.reuse(change.after());
         }
-        content.reuse(change.after());
     }
 
     /** For a keyspace that is deleted already, this only sets another time. */
@@ -235,11 +242,9 @@ final class CatalogRules {
     private void retireUnused(Address names) {
         List<String> servers = new ArrayList<>(names.serverNames());
         List<String> clients = new ArrayList<>(names.clientNames());
-        List<Address> used = new ArrayList<>(List.of(content.main()));
-        live().forEach(each -> used.add(each.address()));
-        for (Address each : used) {
-            servers.removeAll(each.serverNames());
-            clients.removeAll(each.clientNames());
+        for (Keyspace each : live()) {
+            servers.removeAll(each.address().serverNames());
+            clients.removeAll(each.address().clientNames());
         }
         content.retire(new Address(0, servers, clients));
     }

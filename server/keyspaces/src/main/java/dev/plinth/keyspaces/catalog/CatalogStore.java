@@ -24,7 +24,7 @@ public final class CatalogStore implements Addition {
     public interface Listener {
         void keyspaceChanged(long clusterId);
 
-        /** The names of the main store or the leaving members may have changed. */
+        /** The names of the main store, the holds or the leaving members may have changed. */
         void clusterChanged();
 
         /** The whole content is new. */
@@ -139,8 +139,11 @@ public final class CatalogStore implements Addition {
         } else if (isBehind()) {
             listener.compared(Change.Wish.NOTHING);
         }
-        new CatalogRules(content, members.get()).apply(stamped.change());
-        if (stamped.change() instanceof Change.Update || stamped.change() instanceof Change.Leave) {
+        int holds = content.holds().size();
+        new CatalogRules(content, members.get()).apply(stamped.change(), serial);
+        if (stamped.change() instanceof Change.Update
+                || stamped.change() instanceof Change.Leave
+                || content.holds().size() < holds) {
             listener.clusterChanged();
         }
     }
@@ -195,6 +198,12 @@ public final class CatalogStore implements Addition {
 
     public synchronized boolean isLeaving(long memberId) {
         return content.leaving().contains(memberId);
+    }
+
+    /** Whether a {@link Hold} needs a {@link Change.Confirm} of this member. */
+    public synchronized boolean awaits(long memberId) {
+        return !content.holds().isEmpty()
+                && new HoldRules(content, members.get().members().keySet()).awaits(memberId);
     }
 
     /** Whether the member can work as if there were no keyspaces. */

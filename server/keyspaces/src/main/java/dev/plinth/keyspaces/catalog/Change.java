@@ -49,6 +49,9 @@ public sealed interface Change {
 
     record Leave(long memberId, boolean isLeaving) implements Change {}
 
+    /** A member has this many entries on its disk, and its connections follow them. */
+    record Confirm(long memberId, long serial) implements Change {}
+
     /** Changes nothing, but shows the others how many entries the proposer has applied. */
     record Compare(Wish wish) implements Change {}
 

@@ -23,6 +23,7 @@ final class Content {
     private static final String KEYSPACE = "keyspace/";
     private static final String MAIN = "main";
     private static final String LEAVING = "leaving/";
+    private static final String HOLD = "hold/";
     private static final String SERVER_NAME = "retired-server-name/";
     private static final String CLIENT_NAME = "retired-client-name/";
 
@@ -31,6 +32,7 @@ final class Content {
     private final LongConsumer onKeyspace;
     private final Map<Long, Keyspace> keyspaces = new TreeMap<>();
     private final Set<Long> leaving = new TreeSet<>();
+    private final Map<String, Hold> holds = new TreeMap<>();
 
     /** For the key of each retired name, a number that is higher for later ones. */
     private final Map<String, Long> retired = new TreeMap<>();
@@ -63,6 +65,8 @@ final class Content {
             if (in.number() == homeId) {
                 leaving.add(member);
             }
+        } else if (key.startsWith(HOLD)) {
+            holds.put(key.substring(HOLD.length()), new Hold(in.number(), in.rest()));
         } else if (key.startsWith(SERVER_NAME) || key.startsWith(CLIENT_NAME)) {
             retired.put(key, in.number());
         } else {
@@ -77,7 +81,12 @@ final class Content {
         }
         if (published == null) {
             published =
-                    new Catalog(new ArrayList<>(keyspaces.values()), main, leaving, retiredNames);
+                    new Catalog(
+                            new ArrayList<>(keyspaces.values()),
+                            main,
+                            leaving,
+                            retiredNames,
+                            holds);
         }
         return published;
     }
@@ -107,6 +116,28 @@ final class Content {
 
     Set<Long> leaving() {
         return leaving;
+    }
+
+    Map<String, Hold> holds() {
+        return holds;
+    }
+
+    /** One that waits for nobody has ended. */
+    void setHold(String key, Hold hold) {
+        if (hold.members().isEmpty()) {
+            holds.remove(key);
+            write(HOLD + key, null);
+        } else {
+            holds.put(key, hold);
+            write(
+                    HOLD + key,
+                    new Encoding.Out().numbers(hold.serial()).rest(hold.members()).bytes());
+        }
+    }
+
+    boolean isRetired(Route name) {
+        boolean isOfServer = name.kind() == Route.Kind.SERVER_NAME;
+        return retired.containsKey((isOfServer ? SERVER_NAME : CLIENT_NAME) + name.name());
     }
 
     void put(Keyspace keyspace) {

@@ -62,6 +62,7 @@ final class Encoding {
                     case Change.Leave it -> out.numbers(9, it.memberId()).flag(it.isLeaving());
                     case Change.Compare it -> out.numbers(10).constant(it.wish());
                     case Change.Copy it -> out.numbers(11).rows(it.rows()).flag(it.isBest());
+                    case Change.Confirm it -> out.numbers(12, it.memberId(), it.serial());
                 };
         return whole.bytes();
     }
@@ -91,6 +92,7 @@ final class Encoding {
                     case 9 -> new Change.Leave(in.number(), in.flag());
                     case 10 -> new Change.Compare(in.constant(Change.Wish.values()));
                     case 11 -> new Change.Copy(in.rows(), in.flag());
+                    case 12 -> new Change.Confirm(in.number(), in.number());
                     default -> throw new IOException("unknown kind of change " + kind);
                 };
         return new Stamped(serial, change);
@@ -114,11 +116,7 @@ final class Encoding {
         return out.numbers(keyspace.keepUntilMillis())
                 .flag(keyspace.origin().wasActive())
                 .numbers(keyspace.origin().keepReplacedMillis(), keyspace.isOrphan() ? 0 : homeId)
-                .numbers(
-                        keyspace.origin().learners().stream()
-                                .mapToLong(id -> id)
-                                .sorted()
-                                .toArray())
+                .rest(keyspace.origin().learners())
                 .bytes();
     }
 
@@ -155,6 +153,10 @@ final class Encoding {
                 write(() -> out.writeUInt64NoTag(number));
             }
             return this;
+        }
+
+        Out rest(Set<Long> numbers) {
+            return numbers(numbers.stream().mapToLong(number -> number).sorted().toArray());
         }
 
         Out flag(boolean isSet) {
@@ -249,7 +251,7 @@ final class Encoding {
         }
 
         /** A list at the end of the bytes needs no size. */
-        private Set<Long> rest() throws IOException {
+        Set<Long> rest() throws IOException {
             Set<Long> numbers = new TreeSet<>();
             while (!in.isAtEnd()) {
                 numbers.add(number());

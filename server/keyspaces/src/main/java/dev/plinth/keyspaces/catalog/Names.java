@@ -108,7 +108,7 @@ public final class Names {
         }
     }
 
-    private static boolean hasOnlyClientNames(Address address) {
+    static boolean hasOnlyClientNames(Address address) {
         return address.port() == 0 && address.serverNames().isEmpty();
     }
 

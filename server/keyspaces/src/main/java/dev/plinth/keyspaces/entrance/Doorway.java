@@ -23,6 +23,7 @@ import java.util.concurrent.Future;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.function.Consumer;
+import java.util.function.UnaryOperator;
 import org.jspecify.annotations.Nullable;
 
 /** Carries out the decisions of the {@link Reception} on sockets. Any thread. */
@@ -38,19 +39,25 @@ final class Doorway {
 
     private final Reception reception;
     private final ClientPorts ports;
+    private final UnaryOperator<String> mainMetrics;
     private final Consumer<Refusal> onRefusal;
     private final LineAllowance warnings;
     private final Log log;
     private final Map<Long, TenantServices> services = new ConcurrentHashMap<>();
 
+    /**
+     * @param mainMetrics filters the metrics for the main store's clients
+     */
     Doorway(
             Reception reception,
             ClientPorts ports,
+            UnaryOperator<String> mainMetrics,
             Consumer<Refusal> onRefusal,
             InstantSource clock,
             Log log) {
         this.reception = reception;
         this.ports = ports;
+        this.mainMetrics = mainMetrics;
         this.onRefusal = onRefusal;
         this.warnings = new LineAllowance(clock);
         this.log = log;
@@ -86,7 +93,7 @@ final class Doorway {
             public void route(Channel channel, Consumer<Destination> serve) {
                 Connection connection = connection(channel);
                 connection.serve = serve;
-                reception.arrived(connection, visitor(channel, port));
+                reception.arrived(connection, watched(channel, port));
                 connection.leaveOnClose();
             }
         };
@@ -94,8 +101,26 @@ final class Doorway {
 
     void adopt(Channel channel) {
         Connection connection = connection(channel);
-        reception.adopt(connection, visitor(channel, 0));
+        reception.adopt(connection, watched(channel, 0));
         connection.leaveOnClose();
+        var _ = main();
+    }
+
+    private Visitor watched(Channel channel, int port) {
+        Visitor visitor = visitor(channel, port);
+        if (port == 0) {
+            HostCheck.add(channel, visitor, reception::reviewedRules);
+        }
+        return visitor;
+    }
+
+    /** The main store's services may come into being after the entrance. */
+    private @Nullable StoreServices main() {
+        StoreServices main = ports.main();
+        if (main != null) {
+            main.endpoints().filterMetricsWith(mainMetrics);
+        }
+        return main;
     }
 
     private Connection connection(Channel channel) {
@@ -136,7 +161,7 @@ final class Doorway {
 
         @Override
         public void serveMain() {
-            StoreServices main = ports.main();
+            StoreServices main = main();
             if (main == null) {
                 // The port is open for the keyspaces. This client should try another member.
                 cut();

@@ -55,9 +55,9 @@ public final class Entrance implements AutoCloseable {
     private final AtomicBoolean isRetrying = new AtomicBoolean();
     private volatile boolean isClosed;
 
-    private Entrance(RunningMember member, LocalKeyspaces keyspaces) {
+    private Entrance(RunningMember member, ClientPorts clients, LocalKeyspaces keyspaces) {
         Surroundings around = member.opened().around();
-        clients = member.clients();
+        this.clients = clients;
         memory = member.services().memory();
         this.keyspaces = keyspaces;
         this.threads = member.services().threads();
@@ -79,6 +79,7 @@ public final class Entrance implements AutoCloseable {
                 new Doorway(
                         reception,
                         clients,
+                        page -> isOpenToTenants(member) ? KeyspaceMetrics.withoutNames(page) : page,
                         why -> metrics.refused(why.label()),
                         () -> Instant.ofEpochMilli(around.clock().wallMillis()),
                         log);
@@ -93,8 +94,9 @@ public final class Entrance implements AutoCloseable {
      * Takes over the member's client ports, and registers the metrics of keyspaces. This does not
      * block. If the catalog is not empty at the member's start, call it before clients are served.
      */
-    public static Entrance open(RunningMember member, LocalKeyspaces keyspaces) {
-        Entrance entrance = new Entrance(member, keyspaces);
+    public static Entrance open(
+            RunningMember member, ClientPorts clients, LocalKeyspaces keyspaces) {
+        Entrance entrance = new Entrance(member, clients, keyspaces);
         entrance.takeOver(member);
         return entrance;
     }
@@ -113,6 +115,16 @@ public final class Entrance implements AutoCloseable {
         changed();
     }
 
+    /**
+     * Whether only a password, which the metrics do not ask for, keeps tenants out of the main
+     * store.
+     */
+    private boolean isOpenToTenants(RunningMember main) {
+        return main.services().state().auth().isEnabled()
+                && !keyspaces.catalog().keyspaces().isEmpty()
+                && !reception.rules().guardsMain();
+    }
+
     private static List<String> ownUrls(ServerConfig config) {
         ServerConfig.Listeners listeners = config.listeners();
         return Stream.of(
@@ -124,19 +136,19 @@ public final class Entrance implements AutoCloseable {
     }
 
     /** How the main store's open connections have come in. This needs no entrance. */
-    public static Set<Visitor> mainVisitors(RunningMember member) {
-        return member.clients().mainConnections().stream()
+    public static Set<Visitor> mainVisitors(ClientPorts clients) {
+        return clients.mainConnections().stream()
                 .map(channel -> Doorway.visitor(channel, 0))
                 .collect(Collectors.toUnmodifiableSet());
     }
 
     /** Those of {@link #mainVisitors} that another catalog would refuse, or lead to a keyspace. */
     public static Set<Visitor> lockedOut(
-            RunningMember member, LocalKeyspaces keyspaces, Catalog next) {
+            RunningMember member, ClientPorts clients, LocalKeyspaces keyspaces, Catalog next) {
         Rules rules =
                 Reception.rules(
                         next, keyspaces.members(), ownUrls(member.opened().around().config()));
-        return mainVisitors(member).stream()
+        return mainVisitors(clients).stream()
                 .filter(visitor -> !rules.choose(visitor).equals(Choice.MAIN))
                 .collect(Collectors.toUnmodifiableSet());
     }

@@ -46,7 +46,7 @@ public final class Reception {
     /** Those in their handshake, and the refused ones; the oldest first. */
     private final SequencedSet<Guest> strangers = new LinkedHashSet<>();
 
-    private @Nullable Known known;
+    private volatile @Nullable Known known;
 
     /**
      * @param ownUrls this member's client URLs, which the cluster may not know yet
@@ -69,15 +69,23 @@ public final class Reception {
     public synchronized Rules rules() {
         Catalog catalog = keyspaces.catalog();
         ClusterView members = keyspaces.members();
-        if (known == null || known.catalog() != catalog || known.members() != members) {
-            known = new Known(catalog, members, rules(catalog, members, ownUrls));
+        Known now = known;
+        if (now == null || now.catalog() != catalog || now.members() != members) {
+            now = new Known(catalog, members, rules(catalog, members, ownUrls));
+            known = now;
             shares.keepFilesFor(
                     (int)
                             catalog.keyspaces().stream()
                                     .filter(each -> each.state() != State.DELETED)
                                     .count());
         }
-        return known.rules();
+        return now.rules();
+    }
+
+    /** Those of the latest {@link #review}, or later ones. This takes no lock. */
+    Rules reviewedRules() {
+        Known now = known;
+        return now == null ? rules() : now.rules();
     }
 
     /**
@@ -186,13 +194,16 @@ public final class Reception {
 
     private Verdict decide(Rules rules, Visitor visitor, boolean mayWait) {
         return switch (rules.choose(visitor)) {
-            case Choice.Main _ -> new ToMain();
+            case Choice.Main _ ->
+                    rules.isHeld(visitor) || (rules.mayBeTenant(visitor) && keyspaces.isBehind())
+                            ? new Refused(Refusal.UNCONFIRMED)
+                            : new ToMain();
             case Choice.Refused(Refusal why) -> new Refused(why);
-            case Choice.To(Keyspace keyspace) -> decide(keyspace, mayWait);
+            case Choice.To(Keyspace keyspace) -> decide(keyspace, rules.isHeld(visitor), mayWait);
         };
     }
 
-    private Verdict decide(Keyspace keyspace, boolean mayWait) {
+    private Verdict decide(Keyspace keyspace, boolean isHeld, boolean mayWait) {
         if (keyspace.state() == State.DELETED) {
             return new Refused(Refusal.DELETED);
         }
@@ -200,7 +211,7 @@ public final class Reception {
         Replica replica = keyspaces.replica(clusterId);
         boolean hasEnded = replica != null && replica.end() != null;
         boolean isActive = keyspace.state() == State.ACTIVE;
-        if (isActive && replica != null && !hasEnded && keyspaces.isReady(replica)) {
+        if (isActive && !isHeld && replica != null && !hasEnded && keyspaces.isReady(replica)) {
             return new ToReplica(replica);
         }
         if (keyspace.isOrphan()) {
@@ -212,6 +223,9 @@ public final class Reception {
         }
         if (!isActive) {
             return new Refused(Refusal.CREATING);
+        }
+        if (isHeld) {
+            return new Refused(Refusal.UNCONFIRMED);
         }
         boolean hasOthers = keyspaces.members().members().size() > 1;
         return new Refused(hasOthers ? Refusal.NOT_RUNNING_HERE : Refusal.NOT_RUNNING);

@@ -14,6 +14,8 @@ public enum Refusal {
     NOT_LISTED_FOR_MAIN,
     /** Several keyspaces list its certificate, and nothing else chooses. */
     AMBIGUOUS,
+    /** Its port or name has just moved, or this member has missed changes of the catalog. */
+    UNCONFIRMED,
     CREATING,
     DELETED,
     /** No member runs the keyspace. */
@@ -33,7 +35,7 @@ public enum Refusal {
      * responds with errors, and avoid only one that closes the connection.
      */
     boolean sendsElsewhere() {
-        return this == NOT_RUNNING_HERE || this == TOO_MANY_CONNECTIONS;
+        return this == UNCONFIRMED || this == NOT_RUNNING_HERE || this == TOO_MANY_CONNECTIONS;
     }
 
     /** A stranger gets the same text for a name that exists as for one that does not. */
@@ -50,6 +52,8 @@ public enum Refusal {
                             "several keyspaces accept the "
                                     + named("client certificate", visitor.clientName())
                                     + "; choose one by its port or server name");
+            case UNCONFIRMED ->
+                    unavailable("the members have yet to agree where this address leads");
             case CREATING -> unavailable("this keyspace is still being created");
             case DELETED -> unavailable("this keyspace has been deleted");
             case NOT_RUNNING -> unavailable("this keyspace does not run");

@@ -4,6 +4,7 @@ import dev.plinth.keyspaces.catalog.Address;
 import dev.plinth.keyspaces.catalog.Catalog;
 import dev.plinth.keyspaces.catalog.Keyspace;
 import dev.plinth.keyspaces.catalog.Keyspace.State;
+import dev.plinth.keyspaces.catalog.Route;
 import dev.plinth.server.shared.config.ListenUrl;
 import java.util.ArrayList;
 import java.util.Collection;
@@ -31,6 +32,8 @@ public final class Rules {
     private final Set<String> mainServerNames = new HashSet<>();
     private final Set<String> mainClientNames;
     private final Set<String> retiredClientNames;
+    private final Set<String> retiredServerNames;
+    private final Set<String> holds;
     private final boolean knowsServerNames;
     private final boolean knowsClientNames;
 
@@ -64,9 +67,11 @@ public final class Rules {
         byServerName.remove("");
         mainClientNames = Set.copyOf(catalog.main().clientNames());
         retiredClientNames = Set.copyOf(catalog.retired().clientNames());
+        retiredServerNames = Set.copyOf(catalog.retired().serverNames());
+        holds = catalog.holds().keySet();
         mainServerNames.add("localhost");
         memberUrls.forEach(url -> mainServerNames.add(Visitor.normal(hostOf(url))));
-        catalog.retired().serverNames().forEach(mainServerNames::remove);
+        mainServerNames.removeAll(retiredServerNames);
         catalog.main().serverNames().forEach(name -> mainServerNames.add(Visitor.normal(name)));
         mainServerNames.add("");
     }
@@ -117,6 +122,46 @@ public final class Rules {
             return new Choice.Refused(Refusal.NOT_ENTITLED);
         }
         return knowsClientNames ? new Choice.Refused(Refusal.NOT_LISTED_FOR_MAIN) : Choice.MAIN;
+    }
+
+    /** Whether it has chosen by something that not all members may lead to the same store yet. */
+    boolean isHeld(Visitor visitor) {
+        if (visitor.port() != 0) {
+            return isHeld(Route.Kind.PORT, Integer.toString(visitor.port()));
+        }
+        return isHeld(Route.Kind.SERVER_NAME, visitor.serverName())
+                || (!byServerName.containsKey(visitor.serverName())
+                        && isHeld(Route.Kind.CLIENT_NAME, visitor.clientName()));
+    }
+
+    private boolean isHeld(Route.Kind kind, String name) {
+        return holds.contains(new Route(kind, name).key());
+    }
+
+    /** Whether it has a name that only a complete catalog can tell from those of keyspaces. */
+    boolean mayBeTenant(Visitor visitor) {
+        return !(visitor.serverName().isEmpty() && visitor.clientName().isEmpty())
+                && !mainClientNames.contains(visitor.clientName());
+    }
+
+    /**
+     * Whether a request's host would have led its connection elsewhere. Only the names of keyspaces
+     * count, because a client may dial a member or a balancer, and give TLS a keyspace's name.
+     *
+     * @param isBrowser a browser never does that
+     */
+    boolean isMisdirected(Visitor visitor, String host, boolean isBrowser) {
+        Visitor meant = new Visitor(0, host, visitor.clientName(), visitor.isPlainSocket());
+        String name = meant.serverName();
+        boolean isOfKeyspace =
+                byServerName.containsKey(name)
+                        || (retiredServerNames.contains(name) && !mainServerNames.contains(name));
+        return (isOfKeyspace || isBrowser) && !choose(meant).equals(choose(visitor));
+    }
+
+    /** Whether the main store admits only the client names that it lists. */
+    boolean guardsMain() {
+        return knowsClientNames;
     }
 
     private Choice enter(@Nullable Keyspace keyspace, String client) {

@@ -23,6 +23,7 @@ final class Comparisons {
     private static final long COPY_NANOS = TimeUnit.SECONDS.toNanos(1);
     private static final int WISHES_BEFORE_SURVEY = 3;
 
+    private final KeptKeyspaces kept;
     private final CatalogStore store;
     private final MainStore main;
     private final Peers peers;
@@ -39,6 +40,7 @@ final class Comparisons {
     private int wishes;
 
     Comparisons(KeptKeyspaces kept, Peers peers, Turns turns, Clock clock, Log log) {
+        this.kept = kept;
         this.store = kept.store();
         this.main = kept.main();
         this.peers = peers;
@@ -106,6 +108,7 @@ final class Comparisons {
     private void wish() {
         if (wishes++ == 0) {
             log.warn("this member has missed changes of the list of keyspaces; asking for a copy");
+            kept.announce(Set.of());
         }
         isBusy = true;
         CompletionStage<Void> asked =

@@ -4,6 +4,7 @@ import dev.plinth.keyspaces.catalog.Address;
 import dev.plinth.keyspaces.catalog.Catalog;
 import dev.plinth.keyspaces.catalog.Change;
 import dev.plinth.keyspaces.catalog.Keyspace;
+import dev.plinth.keyspaces.catalog.Route;
 import dev.plinth.keyspaces.local.KeyspaceControl;
 import dev.plinth.server.backup.archive.Lineage;
 import dev.plinth.server.error.EtcdError;
@@ -25,6 +26,7 @@ final class Control implements KeyspaceControl {
     private static final long CLOCKS_NANOS = TimeUnit.SECONDS.toNanos(1);
 
     private final Desk desk;
+    private final Confirmations confirmations;
     private final LongFunction<Tender> tenders;
 
     /** Only for the keeper's turns. */
@@ -33,8 +35,9 @@ final class Control implements KeyspaceControl {
     /** Guarded by this, so that no call is posted after the keeper's last turn. */
     private boolean isStopped;
 
-    Control(Desk desk, LongFunction<Tender> tenders) {
+    Control(Desk desk, Confirmations confirmations, LongFunction<Tender> tenders) {
         this.desk = desk;
+        this.confirmations = confirmations;
         this.tenders = tenders;
     }
 
@@ -42,7 +45,7 @@ final class Control implements KeyspaceControl {
     public CompletionStage<Keyspace> create(
             String name, Address address, long quotaBytes, @Nullable Path snapshot) {
         return begin(new Creation.Order(name, address, quotaBytes, snapshot, null))
-                .thenCompose(made -> spread(Address.NONE, address).thenApply(_ -> made));
+                .thenCompose(made -> confirmed(address).thenApply(_ -> made));
     }
 
     @Override
@@ -67,16 +70,27 @@ final class Control implements KeyspaceControl {
     @Override
     public CompletionStage<Void> update(
             String name, Address before, Address after, long quotaBytes) {
-        return change(new Change.Update(name, before, after, quotaBytes))
-                .thenCompose(_ -> spread(name.equals(Catalog.MAIN) ? after : before, after));
+        // The main store's list is how an operator gets back in, so it never needs all members.
+        boolean gains =
+                !name.equals(Catalog.MAIN) && !Route.of(before).containsAll(Route.of(after));
+        CompletionStage<Survey> members =
+                gains
+                        ? Survey.make(desk.main(), desk.host().peers(), 0)
+                        : CompletableFuture.completedStage(Survey.NOBODY);
+        return members.thenCompose(survey ->
+                        survey.silences().isEmpty()
+                                ? change(new Change.Update(name, before, after, quotaBytes))
+                                : CompletableFuture.failedStage(
+                                        RefusedException.unmapped(
+                                                "nothing was changed: a new port or name needs all members, but "
+                                                        + String.join(
+                                                                ", and ", survey.silences()))))
+                .thenCompose(_ -> confirmed(after.equals(before) ? Address.NONE : after));
     }
 
-    /** Completes when all members know the names that a keyspace has gained. */
-    private CompletionStage<Void> spread(Address before, Address after) {
-        return before.serverNames().containsAll(after.serverNames())
-                        && before.clientNames().containsAll(after.clientNames())
-                ? CompletableFuture.completedStage(null)
-                : inTurn(done -> new NameCheck(desk, done).start());
+    /** Completes when clients can use an address. */
+    private CompletionStage<Void> confirmed(Address address) {
+        return inTurn(done -> confirmations.await(address, done));
     }
 
     @Override
@@ -98,7 +112,11 @@ final class Control implements KeyspaceControl {
 
     @Override
     public CompletionStage<Void> undelete(long clusterId) {
-        return change(new Change.Undelete(clusterId));
+        return change(new Change.Undelete(clusterId))
+                .thenCompose(_ -> {
+                    Keyspace keyspace = desk.store().get(clusterId);
+                    return confirmed(keyspace == null ? Address.NONE : keyspace.address());
+                });
     }
 
     private CompletionStage<Void> change(Change change) {
@@ -167,6 +185,7 @@ final class Control implements KeyspaceControl {
     }
 
     void failCalls() {
+        confirmations.failCalls();
         creations.values().forEach(each -> each.fail("the member is stopping; " + each.progress()));
     }
 

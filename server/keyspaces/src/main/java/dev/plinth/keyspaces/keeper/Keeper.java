@@ -47,6 +47,7 @@ public final class Keeper implements Agent {
             Log log) {}
 
     private final Desk desk;
+    private final Confirmations confirmations;
     private final Control control;
     private final Map<Long, Tender> tenders = new TreeMap<>();
     private final Set<Long> due = new LinkedHashSet<>();
@@ -69,8 +70,8 @@ public final class Keeper implements Agent {
                         new Starts(STARTS_PER_FILE_TASK * host.parallelism(), turns, due::add),
                         new Comparisons(kept, host.peers(), turns, host.clock(), host.log()),
                         due::add);
-        control = new Control(desk, this::tender);
-        turns.post(kept::keeperStarted);
+        confirmations = new Confirmations(desk);
+        control = new Control(desk, confirmations, this::tender);
         turns.post(this::lookAtAll);
         turns.post(this::listFiles);
     }
@@ -108,6 +109,7 @@ public final class Keeper implements Agent {
         Events.Batch batch = desk.events().take();
         if (!isStopping) {
             desk.comparisons().turn(batch.kinds());
+            confirmations.turn();
         }
         boolean isCurrent = desk.comparisons().isCurrent();
         if (isCurrent != wasCurrent || !batch.kinds().isEmpty()) {

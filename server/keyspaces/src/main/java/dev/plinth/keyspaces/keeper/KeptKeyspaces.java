@@ -1,8 +1,11 @@
 package dev.plinth.keyspaces.keeper;
 
+import dev.plinth.keyspaces.catalog.Address;
 import dev.plinth.keyspaces.catalog.Catalog;
 import dev.plinth.keyspaces.catalog.CatalogStore;
 import dev.plinth.keyspaces.catalog.Change;
+import dev.plinth.keyspaces.catalog.Hold;
+import dev.plinth.keyspaces.catalog.Route;
 import dev.plinth.keyspaces.local.LocalKeyspaces;
 import dev.plinth.keyspaces.replica.Replica;
 import dev.plinth.server.state.cluster.ClusterView;
@@ -17,6 +20,7 @@ import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.function.Function;
 import java.util.function.LongConsumer;
+import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
 /** What the keeper publishes. It works without one, and then has no replicas. */
@@ -33,7 +37,8 @@ public final class KeptKeyspaces implements LocalKeyspaces {
     private final Map<Long, String> troubles = new ConcurrentHashMap<>();
     private final List<Runnable> listeners = new CopyOnWriteArrayList<>();
     private final List<LongConsumer> replicaListeners = new CopyOnWriteArrayList<>();
-    private volatile boolean hasKeeper;
+    private volatile Supplier<CompletionStage<Void>> ports =
+            () -> CompletableFuture.completedStage(null);
 
     /**
      * Creates the view of a member.
@@ -79,6 +84,11 @@ public final class KeptKeyspaces implements LocalKeyspaces {
     }
 
     @Override
+    public boolean isBehind() {
+        return store.isBehind();
+    }
+
+    @Override
     public CompletionStage<Void> setLeaving(long memberId, boolean isLeaving) {
         return change(new Change.Leave(memberId, isLeaving));
     }
@@ -93,6 +103,24 @@ public final class KeptKeyspaces implements LocalKeyspaces {
         replicaListeners.add(listener);
     }
 
+    @Override
+    public @Nullable String holdOn(Address address) {
+        for (Route route : Route.of(address)) {
+            Hold hold = catalog().holds().get(route.key());
+            if (hold != null) {
+                return route.key()
+                        + " serves nobody until "
+                        + members().list().stream()
+                                .filter(member -> hold.members().contains(member.id()))
+                                .map(Survey::describe)
+                                .reduce((some, next) -> some + " and " + next)
+                                .orElse("the cluster")
+                        + " has confirmed it. Let such a member catch up on this release, or stop and remove it";
+            }
+        }
+        return null;
+    }
+
     /** What this member tells another one that asks about a keyspace, or about none with 0. */
     public Report report(long clusterId) {
         Replica replica = replicas.get(clusterId);
@@ -102,7 +130,6 @@ public final class KeptKeyspaces implements LocalKeyspaces {
                 main.clusterId(),
                 store.serial(),
                 clock.wallMillis(),
-                hasKeeper && !store.isBehind(),
                 replica != null && serves ? groups.apply(replica) : null);
     }
 
@@ -113,9 +140,17 @@ public final class KeptKeyspaces implements LocalKeyspaces {
                 : main.propose(store.encode(change));
     }
 
-    /** The keeper gets its first turn only once the entrance has the client ports. */
-    void keeperStarted() {
-        hasKeeper = true;
+    /**
+     * Call this before the keeper's first turn.
+     *
+     * @param settled completes when the open connections follow the catalog as it is then
+     */
+    public void routeWith(Supplier<CompletionStage<Void>> settled) {
+        ports = settled;
+    }
+
+    CompletionStage<Void> portsSettled() {
+        return ports.get();
     }
 
     CatalogStore store() {

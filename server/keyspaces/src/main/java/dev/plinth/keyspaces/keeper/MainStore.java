@@ -1,6 +1,7 @@
 package dev.plinth.keyspaces.keeper;
 
 import com.google.protobuf.ByteString;
+import dev.plinth.mvcc.backend.Backend;
 import dev.plinth.server.boot.extension.OpenedMember;
 import dev.plinth.server.replication.maintenance.OwnProposals;
 import dev.plinth.server.replication.member.EntryProposal;
@@ -25,6 +26,9 @@ public interface MainStore {
 
     /** Completes once this member has applied all that is committed now. */
     CompletionStage<Void> catchUp();
+
+    /** Makes all that is applied durable in the database. Only this method blocks. */
+    void save();
 
     static MainStore of(OpenedMember opened) {
         LocalMember member = opened.consensus().member();
@@ -76,6 +80,16 @@ public interface MainStore {
             @Override
             public CompletionStage<Void> catchUp() {
                 return new OwnProposals(member).afterBarrier();
+            }
+
+            @Override
+            public void save() {
+                Backend backend = opened.backend().get();
+                long index = backend.consistentIndex();
+                backend.forceCommit();
+                if (backend.damage() != null || backend.durableConsistentIndex() < index) {
+                    throw new IllegalStateException("the database takes no writes");
+                }
             }
         };
     }

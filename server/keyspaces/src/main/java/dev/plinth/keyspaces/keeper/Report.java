@@ -15,23 +15,16 @@ import org.jspecify.annotations.Nullable;
  * @param clusterId that of its main store
  * @param serial how many entries its copy of the catalog has seen
  * @param wallMillis what its clock shows
- * @param isRouting whether its client ports follow that copy, which has missed nothing
  * @param group null unless a replica of the keyspace in question serves there
  */
 public record Report(
-        long memberId,
-        long clusterId,
-        long serial,
-        long wallMillis,
-        boolean isRouting,
-        @Nullable Group group) {
+        long memberId, long clusterId, long serial, long wallMillis, @Nullable Group group) {
     public String toJson() {
         JsonObject json = new JsonObject();
         json.addProperty("member", MemberIds.text(memberId));
         json.addProperty("cluster", MemberIds.text(clusterId));
         json.addProperty("serial", serial);
         json.addProperty("time", wallMillis);
-        json.addProperty("routing", isRouting);
         if (group != null) {
             json.addProperty("replica", MemberIds.text(group.replicaId()));
             json.addProperty("leader", MemberIds.text(group.leaderId()));
@@ -66,7 +59,6 @@ public record Report(
                     id(json.get("cluster")),
                     json.get("serial").getAsLong(),
                     json.get("time").getAsLong(),
-                    json.get("routing").getAsBoolean(),
                     group);
         } catch (RuntimeException _) {
             // Gson has a different exception for each way in which a field can be wrong.

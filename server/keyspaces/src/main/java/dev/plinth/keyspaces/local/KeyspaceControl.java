@@ -8,8 +8,8 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * Changes the catalog for an operator. Any thread; nothing blocks. A refused change fails with a
- * {@code RefusedException} that says why, and has no effect. A change that gives a keyspace a new
- * server name or client name also fails, but stays, if a member does not confirm it.
+ * {@code RefusedException} that says why, and has no effect. A change that moves a port or a name
+ * also fails, but stays, if a member does not confirm that in time.
  */
 public interface KeyspaceControl {
     /**

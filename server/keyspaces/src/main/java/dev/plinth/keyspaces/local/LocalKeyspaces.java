@@ -1,5 +1,6 @@
 package dev.plinth.keyspaces.local;
 
+import dev.plinth.keyspaces.catalog.Address;
 import dev.plinth.keyspaces.catalog.Catalog;
 import dev.plinth.keyspaces.replica.Replica;
 import dev.plinth.server.state.cluster.ClusterMember;
@@ -12,6 +13,16 @@ import org.jspecify.annotations.Nullable;
 /** This member's copy of the catalog, and the replicas that run here. Any thread. */
 public interface LocalKeyspaces {
     Catalog catalog();
+
+    /** Whether the catalog is known to have missed changes. */
+    default boolean isBehind() {
+        return false;
+    }
+
+    /** Which part of an address waits for which members, for an operator; null if none does. */
+    default @Nullable String holdOn(Address address) {
+        return null;
+    }
 
     /** The members of the cluster, as the main store knows them here. */
     ClusterView members();

@@ -19,6 +19,8 @@ import java.util.function.LongToIntFunction;
 import java.util.function.Predicate;
 import java.util.function.Supplier;
 import java.util.function.ToLongFunction;
+import java.util.regex.Pattern;
+import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -30,6 +32,8 @@ public final class KeyspaceMetrics {
 
     /** One scrape asks many times. */
     private static final long READINGS_NANOS = 100_000_000L;
+
+    private static final Pattern NAMED = Pattern.compile("[{,]keyspace=\"[^\"]");
 
     private final LocalKeyspaces keyspaces;
     private final LongToIntFunction connections;
@@ -113,6 +117,13 @@ public final class KeyspaceMetrics {
                 "Quota for the keyspace's database file.",
                 "keyspace",
                 stored(Store::quotaBytes));
+    }
+
+    /** Takes each series that names a keyspace, or one of its users, out of the member's page. */
+    public static String withoutNames(String page) {
+        return page.lines()
+                .filter(line -> !NAMED.matcher(line).find())
+                .collect(Collectors.joining("\n", "", "\n"));
     }
 
     public void refused(String reason) {

@@ -2,7 +2,6 @@ package dev.plinth.keyspaces.replica;
 
 import com.google.protobuf.StringValue;
 import dev.plinth.server.boot.ConnectedMember;
-import dev.plinth.server.boot.extension.ClientPorts;
 import dev.plinth.server.boot.extension.OpenedMember;
 import dev.plinth.server.boot.extension.RunningMember;
 import dev.plinth.server.clients.call.UnaryHandler;
@@ -31,11 +30,6 @@ record ReplicaHost(
     @Override
     public PeerTransport transport() {
         return network.transport();
-    }
-
-    @Override
-    public ClientPorts clients() {
-        throw new UnsupportedOperationException("the client ports belong to the member");
     }
 
     @Override

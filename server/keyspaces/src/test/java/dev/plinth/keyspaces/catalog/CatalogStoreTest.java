@@ -222,6 +222,19 @@ class CatalogStoreTest {
         refused("only 1 of the 2 members", new Change.Undelete(10));
     }
 
+    /** Otherwise, each keyspace without client names would admit that former tenant. */
+    @Test
+    void nameStaysRetiredWhenTheMainStoreHasHadItToo() throws RefusedException {
+        Address shared = new Address(1, List.of(), List.of("during", "after"));
+        apply(new Change.Update("main", Address.NONE, clients("during"), 0));
+        active("shop", 10, shared);
+        apply(
+                new Change.Update("shop", shared, Address.NONE, 0),
+                new Change.Update("main", clients("during"), clients("after"), 0),
+                new Change.Update("main", clients("after"), Address.NONE, 0));
+        assertEquals(clients("after", "during"), store.catalog().retired());
+    }
+
     @Test
     void oldestRetiredNamesAreForgotten() throws RefusedException {
         Address before = clients("first");
@@ -285,6 +298,7 @@ class CatalogStoreTest {
         changes.put("070102", new Change.Expire(1, 2));
         changes.put("080102", new Change.Release(1, 2));
         changes.put("090101", new Change.Leave(1, true));
+        changes.put("0c0102", new Change.Confirm(1, 2));
         changes.put("0a01", new Change.Compare(Change.Wish.COMPARISON));
         changes.put("0a02", new Change.Compare(Change.Wish.COPY));
         changes.put(

@@ -1,6 +1,7 @@
 package dev.plinth.keyspaces.entrance;
 
 import dev.plinth.server.boot.EmbeddedMember;
+import dev.plinth.server.boot.extension.ClientPorts;
 import dev.plinth.server.boot.extension.ExtensionProvider;
 import dev.plinth.server.boot.extension.MemberExtension;
 import dev.plinth.server.boot.extension.RunningMember;
@@ -23,9 +24,11 @@ import java.util.concurrent.CompletableFuture;
 import org.jspecify.annotations.Nullable;
 
 /** A member in this process, with what an extension sees of it. */
-public record CapturedMember(EmbeddedMember embedded, RunningMember running)
+public record CapturedMember(EmbeddedMember embedded, RunningMember running, ClientPorts clients)
         implements AutoCloseable {
-    private static final ThreadLocal<CompletableFuture<RunningMember>> WANTED = new ThreadLocal<>();
+    private record Attached(RunningMember member, ClientPorts clients) {}
+
+    private static final ThreadLocal<CompletableFuture<Attached>> WANTED = new ThreadLocal<>();
 
     /** Does nothing to the members of other tests. */
     public static final class Provider implements ExtensionProvider {
@@ -40,13 +43,13 @@ public record CapturedMember(EmbeddedMember embedded, RunningMember running)
                 @Nullable Map<String, String> environment,
                 Clock clock,
                 Log log) {
-            CompletableFuture<RunningMember> wanted = WANTED.get();
+            CompletableFuture<Attached> wanted = WANTED.get();
             return wanted == null
                     ? null
                     : new MemberExtension() {
                         @Override
-                        public void attach(RunningMember member) {
-                            wanted.complete(member);
+                        public void attach(RunningMember member, ClientPorts clients) {
+                            wanted.complete(new Attached(member, clients));
                         }
                     };
         }
@@ -78,11 +81,11 @@ public record CapturedMember(EmbeddedMember embedded, RunningMember running)
                         InstantSource.system(),
                         ZoneOffset.UTC,
                         new LogSink.Settings(LogLevel.WARN, LogSink.Format.JSON, List.of(log)));
-        CompletableFuture<RunningMember> wanted = new CompletableFuture<>();
+        CompletableFuture<Attached> wanted = new CompletableFuture<>();
         WANTED.set(wanted);
         try {
             EmbeddedMember embedded = EmbeddedMember.start(all, sink, () -> {});
-            return new CapturedMember(embedded, wanted.join());
+            return new CapturedMember(embedded, wanted.join().member(), wanted.join().clients());
         } finally {
             WANTED.remove();
         }

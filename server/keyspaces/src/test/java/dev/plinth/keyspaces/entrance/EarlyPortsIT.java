@@ -43,7 +43,7 @@ class EarlyPortsIT {
                                 "--cert-file=" + own.certificate(),
                                 "--key-file=" + own.key(),
                                 "--trusted-ca-file=" + authority.certificate());
-                Entrance entrance = Entrance.open(member.running(), keyspaces);
+                Entrance entrance = Entrance.open(member.running(), member.clients(), keyspaces);
                 WayIn shop = new WayIn(port, "shop.db.test", authority, client);
                 WayIn stranger = new WayIn(port, "typo.db.test", authority, client);
                 WayIn main = new WayIn(port, "", authority, client)) {

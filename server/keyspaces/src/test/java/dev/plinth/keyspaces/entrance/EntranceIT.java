@@ -9,6 +9,10 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import dev.plinth.api.etcdserverpb.AuthEnableRequest;
+import dev.plinth.api.etcdserverpb.AuthGrpc;
+import dev.plinth.api.etcdserverpb.AuthUserAddRequest;
+import dev.plinth.api.etcdserverpb.AuthUserGrantRoleRequest;
 import dev.plinth.api.etcdserverpb.ClusterGrpc;
 import dev.plinth.api.etcdserverpb.MaintenanceGrpc;
 import dev.plinth.api.etcdserverpb.MemberRemoveRequest;
@@ -23,9 +27,11 @@ import dev.plinth.server.harness.LoopbackPorts;
 import dev.plinth.server.harness.TlsContexts;
 import dev.plinth.server.testing.TestAuthority;
 import dev.plinth.walio.peers.Launcher;
+import io.grpc.CallOptions;
 import io.grpc.ConnectivityState;
 import io.grpc.health.v1.HealthCheckRequest;
 import io.grpc.health.v1.HealthGrpc;
+import io.grpc.stub.ClientCalls;
 import java.io.ByteArrayOutputStream;
 import java.io.OutputStream;
 import java.net.InetAddress;
@@ -116,7 +122,7 @@ class EntranceIT {
 
     private Entrance open(Keyspace... all) {
         keyspaces.set(MAIN, all);
-        Entrance entrance = Entrance.open(main.running(), keyspaces);
+        Entrance entrance = Entrance.open(main.running(), main.clients(), keyspaces);
         opened.add(entrance);
         entrance.settled().toCompletableFuture().join();
         return entrance;
@@ -237,15 +243,79 @@ class EntranceIT {
         assertThat(sessions.getLast()).as("resumed").isEqualTo(sessions.getFirst());
     }
 
+    /** A browser or a proxy may use one connection for all names that a certificate covers. */
+    @Test
+    void requestForAnotherStoresNameIsMisdirected() throws Exception {
+        WayIn early = way(port, "m2.db.test", "operator");
+        assertThat(clusterId(early)).isEqualTo(main.clusterId());
+        open(keyspace("shop", 1, ACTIVE, address(ownPort, "shop.db.test", "")));
+        assertThatThrownBy(() -> clusterId(early, "shop.db.test:2379"))
+                .hasMessageContaining("another server name");
+        assertThat(clusterId(early, "m1.db.test")).isEqualTo(main.clusterId());
+
+        // Clients may dial one name, and tell TLS another.
+        for (String host : List.of("Shop.db.test:1", "m2.db.test", "balancer.test", "[::1]:1")) {
+            assertThat(clusterId(way(port, "shop.db.test", "operator"), host))
+                    .isEqualTo(shop.clusterId());
+        }
+        assertThat(clusterId(way(ownPort, "", "operator"), "shop.db.test"))
+                .isEqualTo(shop.clusterId());
+        WayIn browser = way(httpPort, "shop.db.test", "operator");
+        Map<String, String> headers = Map.of("Sec-Fetch-Site", "none");
+        assertThat(browser.send(Protocol.HTTP_2, STATUS, "{}", headers).status()).isEqualTo(421);
+
+        try (Socket proxy =
+                TlsContexts.of(authority, authority.issue("operator", "operator"))
+                        .getSocketFactory()
+                        .createSocket(LOOPBACK, httpPort)) {
+            String request = new String(statusRequest(), UTF_8);
+            proxy.getOutputStream()
+                    .write(request.replace("localhost", "shop.db.test").getBytes(UTF_8));
+            assertThat(new String(proxy.getInputStream().readAllBytes(), UTF_8))
+                    .startsWith("HTTP/1.1 421");
+        }
+    }
+
+    private static long clusterId(WayIn way, String host) {
+        return ClientCalls.blockingUnaryCall(
+                        way.grpc(),
+                        MaintenanceGrpc.getStatusMethod(),
+                        CallOptions.DEFAULT.withAuthority(host),
+                        StatusRequest.getDefaultInstance())
+                .getHeader()
+                .getClusterId();
+    }
+
+    @Test
+    void mainStoreThatOnlyAPasswordProtectsNamesNoKeyspaceInItsMetrics() throws Exception {
+        open(keyspace("shop", 1, ACTIVE, address(ownPort, "", "")));
+        WayIn tenant = way(plainPort, "", "");
+        AuthGrpc.AuthBlockingStub auth = AuthGrpc.newBlockingStub(tenant.grpc());
+        auth.userAdd(AuthUserAddRequest.newBuilder().setName("root").setPassword("a").build());
+        auth.userGrantRole(
+                AuthUserGrantRoleRequest.newBuilder().setUser("root").setRole("root").build());
+        assertThat(way(httpPort, "", "shop").get("/metrics").text()).contains("\"shop\"");
+        auth.authEnable(AuthEnableRequest.getDefaultInstance());
+        assertThat(way(httpPort, "", "shop").get("/metrics").text())
+                .contains(
+                        "etcd_server_has_leader 1\n", "plinth_keyspace_states{state=\"active\"} 1")
+                .doesNotContain("\"shop\"");
+        assertThat(way(metricsPort, "", "operator").get("/metrics").text()).contains("\"shop\"");
+
+        keyspaces.set(MAIN, shop(ACTIVE));
+        assertThat(way(httpPort, "", "operator").get("/metrics").text()).contains("\"shop\"");
+    }
+
     @Test
     void connectionsFollowTheCatalog() throws Exception {
         WayIn early = way(port, "shop.db.test", "shop");
         WayIn operator = way(port, "", "operator");
         assertThat(List.of(clusterId(early), clusterId(operator))).containsOnly(main.clusterId());
-        assertThat(Entrance.mainVisitors(main.running())).hasSize(2);
+        assertThat(Entrance.mainVisitors(main.clients())).hasSize(2);
         assertThat(
                         Entrance.lockedOut(
                                 main.running(),
+                                main.clients(),
                                 keyspaces,
                                 new Catalog(List.of(shop(ACTIVE)), MAIN, Set.of())))
                 .containsExactly(new Visitor(0, "shop.db.test", "shop", false));

@@ -68,6 +68,7 @@ final class FakeGroup {
                                     case "clusterId" -> clusterId;
                                     case "id" -> id;
                                     case "isAnnounced" -> voters.contains(id);
+                                    case "refusesAsLearner" -> false;
                                     case "end" -> one.end;
                                     case "update" -> {
                                         one.settings = (Keyspace) arguments[0];

@@ -48,6 +48,10 @@ final class FakeMember {
                                 cluster.log));
         ClusterView view = checkpointView;
         int applied = checkpointIndex;
+
+        /** The main store serves once it has applied the entry at this position. */
+        final int announcement = cluster.entries.size();
+
         boolean isAwake = true;
 
         @Override
@@ -73,6 +77,11 @@ final class FakeMember {
         @Override
         public CompletionStage<Void> catchUp() {
             return cluster.propose(this, null);
+        }
+
+        @Override
+        public void save() {
+            saveCheckpoint();
         }
     }
 

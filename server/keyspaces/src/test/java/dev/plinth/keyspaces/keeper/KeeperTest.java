@@ -364,18 +364,47 @@ class KeeperTest {
     }
 
     @Test
-    void newNameSucceedsOnlyOnceEveryMemberKnowsIt() {
+    void newPortOrNameNeedsEveryMember_butDroppingOneDoesNot() {
         Address first = new Address(0, List.of("shop.db"), List.of());
         Address second = new Address(0, List.of("shop.db"), List.of("api"));
-        await(one.control().create("shop", first, 0, null));
-        three.isCutOff = true;
-        refused("but not on member 3 (m3)", one.control().update("shop", first, second, 0));
+        await(one.control().create("shop", second, 0, null));
+        three.kill();
         await(one.control().update("shop", second, first, 5));
-        CompletableFuture<Void> call =
-                one.control().update("shop", first, second, 0).toCompletableFuture();
+        await(
+                one.control()
+                        .update(
+                                "main",
+                                Address.NONE,
+                                new Address(0, List.of(), List.of("root")),
+                                0));
+        refused(
+                "nothing was changed: a new port or name needs all members, but member 3 (m3) does not",
+                one.control().update("shop", first, second, 0));
+        three.start();
+        three.isCutOff = true;
+        refused(
+                "client name api serves nobody until member 3 (m3) has confirmed it",
+                one.control().update("shop", first, second, 0));
+        await(one.control().update("shop", second, second, 6));
+
+        three.kill();
+        cluster.members.remove(three);
+        cluster.announce();
+        cluster.run(0);
+        assertNull(two.up().kept.holdOn(second));
+    }
+
+    @Test
+    void memberConfirmsANewNameOnlyOnceItsConnectionsFollow() {
+        CompletableFuture<Void> settled = new CompletableFuture<>();
+        three.up().kept.routeWith(() -> settled);
+        CompletableFuture<Keyspace> call =
+                one.control()
+                        .create("shop", new Address(1, List.of(), List.of()), 0, null)
+                        .toCompletableFuture();
         cluster.run(1);
         assertFalse(call.isDone());
-        three.isCutOff = false;
+        settled.complete(null);
         await(call);
     }
 }

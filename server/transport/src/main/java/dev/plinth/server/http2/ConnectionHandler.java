@@ -6,16 +6,23 @@ import io.netty.channel.ChannelFuture;
 import io.netty.channel.ChannelHandlerContext;
 import io.netty.channel.ChannelInboundHandlerAdapter;
 import io.netty.handler.codec.DecoderException;
+import io.netty.util.AttributeKey;
 import java.io.IOException;
 import java.lang.System.Logger;
 import java.lang.System.Logger.Level;
 import java.util.Objects;
+import java.util.function.BiFunction;
 import org.jspecify.annotations.Nullable;
 
 /**
  * Serves HTTP/2 as the last handler of a connection. The data must start with the client's preface.
  */
 public final class ConnectionHandler extends ChannelInboundHandlerAdapter {
+    /** If a connection has one, it may take each request. It returns null to pass one on. */
+    public static final AttributeKey<
+                    BiFunction<ServerStream, RequestHead, @Nullable StreamListener>>
+            SCREEN = AttributeKey.valueOf("screen");
+
     private static final Logger LOG = System.getLogger(ConnectionHandler.class.getName());
 
     private final ConnectionSettings settings;
@@ -55,7 +62,14 @@ public final class ConnectionHandler extends ChannelInboundHandlerAdapter {
 
     @Override
     public void handlerAdded(ChannelHandlerContext ctx) {
-        connection = new ServerConnection(ctx, settings, requests);
+        var screen = ctx.channel().attr(SCREEN);
+        RequestHandler screened =
+                (stream, head) -> {
+                    StreamListener taken =
+                            screen.get() == null ? null : screen.get().apply(stream, head);
+                    return taken == null ? requests.open(stream, head) : taken;
+                };
+        connection = new ServerConnection(ctx, settings, screened);
     }
 
     @Override

@@ -39,6 +39,11 @@ public interface MemberExtension {
      */
     default void attach(RunningMember member) throws StartException {}
 
+    /** The same for the member of the process, which has client ports, unlike a replica. */
+    default void attach(RunningMember member, ClientPorts clients) throws StartException {
+        attach(member);
+    }
+
     /**
      * The member is about to take part in its cluster. Parts that are added now stop after the
      * client listeners, while the member can still read and write.

@@ -22,8 +22,6 @@ public interface RunningMember {
 
     PeerTransport transport();
 
-    ClientPorts clients();
-
     /** The event loops of its sockets, if it has its own. The first one has the peers. */
     default Iterable<EventExecutor> sockets() {
         return List.of();

@@ -17,6 +17,7 @@ import io.netty.handler.codec.http.HttpResponseStatus;
 import io.netty.handler.codec.http.HttpUtil;
 import io.netty.handler.codec.http.LastHttpContent;
 import io.netty.handler.codec.http.QueryStringDecoder;
+import io.netty.util.AttributeKey;
 import io.netty.util.ReferenceCountUtil;
 import io.netty.util.concurrent.EventExecutor;
 import java.util.ArrayDeque;
@@ -25,6 +26,7 @@ import java.util.concurrent.Executor;
 import java.util.concurrent.Future;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Consumer;
+import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -58,6 +60,10 @@ public final class HttpConnection extends ChannelInboundHandlerAdapter {
             return 0;
         }
     }
+
+    /** If a connection has one, it may refuse each request, which ends the connection. */
+    public static final AttributeKey<Predicate<HttpRequest>> IS_MISDIRECTED =
+            AttributeKey.valueOf("isMisdirected");
 
     /** How long a client may pause in the middle of a body, unless it is a stream of requests. */
     static final long BODY_PAUSE_SECONDS = 60;
@@ -230,7 +236,11 @@ public final class HttpConnection extends ChannelInboundHandlerAdapter {
 
     private void begin(ChannelHandlerContext ctx, HttpRequest request) {
         request.setUri(withoutHost(request.uri()));
-        HttpResponseStatus refusal = refusal(request);
+        Predicate<HttpRequest> isMisdirected = ctx.channel().attr(IS_MISDIRECTED).get();
+        HttpResponseStatus refusal =
+                isMisdirected != null && isMisdirected.test(request)
+                        ? HttpResponseStatus.MISDIRECTED_REQUEST
+                        : refusal(request);
         boolean keepsAlive =
                 refusal == null
                         && HttpUtil.isKeepAlive(request)

@@ -33,6 +33,7 @@ import java.util.Map;
 import java.util.Objects;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.Consumer;
+import java.util.function.UnaryOperator;
 import org.jspecify.annotations.Nullable;
 
 /** The fixed paths: health, liveness, readiness, version, metrics. Nothing here blocks. */
@@ -77,6 +78,7 @@ public final class StatusEndpoints {
     private final DiskWatchdog watchdog;
     private final HealthMetrics health;
     private final Log log;
+    private volatile UnaryOperator<String> metricsFilter = UnaryOperator.identity();
 
     public StatusEndpoints(MemberState state, Metrics metrics, DiskWatchdog watchdog, Log log) {
         this.log = log;
@@ -85,6 +87,10 @@ public final class StatusEndpoints {
         this.metrics = metrics;
         this.watchdog = watchdog;
         this.health = new HealthMetrics(metrics);
+    }
+
+    public void filterMetricsWith(UnaryOperator<String> filter) {
+        metricsFilter = filter;
     }
 
     /** Responds and returns true if the path is one of these. */
@@ -234,7 +240,7 @@ public final class StatusEndpoints {
             Map<String, List<String>> parameters, HttpHeaders headers, HttpResponder response) {
         health.scraped();
         TextForm form = TextForm.asked(parameters.getOrDefault("format", List.of()));
-        byte[] text = JsonMapping.utf8(form.write(metrics));
+        byte[] text = JsonMapping.utf8(metricsFilter.apply(form.write(metrics)));
         boolean isCompressed = GzipBody.isAccepted(headers);
         if (isCompressed) {
             response.header("Content-Encoding", "gzip");
