@@ -5,6 +5,7 @@ import java.util.LinkedHashSet;
 import java.util.Map;
 import java.util.SequencedSet;
 import java.util.concurrent.TimeUnit;
+import java.util.function.BooleanSupplier;
 import java.util.function.LongConsumer;
 
 /**
@@ -16,12 +17,21 @@ final class Starts {
     /** A group without a quorum must not keep the others waiting. */
     static final long PATIENCE_NANOS = TimeUnit.SECONDS.toNanos(2);
 
+    /**
+     * A start that is only slow gets this many times as long, because more would slow it further.
+     */
+    static final int PATIENCES_MAX = 10;
+
+    private static final class Start {
+        BooleanSupplier isUnderWay = () -> false;
+        int patiences;
+    }
+
     private final int startingMax;
     private final Turns turns;
     private final LongConsumer look;
-    private final Map<Long, Long> ticketsOfStarting = new HashMap<>();
+    private final Map<Long, Start> starting = new HashMap<>();
     private final SequencedSet<Long> waiting = new LinkedHashSet<>();
-    private long tickets;
 
     Starts(int startingMax, Turns turns, LongConsumer look) {
         this.startingMax = startingMax;
@@ -29,25 +39,41 @@ final class Starts {
         this.look = look;
     }
 
-    /** Whether the replica may start now. If not, the keeper looks at it again when it may. */
-    boolean admits(long clusterId) {
-        if (!ticketsOfStarting.containsKey(clusterId)) {
-            if (ticketsOfStarting.size() >= startingMax) {
+    /**
+     * Whether the replica may start now. If not, the keeper looks at it again when it may.
+     *
+     * @param isUnderWay whether its start needs nothing but time
+     */
+    boolean admits(long clusterId, BooleanSupplier isUnderWay) {
+        Start start = starting.get(clusterId);
+        if (start == null) {
+            if (starting.size() >= startingMax) {
                 waiting.add(clusterId);
                 return false;
             }
-            begin(clusterId);
+            start = begin(clusterId);
         }
+        start.isUnderWay = isUnderWay;
         return true;
     }
 
-    private void begin(long clusterId) {
-        long ticket = ++tickets;
-        ticketsOfStarting.put(clusterId, ticket);
+    private Start begin(long clusterId) {
+        Start start = new Start();
+        starting.put(clusterId, start);
+        await(clusterId, start);
+        return start;
+    }
+
+    private void await(long clusterId, Start start) {
         turns.after(
                 PATIENCE_NANOS,
                 () -> {
-                    if (ticketsOfStarting.getOrDefault(clusterId, 0L) == ticket) {
+                    if (!start.equals(starting.get(clusterId))) {
+                        return;
+                    }
+                    if (++start.patiences < PATIENCES_MAX && start.isUnderWay.getAsBoolean()) {
+                        await(clusterId, start);
+                    } else {
                         ended(clusterId);
                     }
                 });
@@ -55,9 +81,9 @@ final class Starts {
 
     /** The replica serves. Further calls do nothing. */
     void ended(long clusterId) {
-        if (ticketsOfStarting.remove(clusterId) != null && !waiting.isEmpty()) {
+        if (starting.remove(clusterId) != null && !waiting.isEmpty()) {
             long next = waiting.removeFirst();
-            begin(next);
+            var _ = begin(next);
             look.accept(next);
         }
     }

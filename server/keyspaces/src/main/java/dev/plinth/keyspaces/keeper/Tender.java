@@ -200,12 +200,17 @@ final class Tender {
             need(Repair.Cause.ASKED, "an operator has asked for its repair");
         } else if (isSeated(storedId.getAsLong(), keyspace)) {
             // This needs no quorum of the main store.
-            if (keyspace.state() == Keyspace.State.CREATING || desk.starts().admits(clusterId)) {
+            if (keyspace.state() == Keyspace.State.CREATING
+                    || desk.starts().admits(clusterId, this::isStartUnderWay)) {
                 open(keyspace);
             }
         } else if (mayTakeSeat()) {
             chores.propose(new Change.Seat(clusterId, desk.memberId(), storedId.getAsLong()));
         }
+    }
+
+    private boolean isStartUnderWay() {
+        return replica == null ? chores.isWorking() : replica.isElecting();
     }
 
     private void tendWithoutOwnFiles(Keyspace keyspace) {

@@ -45,6 +45,9 @@ public interface Replica extends AutoCloseable {
     /** Whether its group knows it, so that it can serve clients. */
     boolean isAnnounced();
 
+    /** Whether it knows no leader, although it is in contact with a majority of the voters. */
+    boolean isElecting();
+
     default boolean refusesAsLearner() {
         return opened().consensus().member().isLearner() && !services().state().servesAsLearner();
     }

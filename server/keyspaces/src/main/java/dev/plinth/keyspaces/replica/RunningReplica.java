@@ -55,6 +55,7 @@ final class RunningReplica implements Replica {
     private final GroupSettings settings;
     private final ConnectedMember member;
     private final DiskWatchdog watchdog;
+    private final PeerTransport transport;
     private final Map<MethodDescriptor<StringValue, StringValue>, UnaryHandler.Method<StringValue>>
             addedCalls = new LinkedHashMap<>();
     private final AtomicBoolean areExtensionsTold = new AtomicBoolean();
@@ -138,10 +139,11 @@ final class RunningReplica implements Replica {
 
         ReplicaNetwork.Attachment network =
                 shared.network().attach(around, wired.engine(), wired.core(), parts);
+        transport = network.transport();
         member =
                 wired.connect(
                         new ConnectedMember.Peers(
-                                network.transport(),
+                                transport,
                                 network.dialer(),
                                 () -> CompletableFuture.completedStage(Set.of())),
                         ReadOnlyMembers::new,
@@ -162,7 +164,7 @@ final class RunningReplica implements Replica {
         for (MemberExtension each : extensions) {
             each.start(host);
         }
-        startTimers(threads.agents(), network.transport());
+        startTimers(threads.agents());
         if (around.config().raft().advancesInitialTicks()) {
             consensus.shortenFirstElection();
         }
@@ -210,13 +212,13 @@ final class RunningReplica implements Replica {
         network.serve(PeerRoute.HASH, member.hashEndpoint());
     }
 
-    private void startTimers(AgentRunner agents, PeerTransport transport) {
+    private void startTimers(AgentRunner agents) {
         Timers timers = member.timers();
         Clock clock = opened.around().clock();
         timers.every(
                 TimeUnit.SECONDS.toNanos(1),
                 () -> opened.consensus().expire(clock.monotonicNanos()));
-        timers.every(DAMAGE_CHECK_NANOS, () -> checkDamage(transport));
+        timers.every(DAMAGE_CHECK_NANOS, this::checkDamage);
         AgentRunner.Driver driver = agents.drive(timers, AgentRunner.Work.UPKEEP);
         timers.restWhenIdle(driver::wake);
         driver.start();
@@ -227,17 +229,21 @@ final class RunningReplica implements Replica {
      * An end for which the group pays with its quorum would be for good, since a repair needs that
      * quorum. So until the others have one, the replica serves what it can, like a member.
      */
-    private void checkDamage(PeerTransport transport) {
+    private void checkDamage() {
         String stall = opened.consensus().member().damage();
         if (stall == null && (leavesRepairToExtension || opened.pageDamage().pages() == 0)) {
             return;
         }
         List<Long> voters = opened.membership().view().confState().voters();
-        if (isDispensable(id(), voters, id -> transport.connectedSinceNanos(id).isPresent())) {
+        if (isDispensable(id(), voters, this::isInContact)) {
             life.end(End.Kind.DAMAGED, stall != null ? stall : "a page of its database is damaged");
         } else {
             settings.wake();
         }
+    }
+
+    private boolean isInContact(long replicaId) {
+        return replicaId == id() || transport.connectedSinceNanos(replicaId).isPresent();
     }
 
     static boolean isDispensable(long self, List<Long> voters, LongPredicate isConnected) {
@@ -306,6 +312,13 @@ final class RunningReplica implements Replica {
     @Override
     public boolean isAnnounced() {
         return life.isAnnounced();
+    }
+
+    @Override
+    public boolean isElecting() {
+        List<Long> voters = opened.membership().view().confState().voters();
+        return opened.consensus().member().leaderId() == 0
+                && voters.stream().filter(this::isInContact).count() * 2 > voters.size();
     }
 
     @Override

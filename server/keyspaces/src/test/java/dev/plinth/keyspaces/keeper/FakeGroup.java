@@ -67,6 +67,7 @@ final class FakeGroup {
                                 switch (method.getName()) {
                                     case "clusterId" -> clusterId;
                                     case "id" -> id;
+                                    case "isElecting" -> false;
                                     case "isAnnounced" -> voters.contains(id);
                                     case "refusesAsLearner" -> false;
                                     case "end" -> one.end;

@@ -22,6 +22,11 @@ record FakeReplica(
                 addedCalls)
         implements Replica {
     @Override
+    public boolean isElecting() {
+        return false;
+    }
+
+    @Override
     public OpenedMember opened() {
         throw new UnsupportedOperationException();
     }
