@@ -121,6 +121,9 @@ public final class FirstWrites implements AutoCloseable {
             if (connection == null || connection.isLost()) {
                 connection = loop.open(endpoint);
                 connections.put(endpoint, connection);
+            } else if (connection.isOpening()) {
+                // The last put has not left yet. A pile of them would all run in the end.
+                return;
             }
             connection.call(KVGrpc.getPutMethod(), PUT, this);
         }

@@ -104,6 +104,11 @@ final class LoadConnection {
         return refusal != null;
     }
 
+    /** Whether the server has yet to greet, so that calls only queue up here. */
+    boolean isOpening() {
+        return !hasSettings && refusal == null;
+    }
+
     EventLoop thread() {
         return channel.eventLoop();
     }
