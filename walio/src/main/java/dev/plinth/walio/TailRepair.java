@@ -231,7 +231,7 @@ final class TailRepair {
      */
     void clearSpaceBehindEnd(boolean isTorn, long fullSize) throws IOException {
         try (Arena arena = Arena.ofConfined()) {
-            MemorySegment piece = arena.allocate(PIECE_BYTES, 4096);
+            MemorySegment piece = arena.allocate(Math.min(PIECE_BYTES, size), 4096);
             long garbageEnd = endOfGarbage(piece);
             if (isTorn) {
                 LOG.log(System.Logger.Level.INFO, "repairing: path={0}", file.path());

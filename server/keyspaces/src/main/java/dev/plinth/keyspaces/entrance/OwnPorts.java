@@ -28,6 +28,9 @@ final class OwnPorts {
     private final Map<ListenUrl, AutoCloseable> open = new HashMap<>();
     private final Map<Integer, String> troubles = new ConcurrentHashMap<>();
 
+    /** The open ports; null unless the last call has opened all of them. */
+    private @Nullable Set<Integer> followed;
+
     OwnPorts(List<ListenUrl> clientUrls, Opener opener, Log log) {
         this.hosts = distinct(clientUrls);
         this.opener = opener;
@@ -79,6 +82,11 @@ final class OwnPorts {
      * @return false if a port could not be opened, which the next call tries again
      */
     synchronized boolean follow(Set<Integer> ports) {
+        // Each change of each replica comes here.
+        if (ports.equals(followed)) {
+            return true;
+        }
+        followed = null;
         for (ListenUrl url : List.copyOf(open.keySet())) {
             if (!ports.contains(url.port())) {
                 close(url);
@@ -100,6 +108,7 @@ final class OwnPorts {
                         trouble);
             }
         }
+        followed = troubles.isEmpty() ? Set.copyOf(ports) : null;
         return troubles.isEmpty();
     }
 

@@ -105,8 +105,9 @@ public final class EngineOpener {
             finishReplacement(opener, dir, walFiles(dir, config.compat()), slot);
         }
         Backend backend = slot.get();
-        String lowest = lowestVersion(dir, plan, Membership.read(backend));
-        CompatVersion first = version(() -> Membership.read(backend), lowest).current();
+        ClusterView stored = Membership.read(backend);
+        String lowest = lowestVersion(dir, plan, stored);
+        CompatVersion first = version(() -> stored, lowest).current();
         WalFiles files = walFiles(dir, first);
         new StartDefragmentation(config.storage().startDefragMegabytes(), log).run(backend, clock);
         dir.removeLeftovers();

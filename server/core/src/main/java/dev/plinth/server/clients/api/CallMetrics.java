@@ -14,9 +14,11 @@ import dev.plinth.server.shared.observe.Metrics;
 import dev.plinth.walio.io.Clock;
 import io.grpc.MethodDescriptor;
 import io.grpc.Status;
+import java.util.List;
 import java.util.Locale;
 import java.util.Map;
 import java.util.concurrent.ConcurrentHashMap;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -36,6 +38,10 @@ public final class CallMetrics {
     private static final int CLIENT_VERSIONS_MAX = 64;
 
     private static final String UNKNOWN = "unknown";
+
+    /** By the codes' numbers. All methods of all keyspaces share these strings. */
+    private static final List<String> GO_NAMES =
+            Stream.of(Status.Code.values()).map(CallMetrics::goName).toList();
 
     private final Clock clock;
 
@@ -175,7 +181,7 @@ public final class CallMetrics {
             sentMessages = sent.with(labels);
             for (Status.Code code : Status.Code.values()) {
                 outcomes[code.value()] =
-                        handled.with(labels[0], labels[1], labels[2], goName(code));
+                        handled.with(labels[0], labels[1], labels[2], GO_NAMES.get(code.value()));
             }
             seconds = handlingSeconds == null ? null : handlingSeconds.with(labels);
             streamApi =

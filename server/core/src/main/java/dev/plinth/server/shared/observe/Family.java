@@ -38,11 +38,14 @@ final class Family {
         this.type = type;
         this.help = help;
         this.labelNames = labelNames;
+        // Most metrics have no labels, and each keyspace registers hundreds.
         this.labelOrder =
-                IntStream.range(0, labelNames.size())
-                        .boxed()
-                        .sorted(Comparator.comparing(labelNames::get))
-                        .toList();
+                labelNames.isEmpty()
+                        ? List.of()
+                        : IntStream.range(0, labelNames.size())
+                                .boxed()
+                                .sorted(Comparator.comparing(labelNames::get))
+                                .toList();
         this.maker = maker;
     }
 
