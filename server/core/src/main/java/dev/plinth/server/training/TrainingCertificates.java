@@ -24,7 +24,7 @@ final class TrainingCertificates {
      */
     public static void main(String[] arguments) throws IOException, GeneralSecurityException {
         Path folder = Files.createDirectories(Path.of(arguments[0]));
-        List<String> hosts = List.of("127.0.0.1");
+        List<String> hosts = List.of("127.0.0.1", "127.0.0.2", "127.0.0.3");
         write(folder, "client", SelfSigned.withRsaKey(hosts, Instant.now(), new SecureRandom()));
         write(folder, "peer", SelfSigned.withSmallKey(hosts, Instant.now(), new SecureRandom()));
     }

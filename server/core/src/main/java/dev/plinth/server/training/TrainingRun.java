@@ -41,18 +41,18 @@ public final class TrainingRun {
 
     private static final Duration START_LIMIT = Duration.ofMinutes(1);
 
-    /** A member's name and ports. */
-    private record Address(String name, int clientPort, int tlsPort, int peerPort) {
-        static Address of(String name, Iterator<Integer> ports) {
-            return new Address(name, ports.next(), ports.next(), ports.next());
+    /** A member's name, its host for clients, and its ports. */
+    private record Address(String name, String host, int clientPort, int tlsPort, int peerPort) {
+        static Address of(String name, int host, Iterator<Integer> ports) {
+            return new Address(name, "127.0.0." + host, ports.next(), ports.next(), ports.next());
         }
 
         String client() {
-            return "127.0.0.1:" + clientPort;
+            return host + ":" + clientPort;
         }
 
         String tlsClient() {
-            return "127.0.0.1:" + tlsPort;
+            return host + ":" + tlsPort;
         }
 
         String peer() {
@@ -117,7 +117,7 @@ public final class TrainingRun {
                 != 0) {
             throw new IOException("cannot make certificates in " + folder);
         }
-        Address alone = Address.of("alone", ports);
+        Address alone = Address.of("alone", 1, ports);
         List<String> flags = alone.flags(folder + "/restarted", folder, List.of(alone));
         for (int start = 0; start < 2; start++) {
             try (EmbeddedMember member = start(flags)) {
@@ -133,7 +133,8 @@ public final class TrainingRun {
 
         List<Address> cluster = new ArrayList<>();
         for (int number = 0; number < MEMBERS; number++) {
-            cluster.add(Address.of("member" + number, ports));
+            // A keyspace has the same port on all members, so each needs its own host.
+            cluster.add(Address.of("member" + number, 1 + number, ports));
         }
         for (Address member : cluster) {
             var _ = start(member.flags(folder + "/" + member.name(), folder, cluster));

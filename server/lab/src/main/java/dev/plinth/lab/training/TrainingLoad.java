@@ -3,6 +3,7 @@ package dev.plinth.lab.training;
 import dev.plinth.api.etcdserverpb.KVGrpc;
 import dev.plinth.client.TlsConfig;
 import dev.plinth.lab.compare.FirstRequests;
+import dev.plinth.lab.keyspaces.TrainingKeyspaces;
 import dev.plinth.lab.load.ClosedLoop;
 import dev.plinth.lab.load.WatchFanOut;
 import dev.plinth.lab.load.Workload;
@@ -39,6 +40,9 @@ final class TrainingLoad {
             load(arguments[i]);
             ApiServerCalls.run(arguments[i + 1].split(",", -1), tls);
         }
+        // Last and briefly, so that the profiles remain those of a cluster without keyspaces.
+        int last = arguments.length - 2;
+        TrainingKeyspaces.run(arguments[last], arguments[last + 1].split(",", -1), tls);
         System.exit(0);
     }
 

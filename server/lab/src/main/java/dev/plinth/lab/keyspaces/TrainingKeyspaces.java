@@ -1,0 +1,43 @@
+package dev.plinth.lab.keyspaces;
+
+import dev.plinth.client.Bytes;
+import dev.plinth.client.PlinthClient;
+import dev.plinth.client.Put;
+import dev.plinth.client.TlsConfig;
+import dev.plinth.client.Txn;
+import dev.plinth.server.ports.FreePorts;
+import java.io.IOException;
+
+/**
+ * The part of {@code plinth train} that uses keyspaces. Without it, a member would have to load and
+ * verify their classes while an operator waits for the first one, and again at each start.
+ */
+public final class TrainingKeyspaces {
+    private static final String NAME = "training";
+    private static final Bytes KEY = Bytes.of("key");
+
+    private TrainingKeyspaces() {}
+
+    /**
+     * Creates a keyspace, and uses it on each member.
+     *
+     * @param endpoint of one member, without TLS
+     * @param tlsEndpoints of all members, each on its own host
+     */
+    public static void run(String endpoint, String[] tlsEndpoints, TlsConfig tls)
+            throws IOException {
+        try (FreePorts port = FreePorts.reserve(1);
+                Operator operator = new Operator(endpoint)) {
+            operator.create(NAME, port.get(0));
+            for (String member : tlsEndpoints) {
+                String host = member.substring(0, member.lastIndexOf(':'));
+                String url = "https://" + host + ":" + port.get(0);
+                try (PlinthClient client = PlinthClient.builder(url).tls(tls).build()) {
+                    var _ = client.kv().get(KEY);
+                    var _ = client.kv().txn(Txn.of(Put.of(KEY, KEY)));
+                }
+            }
+            var _ = operator.leaderships();
+        }
+    }
+}
