@@ -85,7 +85,8 @@ public final class LimitSyntax {
         if (quoted == null && value.contains(Limit.EACH) && (isPrefix || value.length() > 1)) {
             throw mistake(field.group(), "there are no patterns; quote a * that is meant as text");
         }
-        subjects.put(name, value);
+        // Names of keyspaces are in lower case, however the operator typed them at their creation.
+        subjects.put(name, name.equals("keyspace") ? value.toLowerCase(Locale.ROOT) : value);
     }
 
     private static double amount(String field, String value, boolean isBytes) {

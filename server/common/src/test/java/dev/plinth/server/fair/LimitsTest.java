@@ -18,7 +18,7 @@ final class LimitsTest {
             strings = {
                 "user=ci,calls=100,bytes=2KiB;keyspace=shop,prefix=/a=b/,bytes=1.5MB",
                 "user=ci calls=100/s bytes=2Ki\nprefix='/a=b/' keyspace=shop bytes=1500kb/s\n",
-                ";user=\"ci\", Calls=100, bytes=2048, keyspace=shop, prefix=/a=b/, bytes=1.5M;"
+                ";user=\"ci\", Calls=100, bytes=2048, keyspace=Shop, prefix=/a=b/, bytes=1.5M;"
             })
     void limitsAreReadAsPeopleWriteThem(String text) {
         assertThat(LimitSyntax.parse(text))

@@ -60,8 +60,8 @@ final class ClusterRules {
                     "alarms",
                     SafeText.of(alarm) + " is raised, so writes are refused",
                     alarm.equals("NOSPACE")
-                            ? "See who takes the space with plinth ctl du. Delete or compact, run defrag --cluster, then alarm disarm."
-                            : "plinth ctl alarm list names the member. Remove it, delete its data, add it again, then alarm disarm.");
+                            ? "See who takes the space with plinth ctl du. Delete or compact, run defrag --cluster, then alarm disarm (for a keyspace: keyspace update --quota, then keyspace disarm)."
+                            : "plinth ctl alarm list names the member. Remove it, delete its data, add it again, then alarm disarm (for a keyspace: keyspace repair, then keyspace disarm).");
         }
         exam.otherwise("alarms", "none", 0);
     }

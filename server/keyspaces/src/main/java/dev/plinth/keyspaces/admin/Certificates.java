@@ -16,6 +16,7 @@ import java.nio.file.Path;
 import java.security.GeneralSecurityException;
 import java.security.cert.X509Certificate;
 import java.util.List;
+import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 
 /** Reads this member's certificates. It does so each time, because they may have been renewed. */
@@ -29,6 +30,17 @@ record Certificates(ServerConfig config) {
             return file == null ? null : CertificateNames.of(read(file).getFirst());
         } catch (RefusedCertificate e) {
             throw new IOException(file + ": " + e.getMessage(), e);
+        }
+    }
+
+    /** The server names for which clients accept the certificate. A renewal may have lost one. */
+    Predicate<String> servedNames() {
+        try {
+            CertificateNames names = ofClientPort();
+            return names == null ? _ -> true : names::isOf;
+        } catch (IOException _) {
+            // The member goes on with the previous certificate, and has logged that.
+            return _ -> true;
         }
     }
 

@@ -14,7 +14,7 @@ import org.jspecify.annotations.Nullable;
  * @param keepMillis how long the files stay after a deletion or a restore
  * @param content the snapshot to create or restore it from
  * @param ownServerNames the TLS server names that the caller uses; an empty one for none
- * @param force whether other clients of the main store may be shut out
+ * @param force whether other connected clients may lose their store
  */
 public record Change(
         Action action,
@@ -32,7 +32,8 @@ public record Change(
         DELETE,
         UNDELETE,
         RESTORE,
-        REPAIR
+        REPAIR,
+        DISARM
     }
 
     /**

@@ -1,5 +1,8 @@
 package dev.plinth.keyspaces.admin;
 
+import dev.plinth.api.etcdserverpb.AlarmMember;
+import dev.plinth.api.etcdserverpb.AlarmRequest;
+import dev.plinth.api.etcdserverpb.InternalRaftRequest;
 import dev.plinth.keyspaces.catalog.Address;
 import dev.plinth.keyspaces.catalog.Catalog;
 import dev.plinth.keyspaces.catalog.Keyspace;
@@ -7,7 +10,9 @@ import dev.plinth.keyspaces.catalog.Names;
 import dev.plinth.keyspaces.local.KeyspaceControl;
 import dev.plinth.keyspaces.replica.Replica;
 import dev.plinth.server.clients.activity.Origin;
+import dev.plinth.server.clients.call.MemberState;
 import dev.plinth.server.insight.Amounts;
+import dev.plinth.server.replication.maintenance.OwnProposals;
 import dev.plinth.server.shared.config.ListenUrl;
 import dev.plinth.server.shared.observe.SafeText;
 import dev.plinth.server.state.cluster.ClusterMember;
@@ -58,8 +63,7 @@ final class Changes {
         if (content != null) {
             transfers.requireRoom(content.bytes());
         }
-        return new Outcome(
-                MemberIds.text(parts.local().memberId()), access, null, null, null, null);
+        return new Outcome(MemberIds.text(parts.local().memberId()), access, null, null, null);
     }
 
     /**
@@ -86,6 +90,7 @@ final class Changes {
                         "main is the cluster's own store; only keyspace update works on it");
             }
             addressRules().checkMain(settings().address());
+            tenantRules().checkMain(settings().address());
             return lockoutRules().ofMain(settings().address());
         }
         Names.checkName(change.keyspace());
@@ -101,7 +106,7 @@ final class Changes {
                 examineRestore(live());
                 yield MainAccess.UNCHANGED;
             }
-            case DELETE, REPAIR -> {
+            case DELETE, REPAIR, DISARM -> {
                 var _ = change.action() == Change.Action.DELETE ? doomed() : live();
                 yield MainAccess.UNCHANGED;
             }
@@ -134,17 +139,18 @@ final class Changes {
             return MainAccess.UNCHANGED;
         }
         addressRules().checkKeyspace(keyspace.name(), before, after);
-        return lockoutRules()
-                .ofKeyspace(
-                        new Keyspace(
-                                keyspace.name(),
-                                keyspace.clusterId(),
-                                Keyspace.State.ACTIVE,
-                                after,
-                                keyspace.quotaBytes(),
-                                keyspace.founderId(),
-                                keyspace.seats(),
-                                0));
+        Keyspace changed =
+                new Keyspace(
+                        keyspace.name(),
+                        keyspace.clusterId(),
+                        Keyspace.State.ACTIVE,
+                        after,
+                        keyspace.quotaBytes(),
+                        keyspace.founderId(),
+                        keyspace.seats(),
+                        0);
+        tenantRules().checkKeyspace(changed);
+        return lockoutRules().ofKeyspace(changed);
     }
 
     private void examineRestore(Keyspace live) throws RefusedException {
@@ -218,14 +224,33 @@ final class Changes {
                 await(control.repair(live().clusterId()));
                 yield done(access, now(live()), null);
             }
+            case DISARM -> {
+                disarm(Lookup.replica(parts.local(), name).services().state());
+                yield done(access, now(live()), null);
+            }
         };
+    }
+
+    /** Proposes what a client's {@code alarm disarm} does, but needs no user of the keyspace. */
+    private static void disarm(MemberState state) throws RefusedException, InterruptedException {
+        OwnProposals proposals = new OwnProposals(state.member());
+        await(proposals.afterBarrier());
+        for (AlarmMember alarm : state.alarms().active()) {
+            await(
+                    proposals.executed(
+                            InternalRaftRequest.ALARM_FIELD_NUMBER,
+                            AlarmRequest.newBuilder()
+                                    .setAction(AlarmRequest.AlarmAction.DEACTIVATE)
+                                    .setAlarm(alarm.getAlarm())
+                                    .setMemberID(alarm.getMemberID())
+                                    .build()));
+        }
     }
 
     private Outcome done(MainAccess access, @Nullable Keyspace keyspace, @Nullable Keyspace former)
             throws RefusedException, InterruptedException {
         // A script's next command may use the new port.
         await(parts.doors().settled());
-        int port = keyspace == null ? 0 : keyspace.address().port();
         return new Outcome(
                 MemberIds.text(parts.local().memberId()),
                 access,
@@ -233,8 +258,7 @@ final class Changes {
                 former == null ? null : KeyspaceEntry.of(former),
                 former == null
                         ? null
-                        : parts.files().get().directory(former).toAbsolutePath().toString(),
-                port == 0 ? null : parts.doors().portTrouble(port));
+                        : parts.files().get().directory(former).toAbsolutePath().toString());
     }
 
     private static <T> T await(CompletionStage<T> stage)
@@ -293,6 +317,15 @@ final class Changes {
     private LockoutRules lockoutRules() {
         return new LockoutRules(
                 catalog, memberHosts(), parts.doors(), caller, change.ownServerNames());
+    }
+
+    private TenantRules tenantRules() {
+        return new TenantRules(
+                catalog,
+                parts.local().members().list().stream()
+                        .flatMap(member -> member.clientUrls().stream())
+                        .toList(),
+                change.force() ? List.of() : parts.doors().tenants());
     }
 
     private Set<String> memberHosts() {

@@ -1,6 +1,7 @@
 package dev.plinth.keyspaces.admin;
 
 import dev.plinth.keyspaces.catalog.Catalog;
+import dev.plinth.keyspaces.entrance.Visitor;
 import java.util.List;
 import java.util.concurrent.CompletionStage;
 import org.jspecify.annotations.Nullable;
@@ -22,6 +23,9 @@ public interface Doors {
 
     /** The main store's open connections that this catalog would refuse, or lead elsewhere. */
     List<Names> lockedOut(Catalog next);
+
+    /** How the keyspaces' open connections have come in. */
+    List<Visitor> tenants();
 
     /** Completes when the ports follow the catalog as it is now. */
     CompletionStage<Void> settled();

@@ -39,7 +39,7 @@ record KeyspaceFindings(KeyspaceFindings.StrayFiles strayFiles, Certificates cer
         ALARMED(
                 Severity.ERROR,
                 "with an alarm",
-                "See plinth ctl doctor --keyspace NAME. A client of the keyspace disarms the alarm."),
+                "See plinth ctl doctor --keyspace NAME. Afterwards, run plinth ctl keyspace disarm NAME."),
         FULL(Severity.ERROR, "at 95 % of the quota", MAKE_ROOM),
         NEARLY_FULL(Severity.WARNING, "at 80 % of the quota", MAKE_ROOM),
         STARTING(Severity.WARNING, "not serving yet", STATUS);

@@ -54,6 +54,7 @@ final class KeyspaceService implements AutoCloseable {
                         parts.local(),
                         parts.doors(),
                         main.state().member(),
+                        certificates,
                         new KeyspaceFindings(this::strayFiles, certificates));
     }
 

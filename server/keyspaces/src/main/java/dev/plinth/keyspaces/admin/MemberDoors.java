@@ -2,6 +2,7 @@ package dev.plinth.keyspaces.admin;
 
 import dev.plinth.keyspaces.catalog.Catalog;
 import dev.plinth.keyspaces.entrance.Entrance;
+import dev.plinth.keyspaces.entrance.Visitor;
 import dev.plinth.keyspaces.local.LocalKeyspaces;
 import dev.plinth.server.boot.extension.ClientPorts;
 import dev.plinth.server.boot.extension.RunningMember;
@@ -51,6 +52,12 @@ public record MemberDoors(
                 .distinct()
                 .sorted(Comparator.comparing(Names::clientName).thenComparing(Names::serverName))
                 .toList();
+    }
+
+    @Override
+    public List<Visitor> tenants() {
+        Entrance open = entrance.get();
+        return open == null ? List.of() : open.tenants();
     }
 
     @Override

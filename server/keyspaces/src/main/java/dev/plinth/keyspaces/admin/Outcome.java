@@ -9,12 +9,10 @@ import org.jspecify.annotations.Nullable;
  * @param keyspace as it is afterwards; null for a check, and for the main store
  * @param former the group that a deletion or a restore has ended
  * @param formerFiles where this member keeps its files
- * @param portTrouble why this member could not open the keyspace's port
  */
 public record Outcome(
         String member,
         MainAccess access,
         @Nullable KeyspaceEntry keyspace,
         @Nullable KeyspaceEntry former,
-        @Nullable String formerFiles,
-        @Nullable String portTrouble) {}
+        @Nullable String formerFiles) {}

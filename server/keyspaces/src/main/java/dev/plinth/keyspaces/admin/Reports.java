@@ -20,6 +20,7 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
+import java.util.function.Predicate;
 import java.util.stream.Collectors;
 
 /**
@@ -27,7 +28,12 @@ import java.util.stream.Collectors;
  *
  * @param main this member in the main store
  */
-record Reports(LocalKeyspaces local, Doors doors, LocalMember main, KeyspaceFindings findings) {
+record Reports(
+        LocalKeyspaces local,
+        Doors doors,
+        LocalMember main,
+        Certificates certificates,
+        KeyspaceFindings findings) {
     /** Keyspaces serve without the main store's quorum, so a report does not wait long for it. */
     private static final long MAIN_NANOS = TimeUnit.SECONDS.toNanos(1);
 
@@ -47,9 +53,7 @@ record Reports(LocalKeyspaces local, Doors doors, LocalMember main, KeyspaceFind
                         ? prove(live, Math.min(PROOF_NANOS_MAX, nanosLeft / 2))
                         : Set.of();
         List<ReplicaReport> replicas =
-                detail == Detail.CATALOG
-                        ? List.of()
-                        : live.stream().map(entry -> replica(entry, proved)).toList();
+                detail == Detail.CATALOG ? List.of() : replicas(live, proved, nanosLeft / 8);
         return detail == Detail.FINDINGS
                 ? report(false, List.of(), List.of(), findings.of(live, replicas))
                 : report(isCurrent, entries, replicas, List.of());
@@ -114,7 +118,20 @@ record Reports(LocalKeyspaces local, Doors doors, LocalMember main, KeyspaceFind
                 .collect(Collectors.toSet());
     }
 
-    private ReplicaReport replica(KeyspaceEntry entry, Set<Replica> proved) {
+    private List<ReplicaReport> replicas(
+            List<KeyspaceEntry> entries, Set<Replica> proved, long nanos)
+            throws InterruptedException {
+        // The port of a keyspace that was changed just now may not have been tried yet.
+        var _ =
+                await(
+                        doors.settled().thenApply(_ -> true).toCompletableFuture(),
+                        Math.min(MAIN_NANOS, nanos));
+        Predicate<String> isCertified = certificates.servedNames();
+        return entries.stream().map(entry -> replica(entry, proved, isCertified)).toList();
+    }
+
+    private ReplicaReport replica(
+            KeyspaceEntry entry, Set<Replica> proved, Predicate<String> isCertified) {
         long id = MemberIds.parse(entry.id());
         Replica replica = local.replica(id);
         if (replica == null) {
@@ -128,7 +145,11 @@ record Reports(LocalKeyspaces local, Doors doors, LocalMember main, KeyspaceFind
             return absent(entry, Role.STOPPED, List.of(end.reason()));
         }
         try {
-            return running(entry, replica, proved.contains(replica));
+            return running(
+                    entry,
+                    replica,
+                    proved.contains(replica),
+                    problems(entry, replica, isCertified));
         } catch (RuntimeException e) {
             // It may have been closed just now. That must not hide the other keyspaces.
             return absent(entry, Role.STOPPED, List.of("its state is unreadable: " + e));
@@ -139,7 +160,8 @@ record Reports(LocalKeyspaces local, Doors doors, LocalMember main, KeyspaceFind
         return new ReplicaReport(entry.id(), "", role, "", 0, 0, 0, false, List.of(), problems);
     }
 
-    private ReplicaReport running(KeyspaceEntry entry, Replica replica, boolean isProved) {
+    private ReplicaReport running(
+            KeyspaceEntry entry, Replica replica, boolean isProved, List<String> problems) {
         MemberState state = replica.services().state();
         LocalMember member = state.member();
         long leader = member.leaderId();
@@ -164,10 +186,11 @@ record Reports(LocalKeyspaces local, Doors doors, LocalMember main, KeyspaceFind
                         .map(alarm -> alarm.getAlarm().name())
                         .distinct()
                         .toList(),
-                problems(entry, replica, member));
+                problems);
     }
 
-    private List<String> problems(KeyspaceEntry entry, Replica replica, LocalMember member) {
+    private List<String> problems(
+            KeyspaceEntry entry, Replica replica, Predicate<String> isCertified) {
         List<String> problems = new ArrayList<>();
         int port = entry.address().port();
         String closed =
@@ -175,13 +198,18 @@ record Reports(LocalKeyspaces local, Doors doors, LocalMember main, KeyspaceFind
                         ? doors.portTrouble(port)
                         : null;
         if (closed != null) {
-            problems.add("port " + port + " is not open: " + closed);
+            problems.add("port " + port + " is not open: " + closed + "; it keeps trying");
         }
         String hold = local.holdOn(entry.address());
         if (hold != null) {
             problems.add(hold);
         }
-        String damage = member.damage();
+        for (String name : entry.address().serverNames()) {
+            if (!isCertified.test(name)) {
+                problems.add("--cert-file is not valid for the server name " + name);
+            }
+        }
+        String damage = replica.services().state().member().damage();
         if (damage != null) {
             problems.add("a damaged page stops its writes: " + damage);
         }

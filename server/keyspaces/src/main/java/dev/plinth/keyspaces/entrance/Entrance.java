@@ -158,6 +158,11 @@ public final class Entrance implements AutoCloseable {
         return ports.trouble(port);
     }
 
+    /** How the keyspaces' open connections have come in. */
+    public List<Visitor> tenants() {
+        return reception.tenants();
+    }
+
     /** The connections of a keyspace on this member. */
     public int connections(long clusterId) {
         return reception.connections(clusterId);

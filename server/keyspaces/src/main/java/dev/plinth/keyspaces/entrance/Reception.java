@@ -188,6 +188,14 @@ public final class Reception {
                 .map(Map.Entry::getKey);
     }
 
+    synchronized List<Visitor> tenants() {
+        return stays.values().stream()
+                .filter(stay -> stay.verdict() instanceof ToReplica)
+                .map(Stay::visitor)
+                .distinct()
+                .toList();
+    }
+
     public synchronized int connections(long clusterId) {
         return shares.count(clusterId);
     }

@@ -46,7 +46,9 @@ public enum Refusal {
                             "no keyspace here accepts a connection with "
                                     + named("server name", visitor.serverName())
                                     + " and "
-                                    + named("client certificate", visitor.clientName()));
+                                    + (visitor.clientName().isEmpty()
+                                            ? "no client certificate with a common name"
+                                            : named("client certificate", visitor.clientName())));
             case AMBIGUOUS ->
                     denied(
                             "several keyspaces accept the "

@@ -207,7 +207,8 @@ class EntranceIT {
                         .check(HealthCheckRequest.getDefaultInstance());
         assertThat(log.toString(UTF_8)).doesNotContain("refused a client");
         assertThat(probe.get("/metrics").status()).isEqualTo(403);
-        assertThatThrownBy(() -> clusterId(plain)).hasMessageContaining("no client certificate");
+        assertThatThrownBy(() -> clusterId(plain))
+                .hasMessageContaining("no client certificate with a common name");
         try (SocketChannel socket =
                 SocketChannel.open(UnixDomainSocketAddress.of(dir.resolve("s")))) {
             socket.write(ByteBuffer.wrap(statusRequest()));

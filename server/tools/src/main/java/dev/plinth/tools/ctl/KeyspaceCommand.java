@@ -19,7 +19,7 @@ record KeyspaceCommand(CtlContext context) implements Command.Action {
 
     private static final ArgumentCount NAME = ArgumentCount.exactly(1);
     private static final Flag FORCE =
-            Flag.bool("force", "go on even if that shuts other clients out of the main store");
+            Flag.bool("force", "go on even if that shuts connected clients out of their store");
     private static final Flag ID =
             Flag.text("id", "", "choose among keyspaces of one name, by the ID in list --deleted");
     private static final Flag CONFIRM =
@@ -47,6 +47,7 @@ record KeyspaceCommand(CtlContext context) implements Command.Action {
                         update(),
                         delete(),
                         undelete(),
+                        disarm(),
                         repair(),
                         snapshot(),
                         restore());
@@ -160,6 +161,15 @@ record KeyspaceCommand(CtlContext context) implements Command.Action {
                                 "",
                                 "the member's name or ID (default: the only one whose replica has stopped)"),
                         TIMEOUT);
+    }
+
+    private Command disarm() {
+        return subcommand("disarm <name>", "Disarms a keyspace's alarms", NAME)
+                .describe(
+                        """
+                        Disarms a keyspace's alarms like alarm disarm, without the credentials of its tenant.
+                        First raise its quota after NOSPACE, or repair the replica that differs after CORRUPT.
+                        """);
     }
 
     private Command snapshot() {

@@ -71,6 +71,9 @@ record Announcements(Console console, Layout layout) {
                                     keyspace == null ? "" : "delete the keyspace and ",
                                     former.name(),
                                     former.id()));
+            if (keyspace != null) {
+                lines.add("That takes the revision back too, so restart its clients afterwards.");
+            }
         }
         lines.forEach(line -> console.println(Layout.safe(line)));
     }

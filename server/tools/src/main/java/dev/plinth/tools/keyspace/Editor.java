@@ -46,6 +46,7 @@ final class Editor {
     private final String name;
     private final Members members;
     private final Announcements announcements;
+    private final Aftercare aftercare;
 
     Editor(Invocation run, Members members, Announcements announcements) {
         this.run = run;
@@ -54,6 +55,7 @@ final class Editor {
         this.name = run.name();
         this.members = members;
         this.announcements = announcements;
+        this.aftercare = new Aftercare(run, members);
     }
 
     void create() throws CommandFailure, ToolFailure, CallFailure, IOException {
@@ -92,7 +94,8 @@ final class Editor {
         }
         announcements.print(
                 "Created keyspace " + name + ".", outcome, first.document().members(), true);
-        proposal.warnOfClosedPort(outcome);
+        aftercare.warnOfEarlierClients(first.document(), outcome);
+        aftercare.warnOfClosedPort(Address.NONE, outcome);
     }
 
     /** Returns false if there is no such keyspace. Waits for one that is being created. */
@@ -114,7 +117,7 @@ final class Editor {
                 }
                 announcements.print(
                         "Keyspace " + name + " exists already.",
-                        new Outcome(report.member(), MainAccess.UNCHANGED, entry, null, null, null),
+                        new Outcome(report.member(), MainAccess.UNCHANGED, entry, null, null),
                         report.members(),
                         true);
                 return true;
@@ -157,7 +160,10 @@ final class Editor {
             announcements.printMain(after);
         } else {
             announcements.print("Updated keyspace " + name + ".", outcome, report.members(), true);
-            proposal.warnOfClosedPort(outcome);
+            aftercare.warnOfClosedPort(before, outcome);
+            if (flags.isGiven("quota")) {
+                aftercare.warnOfRefusedPuts(first.endpoint(), outcome);
+            }
         }
     }
 
@@ -185,13 +191,7 @@ final class Editor {
     }
 
     private static Outcome withoutFormer(Outcome outcome) {
-        return new Outcome(
-                outcome.member(),
-                outcome.access(),
-                outcome.keyspace(),
-                null,
-                null,
-                outcome.portTrouble());
+        return new Outcome(outcome.member(), outcome.access(), outcome.keyspace(), null, null);
     }
 
     void undelete() throws CommandFailure, ToolFailure, CallFailure {
@@ -200,11 +200,33 @@ final class Editor {
         Change change = change(Action.UNDELETE, input.id(), null, 0);
         Proposal proposal = new Proposal(run, members, first);
         proposal.check(change);
+        Outcome outcome = proposal.make(change);
         announcements.print(
-                "Brought keyspace " + name + " back.",
-                proposal.make(change),
-                first.document().members(),
-                true);
+                "Brought keyspace " + name + " back.", outcome, first.document().members(), true);
+        aftercare.warnOfEarlierClients(first.document(), outcome);
+    }
+
+    void disarm() throws CommandFailure, ToolFailure, CallFailure, RefusedException {
+        requireKeyspace();
+        Survey<MemberReport> survey =
+                members.reports(new MemberReport.Request(name, Detail.REPLICAS));
+        String id = live(survey).id();
+        // The replica that has caused the alarm may have stopped.
+        Response<MemberReport> maker =
+                survey.responses().values().stream()
+                        .filter(response ->
+                                replicas(response, id)
+                                        .anyMatch(replica -> !replica.leader().isEmpty()))
+                        .findFirst()
+                        .orElseThrow(() ->
+                                ToolFailure.error(
+                                        "no replica has a leader; see plinth ctl keyspace status "
+                                                + name));
+        announcements.print(
+                "Keyspace " + name + " has no alarm now.",
+                new Proposal(run, members, maker).make(change(Action.DISARM, id, null, 0)),
+                survey.members(),
+                false);
     }
 
     void repair() throws CommandFailure, ToolFailure, CallFailure, RefusedException {

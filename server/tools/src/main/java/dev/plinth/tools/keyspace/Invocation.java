@@ -43,6 +43,7 @@ public record Invocation(
                 case "update" -> editor.update();
                 case "delete" -> editor.delete();
                 case "undelete" -> editor.undelete();
+                case "disarm" -> editor.disarm();
                 case "repair" -> editor.repair();
                 default -> editor.restore();
             }

@@ -2,7 +2,6 @@ package dev.plinth.tools.keyspace;
 
 import dev.plinth.keyspaces.admin.Change;
 import dev.plinth.keyspaces.admin.KeyspaceCalls;
-import dev.plinth.keyspaces.admin.KeyspaceEntry;
 import dev.plinth.keyspaces.admin.MainAccess;
 import dev.plinth.keyspaces.admin.MemberReport;
 import dev.plinth.keyspaces.admin.Outcome;
@@ -96,17 +95,6 @@ record Proposal(Invocation run, Members members, Members.Response<MemberReport> 
             run.console().error("the snapshot is uploaded; waiting for the members");
             return make(change.with(new Change.Content(upload, bytes, revision)));
         }
-    }
-
-    /** Another program may have the port, which a member only learns when it tries to open it. */
-    void warnOfClosedPort(Outcome outcome) {
-        KeyspaceEntry keyspace = outcome.keyspace();
-        if (keyspace == null || outcome.portTrouble() == null) {
-            return;
-        }
-        run.warn(
-                "port %s is not open on this member, which keeps trying: %s"
-                        .formatted(keyspace.address().port(), outcome.portTrouble()));
     }
 
     /** When to stop waiting for a change. */

@@ -105,6 +105,7 @@ final class FakeCluster implements AutoCloseable {
         final Map<Long, String> troubles = new ConcurrentHashMap<>();
         final Map<Integer, String> closedPorts = new ConcurrentHashMap<>();
         final List<Visitor> visitors = new CopyOnWriteArrayList<>();
+        final List<Visitor> tenants = new CopyOnWriteArrayList<>();
         final List<Long> repaired = new CopyOnWriteArrayList<>();
         final Set<Long> stored = ConcurrentHashMap.newKeySet();
         volatile boolean hasTls = true;
@@ -332,6 +333,11 @@ final class FakeCluster implements AutoCloseable {
                     .filter(visitor -> !rules.choose(visitor).equals(Choice.MAIN))
                     .map(visitor -> new Names(visitor.serverName(), visitor.clientName()))
                     .toList();
+        }
+
+        @Override
+        public List<Visitor> tenants() {
+            return tenants;
         }
 
         @Override

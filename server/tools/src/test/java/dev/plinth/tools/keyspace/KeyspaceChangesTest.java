@@ -94,6 +94,29 @@ class KeyspaceChangesTest extends OnFakeCluster {
     }
 
     @Test
+    void noChangeTakesConnectedClientsFromTheirKeyspace() {
+        keyspace("create shop --server-name shop.db.example --client-name shop");
+        keyspace("create events --port 3000");
+        second.tenants.add(new Visitor(0, "", "shop", false));
+        second.tenants.add(new Visitor(3000, "", "blog", false));
+        Catalog before = cluster.catalog;
+        assertThat(failing("create empty --client-name shop"))
+                .contains("client name shop: from shop to empty", "--force");
+        assertThat(failing("create more --client-name shop --port 3001"))
+                .contains("client name shop: from shop to no store");
+        assertThat(failing("update main --add-client-name shop"))
+                .contains("client name shop: from shop to main");
+        assertThat(failing("create blog --client-name blog"))
+                .contains("client name blog: from events to no store");
+        assertThat(cluster.catalog).isEqualTo(before);
+
+        keyspace("update events --client-name blog");
+        keyspace("create blog --client-name blog");
+        keyspace("update events --port 3002");
+        keyspace("create empty --client-name shop --force");
+    }
+
+    @Test
     void aMemberThatCannotBeAskedOnlyStopsWhatMayShutClientsOut() {
         second.stop();
         assertThat(failing("create a --server-name a.db.example --command-timeout 500ms"))
@@ -130,6 +153,17 @@ class KeyspaceChangesTest extends OnFakeCluster {
         assertThat(failing("undelete shop")).contains("--id a1", "--id a2");
         keyspace("undelete shop --id 0xA1");
         assertThat(cluster.named("shop").clusterId()).isEqualTo(0xa1);
+    }
+
+    @Test
+    void aChangeThatTakesTheRevisionBackSaysSo() {
+        assertThat(ctl("keyspace create shop --port 3000").err()).isEmpty();
+        keyspace("delete shop --confirm shop");
+        assertThat(ctl("keyspace undelete shop").err()).isEmpty();
+        keyspace("delete shop --confirm shop");
+        assertThat(ctl("keyspace create shop --port 3000").err()).contains("Restart its clients");
+        keyspace("delete shop --confirm shop");
+        assertThat(ctl("keyspace undelete shop --id a1").err()).contains("Restart its clients");
     }
 
     @Test

@@ -3,7 +3,10 @@ package dev.plinth.tools.keyspace;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.plinth.server.clients.api.InsightCalls;
+import dev.plinth.server.testing.TestAuthority;
 import dev.plinth.steward.survey.AutopilotStatus;
+import java.io.IOException;
+import java.nio.file.Files;
 import java.util.List;
 import org.junit.jupiter.api.Test;
 
@@ -34,6 +37,33 @@ class KeyspaceStatusTest extends OnFakeCluster {
         assertThat(ctl("keyspace create shop --port 3000").err()).contains("port 3000 is not open");
         assertThat(failing("status -w json"))
                 .contains("DEGRADED", "m1: port 3000 is not open: address already in use");
+    }
+
+    @Test
+    void aPortThatIsTakenOnAnotherMemberIsReportedAtOnce() {
+        second.closedPorts.put(3000, "address already in use");
+        second.closedPorts.put(3002, "permission denied");
+        assertThat(ctl("keyspace create shop --port 3000").err())
+                .contains("m2: port 3000 is not open");
+        assertThat(ctl("keyspace update shop --port 3001").err()).isEmpty();
+        assertThat(ctl("keyspace update shop --port 3002").err())
+                .contains("m2: port 3002 is not open");
+    }
+
+    @Test
+    void aRenewedCertificateMustStillHaveTheServerName() throws IOException {
+        keyspace("create shop --server-name shop.db.example");
+        keyspace("status shop");
+        byte[] before = Files.readAllBytes(certificate);
+        var renewed = new TestAuthority(folder, "ca").issue("server", "server", "m1.example");
+        Files.write(certificate, Files.readAllBytes(renewed.certificate()));
+        try {
+            String problem = "--cert-file is not valid for the server name shop.db.example";
+            assertThat(failing("status shop")).contains("is degraded", problem);
+            assertThat(ctl("doctor").out()).contains(problem);
+        } finally {
+            Files.write(certificate, before);
+        }
     }
 
     @Test

@@ -24,6 +24,7 @@ import org.junit.jupiter.api.io.TempDir;
 @Timeout(60)
 abstract class OnFakeCluster {
     private static List<String> tls = List.of();
+    static Path certificate = Path.of("");
 
     @TempDir Path folder;
     FakeCluster cluster;
@@ -33,7 +34,8 @@ abstract class OnFakeCluster {
     @BeforeAll
     static void issueCertificate(@TempDir Path shared) {
         var identity = new TestAuthority(shared, "ca").issue("server", "server", "*.db.example");
-        tls = List.of("--cert-file=" + identity.certificate(), "--key-file=" + identity.key());
+        certificate = identity.certificate();
+        tls = List.of("--cert-file=" + certificate, "--key-file=" + identity.key());
     }
 
     @BeforeEach

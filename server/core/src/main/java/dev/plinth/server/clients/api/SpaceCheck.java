@@ -91,7 +91,7 @@ public final class SpaceCheck {
                                     "alarm raised: the database has reached its quota; compact,"
                                             + " defragment and disarm (plinth ctl compact, defrag,"
                                             + " alarm disarm), or raise --quota-backend-bytes at"
-                                            + " all members");
+                                            + " all members (for a keyspace: ctl keyspace update)");
                         }
 
                         @Override
