@@ -63,10 +63,7 @@ final class HostCheck {
             return null;
         }
         if (fails(host.toString(), head.get(SENT_BY_BROWSERS) != null)) {
-            stream.readAfterResponse();
-            stream.writeHeaders(MISDIRECTED, true);
-            stream.flush();
-            return StreamListener.discarding(stream);
+            return StreamListener.refusing(stream, head, MISDIRECTED);
         }
         passed = host;
         passedBy = now;

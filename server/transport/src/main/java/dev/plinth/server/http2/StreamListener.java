@@ -1,6 +1,7 @@
 package dev.plinth.server.http2;
 
 import io.netty.buffer.ByteBuf;
+import io.netty.util.AsciiString;
 
 /** Receives what happens on a stream. All methods run on the connection's event loop. */
 public interface StreamListener {
@@ -25,10 +26,34 @@ public interface StreamListener {
 
     /** For a request that is answered without reading its body. */
     static StreamListener discarding(ServerStream stream) {
+        return discarding(stream, () -> {});
+    }
+
+    /**
+     * Responds with only headers. If the body has a known length, that waits for its end, because
+     * curl loses the status or hangs if a response interrupts its upload.
+     */
+    static StreamListener refusing(ServerStream stream, RequestHead head, HeaderBlock response) {
+        Runnable respond =
+                () -> {
+                    stream.writeHeaders(response, true);
+                    stream.flush();
+                };
+        if (head.get(AsciiString.of("content-length")) != null) {
+            return discarding(stream, respond);
+        }
+        respond.run();
+        return discarding(stream);
+    }
+
+    private static StreamListener discarding(ServerStream stream, Runnable atEnd) {
         return new StreamListener() {
             @Override
             public void data(ByteBuf bytes, boolean isLast) {
                 stream.consumed(bytes.readableBytes());
+                if (isLast) {
+                    atEnd.run();
+                }
             }
 
             @Override

@@ -52,19 +52,19 @@ public final class GrpcRequests implements RequestHandler {
             if (others != null) {
                 return others.open(stream, head);
             }
-            stream.readAfterResponse(); // curl drops the status if a reset interrupts its upload.
             String text = "invalid gRPC request content-type \"" + type + "\"";
-            return refuse(stream, UNSUPPORTED_MEDIA_TYPE, Status.INTERNAL, text);
+            return refuse(stream, head, UNSUPPORTED_MEDIA_TYPE, Status.INTERNAL, text);
         }
         AsciiString verb = value(head, METHOD);
         if (!verb.equals(POST)) {
             String text = "method \"" + verb + "\" is not POST";
-            return refuse(stream, METHOD_NOT_ALLOWED, Status.INTERNAL, text);
+            return refuse(stream, head, METHOD_NOT_ALLOWED, Status.INTERNAL, text);
         }
         AsciiString path = value(head, PATH);
         MethodTable.Entry method = methods.find(path);
         if (method == null) {
-            return refuse(stream, OK, Status.UNIMPLEMENTED, methods.whyUnknown(path.toString()));
+            return refuse(
+                    stream, head, OK, Status.UNIMPLEMENTED, methods.whyUnknown(path.toString()));
         }
 
         AsciiString encoding = value(head, ENCODING);
@@ -72,7 +72,7 @@ public final class GrpcRequests implements RequestHandler {
         if (!encoding.isEmpty() && !isGzip && !encoding.contentEquals("identity")) {
             String text =
                     "grpc: Decompressor is not installed for grpc-encoding \"" + encoding + "\"";
-            return refuse(stream, OK, Status.UNIMPLEMENTED, text);
+            return refuse(stream, head, OK, Status.UNIMPLEMENTED, text);
         }
         long timeoutNanos;
         Headers headers;
@@ -81,7 +81,8 @@ public final class GrpcRequests implements RequestHandler {
             timeoutNanos = timeout == null ? -1 : CallHeaders.timeoutNanos(timeout);
             headers = headers(head);
         } catch (IllegalArgumentException e) {
-            return refuse(stream, BAD_REQUEST, Status.INTERNAL, String.valueOf(e.getMessage()));
+            return refuse(
+                    stream, head, BAD_REQUEST, Status.INTERNAL, String.valueOf(e.getMessage()));
         }
         GrpcCall call = new GrpcCall(method, headers, client, stream, isGzip);
         if (timeoutNanos >= 0) {
@@ -118,10 +119,8 @@ public final class GrpcRequests implements RequestHandler {
     }
 
     private static StreamListener refuse(
-            ServerStream stream, int httpStatus, Status status, String text) {
-        stream.writeHeaders(
-                CallHeaders.trailersOnly(httpStatus, status.withDescription(text)), true);
-        stream.flush();
-        return StreamListener.discarding(stream);
+            ServerStream stream, RequestHead head, int httpStatus, Status status, String text) {
+        return StreamListener.refusing(
+                stream, head, CallHeaders.trailersOnly(httpStatus, status.withDescription(text)));
     }
 }

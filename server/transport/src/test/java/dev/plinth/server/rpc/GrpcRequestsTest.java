@@ -40,12 +40,18 @@ final class GrpcRequestsTest extends OpenCalls {
         assertThat(calls).isEmpty();
     }
 
-    /** curl drops the status if a reset follows while it is still sending. */
+    /** curl loses the status, or hangs, if the response comes while it is still sending. */
     @Test
-    void plainHttpClientMayFinishItsBodyAfterTheRefusal() {
-        client.headers(1, headers(UNARY).set("content-type", "application/json"), false);
-        assertThat(client.exchange()).singleElement().asString().contains(":status=415");
-        assertThat(client.data(1, Methods.framed("a"), true).exchange()).isEmpty();
+    void bodyOfKnownLengthIsReadBeforeTheRefusal() {
+        client.headers(
+                1,
+                headers(UNARY).set("content-type", "application/json").set("content-length", "6"),
+                false);
+        assertThat(client.exchange()).isEmpty();
+        assertThat(client.data(1, Methods.framed("a"), true).exchange())
+                .singleElement()
+                .asString()
+                .contains(":status=415");
     }
 
     @ParameterizedTest
