@@ -57,6 +57,7 @@ user_mib() {
 defaults() {
   for flag in "$@"; do
     case $flag in
+      -XX:+Unlock*) ;; # must come before our flags that need it
       -XX:+Use*GC) ! user_sets_collector || continue ;;
       -XX:[+-]*) ! user_sets "-XX:+${flag#-XX:?}" "-XX:-${flag#-XX:?}" || continue ;;
       -XX:*=* | -D*=*) ! user_sets "${flag%%=*}=" || continue ;;

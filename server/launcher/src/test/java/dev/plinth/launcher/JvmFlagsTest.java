@@ -105,6 +105,13 @@ class JvmFlagsTest {
     }
 
     @Test
+    void ourDiagnosticFlagsStayUnlockedIfTheUserUnlocksThemLater() throws IOException {
+        String unlock = "-XX:+UnlockDiagnosticVMOptions";
+        assertThat(flags("PLINTH_JAVA_OPTS", unlock))
+                .containsSubsequence(unlock, "-XX:Tier2ProfileDelayFactor=50");
+    }
+
+    @Test
     void theUsersOptionsReplaceOurs() throws IOException {
         String options = "-XX:+UseZGC -XX:MaxRAMPercentage=75 -XX:+UsePerfData";
         write("options", options.replace(' ', '\n'));
