@@ -16,10 +16,12 @@ import dev.plinth.mvcc.usage.PrefixLevels;
 import dev.plinth.mvcc.usage.Usage;
 import dev.plinth.mvcc.watch.PreviousPairs;
 import dev.plinth.mvcc.watch.WatchHub;
+import dev.plinth.pagestore.error.DatabaseException;
 import dev.plinth.walio.io.Check;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.CompletionStage;
+import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -35,6 +37,8 @@ import org.jspecify.annotations.Nullable;
  * load that last, so they never look for data that is being deleted.
  */
 public final class KeyValueStore implements PreviousPairs, AutoCloseable {
+    private static final long CLOSE_WAIT_SECONDS = 10;
+
     private final StoreOptions options;
     private final Lessor lessor;
     private final HeldRevisions held;
@@ -49,6 +53,7 @@ public final class KeyValueStore implements PreviousPairs, AutoCloseable {
 
     private volatile Published published;
     private volatile long compactRevision;
+    private volatile boolean isClosed;
 
     private KeyValueStore(Restored restored, Lessor lessor, StoreOptions options) {
         this.options = options;
@@ -127,6 +132,10 @@ public final class KeyValueStore implements PreviousPairs, AutoCloseable {
         while (true) {
             Backend backend = published.backend();
             int ticket = backend.epochs().pin();
+            if (isClosed) {
+                backend.epochs().unpin(ticket);
+                throw new DatabaseException.NotOpen();
+            }
             Published seen = published;
             if (!isSame(seen.backend(), backend)) {
                 // A snapshot has replaced the backend between the two loads.
@@ -384,13 +393,15 @@ public final class KeyValueStore implements PreviousPairs, AutoCloseable {
     }
 
     /**
-     * Stops a running compaction; it resumes the next time the store opens. All views must be
-     * closed. Does not close the backend.
+     * Stops a running compaction; it resumes the next time the store opens. Refuses new views, and
+     * waits for the open ones like {@link Backend#close}. Does not close the backend.
      */
     @Override
     public void close() {
+        isClosed = true;
         compactor.clear();
         held.endAll();
+        var _ = published.backend().epochs().awaitUnpinned(CLOSE_WAIT_SECONDS, TimeUnit.SECONDS);
         closeReplaced();
         published.index().close();
     }

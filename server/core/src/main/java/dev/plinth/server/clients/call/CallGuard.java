@@ -85,6 +85,8 @@ public final class CallGuard {
             case RefusedException refused -> ErrorMapping.status(refused);
             case MvccException refused -> ErrorMapping.status(MvccRefusals.refusal(refused));
             case StatusRuntimeException known -> known.getStatus();
+            case DatabaseException.NotOpen _ ->
+                    ErrorMapping.status(RefusedException.of(EtcdError.STOPPED));
             // The log has a line for the page already, however many calls fail.
             case DatabaseException.Corrupted _ ->
                     Status.DATA_LOSS.withDescription(fault.getMessage());
