@@ -15,6 +15,7 @@ import io.grpc.ManagedChannel;
 import io.grpc.StatusRuntimeException;
 import io.grpc.netty.NettyChannelBuilder;
 import java.nio.file.Path;
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
@@ -22,6 +23,7 @@ import java.util.Map;
 import java.util.Random;
 import java.util.Set;
 import java.util.TreeSet;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.locks.LockSupport;
@@ -74,10 +76,12 @@ class KillIT {
     private void loadUntilKilled(ServerProcess server, int millis, int[] next) {
         ManagedChannel channel = channel(server);
         List<Thread> clients = new ArrayList<>();
+        CompletableFuture<Long> firstWrite = new CompletableFuture<>();
         for (int client = 0; client < CLIENTS; client++) {
             int number = client;
-            clients.add(Thread.ofVirtual().start(() -> write(channel, number, next)));
+            clients.add(Thread.ofVirtual().start(() -> write(channel, number, next, firstWrite)));
         }
+        assertThat(firstWrite).succeedsWithin(Duration.ofSeconds(60));
         LockSupport.parkNanos(TimeUnit.MILLISECONDS.toNanos(100 + millis));
         server.kill();
         channel.shutdownNow();
@@ -87,7 +91,8 @@ class KillIT {
     }
 
     /** Writes until a call fails. Never reuses a transaction number. */
-    private void write(ManagedChannel channel, int client, int[] next) {
+    private void write(
+            ManagedChannel channel, int client, int[] next, CompletableFuture<Long> firstWrite) {
         KVGrpc.KVBlockingStub kv = KVGrpc.newBlockingStub(channel);
         try {
             while (true) {
@@ -102,6 +107,7 @@ class KillIT {
                                 .getHeader()
                                 .getRevision();
                 acknowledged.put(name, revision);
+                firstWrite.complete(revision);
             }
         } catch (StatusRuntimeException _) {
             // The server was killed. The next check finds out whether this transaction exists.
