@@ -8,6 +8,9 @@ import java.util.concurrent.TimeUnit;
  * used half of the room in the current one. An idle log gets its zeros anyway, so that a burst
  * finds them.
  *
+ * <p>Zeros save a commit the same time whatever its size, and double what the disk has to write. So
+ * a filler that is behind pauses while the commits are large, and finally only reserves the rest.
+ *
  * <p>An elastic log gets nothing while it is idle, and its first piece only after a quarter of the
  * current segment. By then, its pace is known.
  *
@@ -23,6 +26,8 @@ final class FillPace {
     /** A log without commits gets a piece this often. */
     static final long IDLE_NANOS = TimeUnit.MILLISECONDS.toNanos(250);
 
+    private static final long LARGE_COMMIT_BYTES = 256 << 10;
+
     private static final long NEVER = Long.MAX_VALUE;
 
     private final boolean isElastic;
@@ -35,6 +40,8 @@ final class FillPace {
     // Each side writes its field before it reads the other's, so no wake-up is lost.
     private volatile long position;
     private volatile long wakePosition = NEVER;
+
+    private volatile boolean isCommitLarge;
 
     private long seenPosition = -1;
     private long seenNanos;
@@ -68,6 +75,7 @@ final class FillPace {
 
     /** Notes where a commit has ended. Returns whether the filler must be woken. */
     boolean advanceTo(long logPosition) {
+        isCommitLarge = logPosition - position >= LARGE_COMMIT_BYTES;
         position = logPosition;
         return logPosition >= wakePosition;
     }
@@ -84,13 +92,29 @@ final class FillPace {
             seenPosition = reached;
             seenNanos = nowNanos;
         }
-        if (reached < due && (isElastic || nowNanos - seenNanos < IDLE_NANOS)) {
+        boolean isIdle = !isElastic && nowNanos - seenNanos >= IDLE_NANOS;
+        if (reached < due && !isIdle) {
             return 0;
+        }
+        if (isOutpaced(zeroedTo) && !isIdle) {
+            return 0; // The next commit wakes the filler, and may be a small one.
         }
         wakePosition = NEVER;
         seenNanos = nowNanos;
-        boolean isInStep = reached >= due && reached < duePosition(zeroedTo + LARGE_PIECE_BYTES);
-        return isInStep ? SMALL_PIECE_BYTES : LARGE_PIECE_BYTES;
+        return reached >= due && !isBehind(zeroedTo) ? SMALL_PIECE_BYTES : LARGE_PIECE_BYTES;
+    }
+
+    private boolean isBehind(long zeroedTo) {
+        return position >= duePosition(zeroedTo + LARGE_PIECE_BYTES);
+    }
+
+    private boolean isOutpaced(long zeroedTo) {
+        return isCommitLarge && zeroedTo > 0 && isBehind(zeroedTo);
+    }
+
+    /** Whether to reserve the rest now, so that the log will not have to wait for that. */
+    boolean givesUp(long zeroedTo) {
+        return isOutpaced(zeroedTo) && position >= currentBytes - currentBytes / 8;
     }
 
     /** Call this when the segment is complete or abandoned. */

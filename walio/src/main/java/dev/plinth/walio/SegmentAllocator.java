@@ -274,7 +274,11 @@ final class SegmentAllocator implements AutoCloseable {
         if (spares.hasSurplus() && now - shrunkNanos >= SHRINK_PAUSE_NANOS) {
             return this::shrinkSpare;
         }
-        int pieceBytes = isNextWanted ? pace.takePiece(draft == null ? 0 : draft.zeroedTo, now) : 0;
+        long zeroedTo = draft == null ? 0 : draft.zeroedTo;
+        if (isNextWanted && pace.givesUp(zeroedTo)) {
+            return () -> prepare(true, FillPace.LARGE_PIECE_BYTES);
+        }
+        int pieceBytes = isNextWanted ? pace.takePiece(zeroedTo, now) : 0;
         return pieceBytes == 0 ? null : () -> prepare(false, pieceBytes);
     }
 

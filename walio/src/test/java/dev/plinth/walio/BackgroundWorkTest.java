@@ -98,9 +98,35 @@ class BackgroundWorkTest {
     void aBurstGetsLargePieces() throws IOException {
         CountDownLatch complete = completion(NEXT);
         try (SegmentAllocator allocator = allocator()) {
+            allocator.committed(SEGMENT_BYTES - 4096);
             allocator.committed(SEGMENT_BYTES);
             assertThat(doDueWork(allocator)).isEqualTo(SEGMENT_BYTES / FillPace.LARGE_PIECE_BYTES);
             assertThat(complete.getCount()).isZero();
+        }
+    }
+
+    @Test
+    void largeCommitsGetNoZerosUntilASmallOneComes() throws IOException {
+        CountDownLatch complete = completion(NEXT);
+        try (SegmentAllocator allocator = allocator()) {
+            var _ = doDueWork(allocator);
+            allocator.committed(SEGMENT_BYTES / 2);
+            assertThat(doDueWork(allocator)).isZero();
+            allocator.committed(SEGMENT_BYTES / 2 + 4096);
+            assertThat(doDueWork(allocator)).isPositive();
+            assertThat(complete.getCount()).isZero();
+        }
+    }
+
+    @Test
+    void afterOnlyLargeCommitsTheRestIsReservedBeforeTheLogNeedsIt() throws IOException {
+        CountDownLatch complete = completion(NEXT);
+        try (SegmentAllocator allocator = allocator()) {
+            var _ = doDueWork(allocator);
+            allocator.committed(SEGMENT_BYTES - 4096);
+            assertThat(doDueWork(allocator)).isOne();
+            assertThat(complete.getCount()).isZero();
+            assertThat(bytesOnDisk()).isEqualTo(SEGMENT_BYTES);
         }
     }
 
