@@ -16,7 +16,7 @@ import org.jspecify.annotations.Nullable;
  */
 final class UnsyncedRuns {
     /** Large enough to keep the device busy, small enough to wait for. */
-    private static final long PIECE_BYTES = 1 << 20;
+    private static final long PIECE_BYTES = 256 << 10;
 
     /** A write to the log that queues behind this much takes about twice as long as usual. */
     static final int BEHIND_PIECE_BYTES = 128 << 10;
