@@ -20,6 +20,11 @@ public final class Party {
     /** How often the scheduler hears of a connection that makes only a few short calls. */
     private static final long NOTICE_NANOS = 250_000_000;
 
+    /** A sample stands for the short writes of at most this time, and at most this cost. */
+    private static final long SAMPLE_NANOS = 4_000_000;
+
+    private static final long SAMPLE_COST = Window.COST_MIN;
+
     final Scheduler scheduler;
     final int level;
     final @Nullable Party parent;
@@ -38,6 +43,10 @@ public final class Party {
     /** When its latest call came; before the first one, when it was created. */
     long lastNanos;
 
+    // When a connection last became a reason for the guard, and its peak then.
+    long lightPeriod;
+    long lightPeak;
+
     /** How many of a user's running calls have skipped the queue. */
     int skippers;
 
@@ -48,6 +57,8 @@ public final class Party {
     private long owedCost;
     private long readCost = Costs.UNKNOWN;
     private long noticedNanos;
+    private long unseenCost;
+    private long sampledNanos;
 
     Party(Scheduler scheduler, @Nullable Party parent, Object key) {
         this.scheduler = scheduler;
@@ -57,6 +68,7 @@ public final class Party {
         this.children = level == CONNECTION ? Map.of() : new ConcurrentHashMap<>();
         this.lastNanos = scheduler.nowNanos();
         this.noticedNanos = lastNanos - NOTICE_NANOS;
+        this.sampledNanos = noticedNanos;
     }
 
     /**
@@ -138,6 +150,26 @@ public final class Party {
             scheduler.notice(this, cost, now);
         }
         return 0;
+    }
+
+    /**
+     * Returns the cost of the ticket that a write must take, or 0 if it needs none. While nothing
+     * has to wait, tickets only show the load, and one can stand for the writes just before it.
+     */
+    public long sample(long cost) {
+        if (scheduler.isGuarding()) {
+            return cost;
+        }
+        long now = scheduler.nowNanos();
+        long elapsed = now - sampledNanos;
+        long unseen = unseenCost + cost;
+        if (elapsed < SAMPLE_NANOS && unseen < SAMPLE_COST) {
+            unseenCost = unseen;
+            return 0;
+        }
+        unseenCost = 0;
+        sampledNanos = now;
+        return elapsed < 2 * SAMPLE_NANOS ? unseen : cost;
     }
 
     /** Adds to the next {@link #toll}. */

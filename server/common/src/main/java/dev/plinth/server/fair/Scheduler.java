@@ -18,17 +18,8 @@ import java.util.function.LongSupplier;
  * ({@link Account}). A party that is within its share of the window starts at once even if the
  * window is full. So neither a flood nor calls that are stuck keep it out.
  *
- * <p>The windows apply only while the scheduler <i>guards</i>, which it does for a while after it
- * has seen somebody who could suffer:
- *
- * <ul>
- *   <li>a keyspace or a user whose call meets those of another one,
- *   <li>a connection that asks for far less than another one of its user, or
- *   <li>other members that write far less to a log than this one ({@link SharedLog}).
- * </ul>
- *
- * Otherwise, everything but a pile of large writes starts at once, and a ticket costs two short
- * turns at a lock.
+ * <p>The windows apply only while somebody could suffer ({@link Guard}). Otherwise, everything
+ * starts at once, and a busy connection takes tickets only for samples ({@link Party#sample}).
  *
  * <p>Any thread. No ticket is called with the lock held.
  */
@@ -38,22 +29,12 @@ public final class Scheduler {
 
     static final int SKIPPERS_MAX = 4;
 
-    /** Connections whose loads differ by less than this factor count as equal. */
-    private static final int UNEVEN = 4;
+    /** One write is being copied while the other is synced. */
+    private static final int WRITES_MIN = 2;
 
-    /** One write each is being copied, synced and applied. */
-    private static final int WRITES_MIN = 3;
-
-    /**
-     * Large writes never pile up beyond this, because a newcomer would wait behind them. It is more
-     * than raft sends to a member at a time, so it costs no throughput at any distance.
-     */
-    static final long PILE_COST_MAX = 6 << 20;
-
+    /** A few dozen of these ahead of a newcomer would delay it for long, and fill the heap. */
     private static final long LARGE_COST = 128 << 10;
 
-    private static final long GUARD_NANOS_MIN = 1_000_000_000;
-    private static final long GUARD_NANOS_MAX = 30_000_000_000L;
     private static final long IDLE_NANOS = 60_000_000_000L;
 
     /** How long a request that has its turn may take to arrive. Later, it needs another turn. */
@@ -66,9 +47,7 @@ public final class Scheduler {
     private final Party root;
     private final Map<Lane, Window> windows = new EnumMap<>(Lane.class);
 
-    // Written with the lock held.
-    private volatile boolean isGuarding;
-    private long guardEndNanos;
+    private final Guard guard = new Guard();
     private long sweptNanos;
 
     /** The running tickets whose requests have yet to arrive. */
@@ -135,7 +114,7 @@ public final class Scheduler {
 
     /** Whether tickets may have to wait. */
     public boolean isGuarding() {
-        return isGuarding;
+        return guard.isOn();
     }
 
     Ticket.Entry enter(Ticket ticket, Party connection, Lane lane, long cost, boolean isVital) {
@@ -144,15 +123,16 @@ public final class Scheduler {
             if (ticket.account != null || cost <= 0 || connection.level != Party.CONNECTION) {
                 throw new IllegalArgumentException("a ticket in use, no cost, or no connection");
             }
-            lookForVictim(connection, cost, now);
+            guard.lookForVictim(connection, cost, root.load, now);
             Account account = connection.account(lane);
             Account all = root.account(lane);
             Window window = windowOf(lane);
+            if (lane == Lane.WRITES && cost >= LARGE_COST && !all.hasRoom(cost, window)) {
+                guard.raise(now);
+            }
             boolean skips = isVital && connection.above(Party.USER).skippers < SKIPPERS_MAX;
             boolean starts =
-                    skips
-                            || (!isGuarding && all.waiting == 0 && !pilesUp(lane, cost))
-                            || account.letsPass(cost, window);
+                    skips || (!guard.isOn() && all.waiting == 0) || account.letsPass(cost, window);
             if (connection.above(Party.KEYSPACE).isGone() || (!starts && isFull(account, all))) {
                 return Ticket.Entry.REFUSED;
             }
@@ -169,12 +149,6 @@ public final class Scheduler {
             window.heldBack();
             return Ticket.Entry.WAITING;
         }
-    }
-
-    private boolean pilesUp(Lane lane, long cost) {
-        return lane == Lane.WRITES
-                && cost >= LARGE_COST
-                && root.account(lane).runningCost >= PILE_COST_MAX;
     }
 
     private static boolean isFull(Account account, Account all) {
@@ -195,35 +169,7 @@ public final class Scheduler {
 
     /** Hears of a call that takes no ticket. */
     synchronized void notice(Party connection, long cost, long nowNanos) {
-        lookForVictim(connection, cost, nowNanos);
-    }
-
-    private void lookForVictim(Party connection, long cost, long now) {
-        Party user = connection.above(Party.USER);
-        // Loads drop to nothing whenever a batch ends. Their peaks tell what clients ask for.
-        long peak = connection.peak.with(connection.load + cost, now);
-        long heaviest = user.childPeak.with(peak, now);
-        boolean isLight = Math.min(heaviest, user.load - connection.load) > UNEVEN * peak;
-        if (isLight || root.load > user.load) {
-            // Long enough for its next call.
-            long pause = now - connection.lastNanos;
-            guard(Math.clamp(2 * pause, GUARD_NANOS_MIN, GUARD_NANOS_MAX), now);
-        }
-        connection.lastNanos = now;
-        user.lastNanos = now;
-    }
-
-    private void guard(long nanos, long now) {
-        if (!isGuarding || now + nanos - guardEndNanos > 0) {
-            guardEndNanos = now + nanos;
-            isGuarding = true;
-        }
-    }
-
-    private void reviewGuard(long now) {
-        if (isGuarding && now - guardEndNanos >= 0) {
-            isGuarding = false;
-        }
+        guard.lookForVictim(connection, cost, root.load, nowNanos);
     }
 
     private void start(Ticket ticket, long now) {
@@ -278,7 +224,7 @@ public final class Scheduler {
                 measure(ticket, account, all.waiting > 0, now);
             }
             takeOut(ticket);
-            reviewGuard(now);
+            guard.review(now);
             if (all.waiting == 0) {
                 return;
             }
@@ -293,8 +239,9 @@ public final class Scheduler {
         if (account.lane == Lane.WRITES) {
             SharedLog log = Objects.requireNonNull(account.party.above(Party.KEYSPACE).log);
             window.othersWrote(log.wrote(ticket.cost));
+            window.wrote(ticket, root.account(Lane.WRITES).running == 1, now);
             if (log.crowdsOthers(now)) {
-                guard(GUARD_NANOS_MIN, now);
+                guard.raise(now);
             }
         }
         window.done(ticket, hasWaiters, now);
@@ -325,9 +272,7 @@ public final class Scheduler {
         Window window = windowOf(account.lane);
         while (account.waiting > 0) {
             Ticket next = account.next();
-            if (isGuarding
-                    ? !account.hasRoom(next.cost, window)
-                    : pilesUp(account.lane, next.cost)) {
+            if (guard.isOn() && !account.hasRoom(next.cost, window)) {
                 return;
             }
             start(next, now);
@@ -355,7 +300,8 @@ public final class Scheduler {
             }
             late.removeIf(ticket -> now - ticket.sinceNanos < patienceNanos);
             late.forEach(this::takeOut);
-            reviewGuard(now);
+            guard.review(now);
+            guard.usedElsewhere(usedElsewhere());
             for (Lane lane : LANES) {
                 startWaiting(root.account(lane), started, now);
             }
@@ -366,6 +312,17 @@ public final class Scheduler {
         }
         late.forEach(ticket -> ticket.dropped(/* isLate= */ true));
         started.forEach(Ticket::started);
+    }
+
+    /** The keyspaces to which other members have written since the last call. */
+    private List<Party> usedElsewhere() {
+        List<Party> used = new ArrayList<>();
+        for (Party keyspace : root.children.values()) {
+            if (Objects.requireNonNull(keyspace.log).haveOthersWritten()) {
+                used.add(keyspace);
+            }
+        }
+        return used;
     }
 
     private static void forgetIdle(Party parent, long now) {

@@ -11,6 +11,7 @@ final class SharedLog {
 
     private final LongSupplier othersTotal;
     private long seenTotal;
+    private long askedTotal;
     private long periodNanos;
     private long own;
     private long others;
@@ -18,6 +19,7 @@ final class SharedLog {
     SharedLog(LongSupplier othersTotal, long nowNanos) {
         this.othersTotal = othersTotal;
         this.seenTotal = othersTotal.getAsLong();
+        this.askedTotal = seenTotal;
         this.periodNanos = nowNanos;
     }
 
@@ -29,6 +31,13 @@ final class SharedLog {
         own += cost;
         others += news;
         return news;
+    }
+
+    /** Whether other members have written since the last call. */
+    boolean haveOthersWritten() {
+        long before = askedTotal;
+        askedTotal = othersTotal.getAsLong();
+        return askedTotal != before;
     }
 
     /** Whether a period has just ended in which others wrote, but far less than this member. */

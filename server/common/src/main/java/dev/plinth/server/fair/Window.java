@@ -4,10 +4,13 @@ package dev.plinth.server.fair;
  * How much cost may run in a lane at a time. Whatever runs is ahead of a newcomer, so the window is
  * what the lane completes in a target time.
  *
- * <p>The target is four times the base: the time that a call takes with nothing ahead of it. So a
+ * <p>The target is three times the base: the time that a call takes with nothing ahead of it. So a
  * slow disk or distant members make the window larger, and cost no throughput. The base is measured
  * on calls that start in an almost empty lane. A flood leaves none of those, and a base that a slow
  * moment has raised would stay. So the window then closes now and again, for one measurement.
+ *
+ * <p>Large writes cannot tell the base, because their size may explain their time. So the target is
+ * also at least half more than the quickest write takes.
  *
  * <p>Not thread-safe.
  */
@@ -19,7 +22,7 @@ final class Window {
     private static final long COST_FIRST = 512 << 10;
 
     private static final long COST_MAX = 1L << 32;
-    private static final int TARGET_BASES = 4;
+    private static final int TARGET_BASES = 3;
     private static final long BASE_NANOS_MIN = TARGET_NANOS_MIN / TARGET_BASES;
     private static final long REVIEW_NANOS_MIN = 20_000_000;
 
@@ -46,6 +49,10 @@ final class Window {
 
     private long cost = COST_FIRST;
     private long baseNanos = BASE_NANOS_MIN;
+
+    /** The time of the last write that had the lane to itself, or of a quicker one since. */
+    private long quickestNanos;
+
     private long measuredNanos;
     private boolean isProbing;
 
@@ -72,7 +79,7 @@ final class Window {
     }
 
     private long targetNanos() {
-        return TARGET_BASES * baseNanos;
+        return Math.max(TARGET_BASES * baseNanos, quickestNanos + quickestNanos / 2);
     }
 
     void heldBack() {
@@ -81,6 +88,15 @@ final class Window {
 
     void othersWrote(long written) {
         othersCost += written;
+    }
+
+    /** Call this before {@link #done} for a write. */
+    void wrote(Ticket ticket, boolean isLast, long nowNanos) {
+        long nanos = nowNanos - ticket.sinceNanos;
+        boolean wasAlone = isLast && ticket.lightLoad == ticket.cost;
+        if (wasAlone || quickestNanos == 0 || nanos < quickestNanos) {
+            quickestNanos = nanos;
+        }
     }
 
     /** Measures a ticket whose work is done. */
@@ -107,7 +123,7 @@ final class Window {
             reviewCost(elapsed);
             isProbing =
                     hasHeldBack
-                            && baseNanos > BASE_NANOS_MIN
+                            && targetNanos() > TARGET_NANOS_MIN
                             && nowNanos - measuredNanos > TARGETS_BETWEEN_PROBES * targetNanos();
             beginPeriod(hasWaiters, nowNanos);
         }
@@ -125,9 +141,10 @@ final class Window {
         if (lightCalls > 0) {
             // A distant member that joins a busy cluster must learn its base all the same.
             boolean mayRise = !areOthersBusy(elapsed) || (!isBaseKnown && isStarved(elapsed));
-            long highest = mayRise ? 2 * baseNanos : baseNanos;
+            // A known base rises slowly, or each stall would widen the window until the next probe.
+            long highest = baseNanos + (!mayRise ? 0 : isBaseKnown ? baseNanos / 4 : baseNanos);
             isBaseKnown |= lightNanos / lightCalls <= highest;
-            long lowest = Math.max(BASE_NANOS_MIN, baseNanos / 2);
+            long lowest = Math.max(BASE_NANOS_MIN, baseNanos - baseNanos / 3);
             baseNanos = Math.clamp(lightNanos / lightCalls, lowest, highest);
             measuredNanos = nowNanos;
         }

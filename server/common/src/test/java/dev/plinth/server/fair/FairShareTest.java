@@ -8,6 +8,7 @@ import dev.plinth.server.fair.SimulatedMember.Load;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
+import org.junit.jupiter.params.provider.ValueSource;
 
 /** What clients get from a simulated member. {@code -Dplinth.fair.seed} chooses other runs. */
 final class FairShareTest {
@@ -69,14 +70,32 @@ final class FairShareTest {
         assertThat(polite.p99()).isLessThan(6 * (leastMillis + moreMillis) * MILLI);
     }
 
+    @ParameterizedTest
+    @ValueSource(longs = {0, 10, 30, 80})
+    void largeWritesThatAreAloneGetEverythingAtAnyDistance(long millis) {
+        member.distanceNanos = () -> millis * MILLI;
+        Load hog = hog(main, "", LARGE, 1, 64);
+        measure(3 * SECOND, hog);
+        assertThat(hog.use(MEASURED)).isGreaterThan(0.9);
+    }
+
+    @Test
+    void firstCallOfANewcomerIsQuickBesideLargeWrites() {
+        var _ = hog(main, "", LARGE, 1, 64);
+        member.run(3 * SECOND);
+        Load polite = polite(main);
+        member.run(SECOND / 10);
+        assertThat(polite.latencies).isNotEmpty().allMatch(nanos -> nanos < 12 * MILLI);
+    }
+
     @Test
     void largeCallsOnASlowMachineAreNotTakenForDistance() {
         member.nanosPerCost = 20;
         Load hog = hog(main, "", LARGE, 1, 64);
         Load polite = polite(main);
         measure(4 * SECOND, hog, polite);
-        // Three of the hog's calls take 24 ms.
-        assertThat(polite.p99()).isLessThan(30 * MILLI);
+        // Two of the hog's calls take 16 ms.
+        assertThat(polite.p99()).isLessThan(20 * MILLI);
     }
 
     @Test

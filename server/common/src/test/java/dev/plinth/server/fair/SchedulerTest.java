@@ -6,6 +6,7 @@ import dev.plinth.server.fair.Ticket.Entry;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Random;
+import java.util.stream.LongStream;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
@@ -74,14 +75,43 @@ final class SchedulerTest {
 
     @Test
     void largeWritesDoNotPileUpAheadOfANewcomer() {
-        Work first = write(hog, Scheduler.PILE_COST_MAX / 16);
+        Work first = write(hog, HUGE / 2);
         for (int i = 1; i < 64; i++) {
             var _ = write(hog, first.size);
         }
-        assertThat(scheduler.waiting()).containsEntry(List.of("main", "hog"), 48);
+        assertThat(scheduler.waiting()).containsEntry(List.of("main", "hog"), 62);
         first.leave(true);
-        assertThat(scheduler.waiting()).containsEntry(List.of("main", "hog"), 47);
+        assertThat(scheduler.waiting()).containsEntry(List.of("main", "hog"), 61);
         assertThat(write(other, 1).state).isEqualTo(State.RUNS);
+    }
+
+    @Test
+    void connectionThatBeginsAMomentAfterItsEqualIsNoVictim() {
+        Party twin = main.connection("hog", 2);
+        now += 10 * SECOND;
+        for (Party connection : List.of(hog, twin)) {
+            for (int i = 0; i < 100; i++) {
+                var _ = write(connection, Costs.CALL);
+            }
+        }
+        assertThat(scheduler.isGuarding()).isFalse();
+        var _ = write(main.connection("hog", 3), Costs.CALL);
+        assertThat(scheduler.isGuarding()).isTrue();
+    }
+
+    @Test
+    void samplesOfABusyConnectionAddUpToItsCost() {
+        long[] due = new long[1000];
+        for (int i = 0; i < due.length; i++) {
+            now += 100_000;
+            due[i] = hog.sample(Costs.CALL);
+        }
+        assertThat(LongStream.of(due).filter(cost -> cost > 0).count()).isLessThan(100);
+        assertThat(LongStream.of(due).sum()).isBetween(980 * Costs.CALL, 1000 * Costs.CALL);
+        now += SECOND;
+        assertThat(hog.sample(Costs.CALL)).isEqualTo(Costs.CALL);
+        flood();
+        assertThat(hog.sample(Costs.CALL)).isEqualTo(Costs.CALL);
     }
 
     @Test
@@ -139,6 +169,22 @@ final class SchedulerTest {
         var _ = write(hog, HUGE);
         assertThat(other.toll(Costs.SHORT_CALL)).isZero();
         assertThat(scheduler.isGuarding()).isTrue();
+    }
+
+    @Test
+    void keyspaceWhoseClientsUseOtherMembersIsProtectedToo() {
+        long[] written = {0};
+        Party tenant = scheduler.open("tenant", () -> written[0]).connection("", 1);
+        written[0] += Costs.CALL;
+        scheduler.secondPassed();
+        write(tenant, 1).leave(true);
+        assertThat(scheduler.isGuarding()).isFalse();
+        write(hog, 1).leave(true);
+        assertThat(scheduler.isGuarding()).isTrue();
+        now += 2 * SECOND;
+        scheduler.secondPassed();
+        write(hog, 1).leave(true);
+        assertThat(scheduler.isGuarding()).isFalse();
     }
 
     @Test

@@ -110,7 +110,8 @@ final class SimulatedMember {
 
             void call() {
                 calledNanos = now;
-                if (enter(connection, Lane.WRITES, Load.this.cost, false) == Entry.STARTED) {
+                long due = connection.sample(Load.this.cost);
+                if (due == 0 || enter(connection, Lane.WRITES, due, false) == Entry.STARTED) {
                     started();
                 } else {
                     held++;

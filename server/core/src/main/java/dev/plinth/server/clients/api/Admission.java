@@ -224,8 +224,14 @@ final class Admission {
         }
         call.isLongRead = call.isRead();
         long cost = call.isRead() ? party.readCost() : call.writeCost();
-        return call.goesOnAt(cost)
-                || share.takeTurn(call, party, call.isRead() ? Lane.READS : Lane.WRITES, cost);
+        if (call.goesOnAt(cost)) {
+            return true;
+        }
+        if (call.isRead()) {
+            return share.takeTurn(call, party, Lane.READS, cost);
+        }
+        long due = party.sample(cost);
+        return due == 0 || share.takeTurn(call, party, Lane.WRITES, due);
     }
 
     private boolean passes(Step step, KvCall call) throws RefusedException {

@@ -1,0 +1,113 @@
+package dev.plinth.server.fair;
+
+import java.util.List;
+
+/**
+ * Decides whether the windows apply. They do for a while after somebody was seen who could suffer:
+ *
+ * <ul>
+ *   <li>a keyspace or a user whose call meets those of another one,
+ *   <li>another keyspace that has clients on other members, and needs this one for its quorum,
+ *   <li>a connection that asks for far less than another one of its user,
+ *   <li>other members that write far less to a log than this one ({@link SharedLog}), or
+ *   <li>whoever comes next, if large writes pile up.
+ * </ul>
+ *
+ * <p>Guarded by the scheduler's lock, except for {@link #isOn}.
+ */
+final class Guard {
+    /** Connections whose loads differ by less than this factor count as equal. */
+    private static final int UNEVEN = 4;
+
+    /** Less than this ahead of a call delays it by hardly more than a sync. */
+    private static final long HARMFUL_COST = 128 << 10;
+
+    private static final long NANOS_MIN = 1_000_000_000;
+    private static final long NANOS_MAX = 30_000_000_000L;
+
+    private volatile boolean isOn;
+    private long endNanos;
+
+    /** Counts the periods in which it is on. */
+    private long period;
+
+    // The reasons for this period.
+    private int lightConnections;
+    private boolean hasOtherReason;
+
+    private List<Party> usedElsewhere = List.of();
+
+    boolean isOn() {
+        return isOn;
+    }
+
+    /**
+     * Looks at a call that arrives.
+     *
+     * @param allLoad the cost of all that runs or waits in the process
+     */
+    void lookForVictim(Party connection, long cost, long allLoad, long now) {
+        Party user = connection.above(Party.USER);
+        // Loads drop to nothing whenever a batch ends. Their peaks tell what clients ask for.
+        long peak = connection.peak.with(connection.load + cost, now);
+        long heaviest = user.childPeak.with(peak, now);
+        long othersLoad = user.load - connection.load;
+        // Long enough for its next call.
+        long nanos = Math.clamp(2 * (now - connection.lastNanos), NANOS_MIN, NANOS_MAX);
+        boolean isCounted = isOn && connection.lightPeriod == period;
+        if (allLoad > user.load) {
+            keepOn(nanos, now);
+            hasOtherReason = true;
+        } else if (isAnotherUsedElsewhere(connection.above(Party.KEYSPACE))) {
+            raise(now);
+        } else if (othersLoad >= HARMFUL_COST && Math.min(heaviest, othersLoad) > UNEVEN * peak) {
+            keepOn(nanos, now);
+            if (!isCounted) {
+                connection.lightPeriod = period;
+                connection.lightPeak = peak;
+                lightConnections++;
+            }
+        } else if (isCounted && peak >= 2 * connection.lightPeak && UNEVEN * peak >= heaviest) {
+            // It has only begun its work a moment later than its equals.
+            connection.lightPeriod = 0;
+            lightConnections--;
+            isOn = lightConnections > 0 || hasOtherReason;
+        }
+        connection.lastNanos = now;
+        user.lastNanos = now;
+    }
+
+    /** Tells to which keyspaces other members have written lately. */
+    void usedElsewhere(List<Party> keyspaces) {
+        usedElsewhere = keyspaces;
+    }
+
+    private boolean isAnotherUsedElsewhere(Party keyspace) {
+        return usedElsewhere.size() > 1
+                || (usedElsewhere.size() == 1 && !usedElsewhere.getFirst().equals(keyspace));
+    }
+
+    /** Call this for a victim that is not a call of this process. */
+    void raise(long now) {
+        keepOn(NANOS_MIN, now);
+        hasOtherReason = true;
+    }
+
+    private void keepOn(long nanos, long now) {
+        if (!isOn) {
+            period++;
+            lightConnections = 0;
+            hasOtherReason = false;
+            endNanos = now + nanos;
+            isOn = true;
+        } else if (now + nanos - endNanos > 0) {
+            endNanos = now + nanos;
+        }
+    }
+
+    void review(long now) {
+        if (isOn && now - endNanos >= 0) {
+            isOn = false;
+        }
+    }
+}
