@@ -11,6 +11,8 @@ public final class ThreadPriorities {
     /** For {@code setpriority(2)}. On Linux, the process with this id is a single thread. */
     private static final int PRIO_PROCESS = 0;
 
+    private static final int CALLING_THREAD = 0;
+
     /** The position of the nice value among the fields after the name in a thread's status. */
     private static final int NICE_FIELD = 16;
 
@@ -31,6 +33,12 @@ public final class ThreadPriorities {
             changed += setNice(thread.id(), nice(thread.status()) + steps) ? 1 : 0;
         }
         return changed;
+    }
+
+    /** Like {@link #lower}, for the calling platform thread. Returns false if that has failed. */
+    public static boolean lowerOwn(int steps) {
+        int nice = (int) CFunction.named("getpriority").call(PRIO_PROCESS, CALLING_THREAD, 0, 0);
+        return setNice(CALLING_THREAD, nice + steps);
     }
 
     /**

@@ -1,5 +1,6 @@
 package dev.plinth.keyspaces.threads;
 
+import dev.plinth.server.shared.threads.Scheduling;
 import dev.plinth.walio.io.Clock;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
@@ -271,6 +272,11 @@ final class FairPool implements AutoCloseable {
             }
             long now = clock.monotonicNanos();
             boolean hasRoom = hasRoom(now, isFull ? ENDLESS_NANOS : limits.stuckNanos());
+            if (hasRoom && idle.isEmpty() && Scheduling.isInBackground()) {
+                // A new thread would inherit the low priority, and could never raise it again.
+                alarms.execute(this::dispatchAgain);
+                return;
+            }
             Worker worker = !hasRoom ? null : idle.isEmpty() ? newWorker() : idle.pop();
             if (worker == null) {
                 planCheck();
@@ -314,6 +320,15 @@ final class FairPool implements AutoCloseable {
         lock.lock();
         try {
             isCheckPlanned = false;
+            dispatch();
+        } finally {
+            lock.unlock();
+        }
+    }
+
+    private void dispatchAgain() {
+        lock.lock();
+        try {
             dispatch();
         } finally {
             lock.unlock();

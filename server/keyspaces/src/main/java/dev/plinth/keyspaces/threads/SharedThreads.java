@@ -60,7 +60,7 @@ public final class SharedThreads implements ReplicaThreads, AutoCloseable {
     private final FairPool transfers;
 
     /**
-     * Starts no thread yet.
+     * Starts only the thread for alarms.
      *
      * @param sockets the event loops, which run raft's turns when they bring it work
      */
@@ -71,14 +71,17 @@ public final class SharedThreads implements ReplicaThreads, AutoCloseable {
         halfOfCores = cores / 2;
         alarms = new ScheduledThreadPoolExecutor(1, threads("alarm", Scheduling::urgently));
         alarms.setRemoveOnCancelPolicy(true);
+        alarms.prestartCoreThread();
         int syncs = Math.max(cores, SYNCS_AT_ONCE);
         // Raft never blocks, and the log waits only for the disk. If their turns take long, more
         // threads would harm.
         agents.put(AgentRunner.Work.RAFT, urgent("raft", capped(cores, 2 * cores, 20)));
         agents.put(AgentRunner.Work.LOG, urgent("wal", capped(syncs, syncs + SPARE_THREADS, 50)));
         agents.put(AgentRunner.Work.APPLY, urgent("apply", growing(cores, SPARE_THREADS, 4)));
-        agents.put(AgentRunner.Work.COMMIT, patient("commit", growing(cores, SPARE_THREADS, 25)));
-        agents.put(AgentRunner.Work.UPKEEP, patient("upkeep", growing(cores, SPARE_THREADS, 25)));
+        agents.put(
+                AgentRunner.Work.COMMIT, background("commit", growing(cores, SPARE_THREADS, 25)));
+        agents.put(
+                AgentRunner.Work.UPKEEP, background("upkeep", growing(cores, SPARE_THREADS, 25)));
         reads = urgent("read", growing(cores, SPARE_THREADS, 4));
         deliveries = urgent("watch", growing(cores, SPARE_THREADS, 4));
         timers = urgent("timer", growing(1, SPARE_THREADS, 4));
@@ -87,7 +90,7 @@ public final class SharedThreads implements ReplicaThreads, AutoCloseable {
                 pool(growing(halfOfCores, cores + halfOfCores + 4, 100), this::computingThread);
         // A check takes about a second at most, and then the next keyspace has its turn.
         passwords = patient("login", capped(halfOfCores, cores + 1, 200));
-        transfers = patient("transfer", growing(SYNCS_AT_ONCE, SPARE_TRANSFERS, 5));
+        transfers = background("transfer", growing(SYNCS_AT_ONCE, SPARE_TRANSFERS, 5));
     }
 
     private static FairPool.Limits capped(int width, int threadsMax, long stuckMillis) {
@@ -107,9 +110,14 @@ public final class SharedThreads implements ReplicaThreads, AutoCloseable {
         return pool(limits, threads(name, Scheduling::patiently));
     }
 
+    /** One keyspace's flushes, compactions and snapshots must give way to the others' calls. */
+    private FairPool background(String name, FairPool.Limits limits) {
+        return pool(limits, threads(name, Scheduling::inBackground));
+    }
+
     private Thread computingThread(Runnable work) {
         return new ComputingThread(
-                Scheduling.patiently(work),
+                Scheduling.inBackground(work),
                 () -> (double) computations.running() / Math.max(2, halfOfCores),
                 clock,
                 LockSupport::parkNanos);

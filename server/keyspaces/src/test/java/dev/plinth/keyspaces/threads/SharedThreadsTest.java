@@ -12,6 +12,9 @@ import dev.plinth.server.shared.threads.CallThreads;
 import dev.plinth.server.testing.QuietLog;
 import dev.plinth.walio.io.Clock;
 import dev.plinth.walio.io.SystemClock;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
 import java.util.List;
 import java.util.Queue;
 import java.util.concurrent.BlockingQueue;
@@ -22,6 +25,7 @@ import java.util.concurrent.Executor;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
 import java.util.concurrent.Future;
+import java.util.concurrent.FutureTask;
 import java.util.concurrent.LinkedBlockingQueue;
 import java.util.concurrent.RejectedExecutionException;
 import java.util.concurrent.Semaphore;
@@ -62,6 +66,25 @@ class SharedThreadsTest {
         driver.start();
         parts.onClose("agent", driver);
         return driver;
+    }
+
+    private static int ownNice() throws IOException {
+        String status = Files.readString(Path.of("/proc/thread-self/stat"));
+        return Integer.parseInt(status.substring(status.lastIndexOf(')') + 2).split(" ", -1)[16]);
+    }
+
+    @Test
+    void backgroundWorkHasALowerPriorityAndDoesNotPassItOn() throws Exception {
+        CallThreads calls = replica.calls().get();
+        FutureTask<Integer> read = new FutureTask<>(SharedThreadsTest::ownNice);
+        FutureTask<Integer> computation =
+                new FutureTask<>(() -> {
+                    calls.reads().execute(read);
+                    return ownNice();
+                });
+        calls.computations().execute(computation);
+        assertThat(computation.get()).isEqualTo(Math.min(19, ownNice() + 5));
+        assertThat(read.get()).isEqualTo(ownNice());
     }
 
     @Test

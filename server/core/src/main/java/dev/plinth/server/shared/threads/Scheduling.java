@@ -39,6 +39,8 @@ public final class Scheduling {
     /** The compilers outlive a member that starts again, and must not be lowered twice. */
     private static final Set<String> SETTLED = ConcurrentHashMap.newKeySet();
 
+    private static final ThreadLocal<Boolean> IS_LOWERED = ThreadLocal.withInitial(() -> false);
+
     private Scheduling() {}
 
     /**
@@ -113,6 +115,19 @@ public final class Scheduling {
     /** The same for a thread with long work, which would inherit the slice of a socket's thread. */
     public static Runnable patiently(Runnable work) {
         return withSlice(LONG_SLICE_NANOS, work);
+    }
+
+    /** Like {@link #patiently}, and the thread gets as small a share as the committer. */
+    public static Runnable inBackground(Runnable work) {
+        return patiently(() -> {
+            IS_LOWERED.set(ThreadPriorities.lowerOwn(WRITER_NICE));
+            work.run();
+        });
+    }
+
+    /** Whether this thread runs {@link #inBackground}, as would any thread that it starts. */
+    public static boolean isInBackground() {
+        return IS_LOWERED.get();
     }
 
     private static Runnable withSlice(long nanos, Runnable work) {
