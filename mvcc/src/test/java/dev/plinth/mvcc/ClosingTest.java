@@ -24,7 +24,7 @@ final class ClosingTest {
             try (ReadView view = member.store().read()) {
                 closer = Thread.ofPlatform().start(member::close);
                 while (closer.isAlive() && closer.getState() != Thread.State.TIMED_WAITING) {
-                    Thread.yield();
+                    Thread.onSpinWait();
                 }
                 assertThat(view.range(RangeQuery.ofKey(KEY)).count()).isEqualTo(1);
                 assertThatThrownBy(member.store()::read)
