@@ -19,11 +19,13 @@ import dev.plinth.server.shared.agent.Agent;
 import dev.plinth.server.shared.agent.AgentThread;
 import dev.plinth.server.shared.lifecycle.RunningParts;
 import dev.plinth.server.shared.lifecycle.StartException;
+import dev.plinth.server.shared.threads.Scheduling;
 import dev.plinth.server.state.storage.MarkFile;
 import java.security.SecureRandom;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
+import java.util.concurrent.ThreadFactory;
 import java.util.concurrent.TimeUnit;
 
 /**
@@ -100,9 +102,10 @@ record RunningKeyspaces(
 
     /** Its threads end when they have been idle for a minute. */
     private static ExecutorService workers(RunningParts parts) {
+        ThreadFactory named = Thread.ofPlatform().daemon().name("keyspace-files-", 0).factory();
         ExecutorService workers =
                 Executors.newCachedThreadPool(
-                        Thread.ofPlatform().daemon().name("keyspace-files-", 0).factory());
+                        work -> named.newThread(Scheduling.inBackground(work)));
         parts.onClose(
                 "work on the files of keyspaces",
                 () -> {
