@@ -71,7 +71,7 @@ final class Account implements Comparable<Account> {
      */
     boolean hasRoom(long cost, Window window) {
         if (parent == null) {
-            return window.hasRoom(runningCost, running);
+            return runningCost < window.cost() || running < window.callsMin;
         }
         double room = share() * window.cost();
         return party.level == Party.KEYSPACE ? runningCost < room : runningCost + cost <= room;

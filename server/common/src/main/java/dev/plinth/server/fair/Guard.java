@@ -37,14 +37,6 @@ final class Guard {
 
     private List<Party> usedElsewhere = List.of();
 
-    private boolean hasKeyspaceVictim;
-    private long keyspaceVictimNanos;
-
-    /** Whether the calls of two keyspaces have met in the second before the last call. */
-    boolean hasKeyspaceVictim() {
-        return hasKeyspaceVictim;
-    }
-
     boolean isOn() {
         return isOn;
     }
@@ -63,17 +55,10 @@ final class Guard {
         // Long enough for its next call.
         long nanos = Math.clamp(2 * (now - connection.lastNanos), NANOS_MIN, NANOS_MAX);
         boolean isCounted = isOn && connection.lightPeriod == period;
-        Party keyspace = connection.above(Party.KEYSPACE);
-        if (allLoad > keyspace.load || isAnotherUsedElsewhere(keyspace)) {
-            keyspaceVictimNanos = now;
-            hasKeyspaceVictim = true;
-        } else if (now - keyspaceVictimNanos >= NANOS_MIN) {
-            hasKeyspaceVictim = false;
-        }
         if (allLoad > user.load) {
             keepOn(nanos, now);
             hasOtherReason = true;
-        } else if (isAnotherUsedElsewhere(keyspace)) {
+        } else if (isAnotherUsedElsewhere(connection.above(Party.KEYSPACE))) {
             raise(now);
         } else if (othersLoad >= HARMFUL_COST && Math.min(heaviest, othersLoad) > UNEVEN * peak) {
             keepOn(nanos, now);

@@ -127,11 +127,8 @@ public final class Scheduler {
             Account account = connection.account(lane);
             Account all = root.account(lane);
             Window window = windowOf(lane);
-            if (lane == Lane.WRITES) {
-                window.isStrict = guard.hasKeyspaceVictim();
-                if (cost >= LARGE_COST && !all.hasRoom(cost, window)) {
-                    guard.raise(now);
-                }
+            if (lane == Lane.WRITES && cost >= LARGE_COST && !all.hasRoom(cost, window)) {
+                guard.raise(now);
             }
             boolean skips = isVital && connection.above(Party.USER).skippers < SKIPPERS_MAX;
             boolean starts =

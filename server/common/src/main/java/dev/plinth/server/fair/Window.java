@@ -10,8 +10,7 @@ package dev.plinth.server.fair;
  * moment has raised would stay. So the window then closes now and again, for one measurement.
  *
  * <p>Large writes cannot tell the base, because their size may explain their time. So the target is
- * also at least half more than the quickest write takes. A <i>strict</i> window makes no allowance
- * for size. If large writes miss its target, they run one at a time, and the disk has pauses.
+ * also at least half more than the quickest write takes.
  *
  * <p>Not thread-safe.
  */
@@ -48,8 +47,6 @@ final class Window {
     /** So many calls may run however large they are, which keeps all threads at work. */
     final int callsMin;
 
-    boolean isStrict;
-
     private long cost = COST_FIRST;
     private long baseNanos = BASE_NANOS_MIN;
 
@@ -81,13 +78,8 @@ final class Window {
         return isProbing ? COST_MIN : cost;
     }
 
-    /** Whether one more call may start, however large it is. */
-    boolean hasRoom(long runningCost, int running) {
-        return runningCost < cost() || (!isStrict && running < callsMin);
-    }
-
     private long targetNanos() {
-        return Math.max(TARGET_BASES * baseNanos, isStrict ? 0 : quickestNanos + quickestNanos / 2);
+        return Math.max(TARGET_BASES * baseNanos, quickestNanos + quickestNanos / 2);
     }
 
     void heldBack() {

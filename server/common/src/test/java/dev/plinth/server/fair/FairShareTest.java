@@ -99,16 +99,6 @@ final class FairShareTest {
     }
 
     @Test
-    void anotherKeyspaceWaitsForOnlyOneLargeCallOnASlowMachine() {
-        member.nanosPerCost = 20;
-        Load hog = hog(main, "", LARGE, 1, 64);
-        Load polite = polite(member.scheduler.open("tenant", () -> 0));
-        measure(4 * SECOND, hog, polite);
-        assertThat(polite.p99()).isLessThan(10 * MILLI);
-        assertThat(hog.use(MEASURED)).isGreaterThan(0.8);
-    }
-
-    @Test
     void latencyRecoversWithinAFloodAfterTheDiskWasSlow() {
         member.distanceNanos = () -> 10 * MILLI;
         Load hog = hog(main, "", 16 * SMALL, 1, 500);
