@@ -127,9 +127,7 @@ public final class Scheduler {
             Account account = connection.account(lane);
             Account all = root.account(lane);
             Window window = windowOf(lane);
-            if (lane == Lane.WRITES && cost >= LARGE_COST && !all.hasRoom(cost, window)) {
-                guard.raise(now);
-            }
+            lookForPile(lane, cost, now);
             boolean skips = isVital && connection.above(Party.USER).skippers < SKIPPERS_MAX;
             boolean starts =
                     skips || (!guard.isOn() && all.waiting == 0) || account.letsPass(cost, window);
@@ -148,6 +146,14 @@ public final class Scheduler {
             account.enqueue(ticket);
             window.heldBack();
             return Ticket.Entry.WAITING;
+        }
+    }
+
+    private void lookForPile(Lane lane, long cost, long now) {
+        if (lane == Lane.WRITES
+                && cost >= LARGE_COST
+                && !root.account(lane).hasRoom(cost, windowOf(lane))) {
+            guard.raise(now);
         }
     }
 
@@ -272,6 +278,7 @@ public final class Scheduler {
         Window window = windowOf(account.lane);
         while (account.waiting > 0) {
             Ticket next = account.next();
+            lookForPile(account.lane, next.cost, now);
             if (guard.isOn() && !account.hasRoom(next.cost, window)) {
                 return;
             }

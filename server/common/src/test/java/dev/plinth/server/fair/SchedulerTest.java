@@ -82,6 +82,9 @@ final class SchedulerTest {
         assertThat(scheduler.waiting()).containsEntry(List.of("main", "hog"), 62);
         first.leave(true);
         assertThat(scheduler.waiting()).containsEntry(List.of("main", "hog"), 61);
+        now += 2 * SECOND;
+        scheduler.secondPassed();
+        assertThat(scheduler.waiting()).containsEntry(List.of("main", "hog"), 61);
         assertThat(write(other, 1).state).isEqualTo(State.RUNS);
     }
 

@@ -165,7 +165,8 @@ final class FairCallsTest {
 
     private void flood() {
         for (int i = 0; i < FLOOD; i++) {
-            var _ = put(hog, "k", LARGE);
+            // Larger ones would wait even without a victim.
+            var _ = put(hog, "k", LARGE / 2);
         }
         var _ = put(polite, "k", 1);
         assertThat(around.member.proposals).hasSize(FLOOD + 1);
