@@ -152,6 +152,13 @@ public final class KeyValueStore implements PreviousPairs, AutoCloseable {
         }
     }
 
+    /** Call this with an epoch pinned, which then keeps the index from being freed. */
+    void requireOpen() {
+        if (isClosed) {
+            throw new DatabaseException.NotOpen();
+        }
+    }
+
     /**
      * Opens a view of a state that {@link #restore} has replaced. Something else must keep that
      * state open.

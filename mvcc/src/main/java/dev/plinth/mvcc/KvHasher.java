@@ -83,6 +83,7 @@ final class KvHasher {
             while (more) {
                 int ticket = epochs.pin();
                 try {
+                    store.requireOpen();
                     Published pinned = store.published();
                     if (!KeyValueStore.isSame(pinned.backend(), published.backend())) {
                         return REPLACED;
