@@ -1,6 +1,7 @@
 package dev.plinth.keyspaces.memory;
 
 import dev.plinth.keyspaces.memory.MemoryDivision.Loan;
+import dev.plinth.mvcc.backend.BackendOptions;
 import dev.plinth.server.boot.engine.Engine;
 import dev.plinth.server.boot.engine.MemberCore;
 import dev.plinth.server.boot.engine.Surroundings;
@@ -35,6 +36,12 @@ public final class KeyspaceEngines implements ReplicaEngines {
     private static final long MAP_BYTES = 128 << 20;
 
     private static final long GROWTH_BYTES = 1 << 20;
+
+    /**
+     * The write buffer holds up to 32 times this. A larger one would overflow the collector's
+     * survivor space, and the long pauses that follow stop all keyspaces.
+     */
+    private static final long FLUSH_BYTES = 128 << 10;
 
     /** The least that is worth guaranteeing: two calls at once, and about 2,000 keys. */
     private static final Map<Kind, Long> LEAST_BYTES =
@@ -82,7 +89,7 @@ public final class KeyspaceEngines implements ReplicaEngines {
                                         .withInitialMapBytes(MAP_BYTES)
                                         .withAllocationStepBytes(GROWTH_BYTES)
                                         .withPopulate(false),
-                                EngineOptions.SERVER.backend())
+                                withSmallBuffer(EngineOptions.SERVER.backend()))
                         .forMemory(MemoryPlan.ofProcess(), MemberCore::memoryBytes);
         mainMemory = memory;
         for (Kind kind : Kind.values()) {
@@ -98,6 +105,15 @@ public final class KeyspaceEngines implements ReplicaEngines {
                 main.config().identity().walDir() == null
                         ? null
                         : new DiskReserve(main.disk(), main.dir().wal(), main.clock(), main.log());
+    }
+
+    private static BackendOptions withSmallBuffer(BackendOptions usual) {
+        return new BackendOptions(
+                usual.flushIntervalNanos(),
+                usual.flushOperations(),
+                FLUSH_BYTES,
+                usual.checkpointIntervalNanos(),
+                usual.checkpointBytes());
     }
 
     private static WritePath writePathOf(OpenedMember main) {
