@@ -80,8 +80,7 @@ public final class SharedThreads implements ReplicaThreads, AutoCloseable {
         agents.put(AgentRunner.Work.APPLY, urgent("apply", growing(cores, SPARE_THREADS, 4)));
         agents.put(
                 AgentRunner.Work.COMMIT, background("commit", growing(cores, SPARE_THREADS, 25)));
-        agents.put(
-                AgentRunner.Work.UPKEEP, background("upkeep", growing(cores, SPARE_THREADS, 25)));
+        agents.put(AgentRunner.Work.UPKEEP, patient("upkeep", growing(cores, SPARE_THREADS, 25)));
         reads = urgent("read", growing(cores, SPARE_THREADS, 4));
         deliveries = urgent("watch", growing(cores, SPARE_THREADS, 4));
         timers = urgent("timer", growing(1, SPARE_THREADS, 4));

@@ -99,7 +99,7 @@ public final class Loops {
                 });
         Agents agents = Agents.of(engine, consensus, clock, metrics);
         Driver committer = runner.drive(agents.committer(), Work.COMMIT);
-        Driver compactor = runner.drive(agents.compactor(), Work.UPKEEP);
+        Driver compactor = runner.drive(agents.compactor(), Work.COMMIT);
         Driver watches = runner.drive(agents.watches(), Work.UPKEEP);
         agents.committer().onWork(committer::wake);
         engine.store().compactor().onWork(compactor::wake);

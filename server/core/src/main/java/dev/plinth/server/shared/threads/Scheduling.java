@@ -125,9 +125,12 @@ public final class Scheduling {
         });
     }
 
-    /** Whether this thread runs {@link #inBackground}, as would any thread that it starts. */
+    /**
+     * Whether this thread may have a low priority, which a thread that it starts would inherit. Any
+     * thread may have started the carrier of a virtual one.
+     */
     public static boolean isInBackground() {
-        return IS_LOWERED.get();
+        return Thread.currentThread().isVirtual() || IS_LOWERED.get();
     }
 
     private static Runnable withSlice(long nanos, Runnable work) {
