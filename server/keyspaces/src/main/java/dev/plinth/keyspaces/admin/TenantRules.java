@@ -48,7 +48,8 @@ record TenantRules(Catalog now, List<String> memberUrls, List<Visitor> tenants) 
             // An operator who takes a port or a name from a keyspace means to shut its clients out.
             boolean isMeant =
                     from.name().equals(changed)
-                            && !(to instanceof Choice.To)
+                            && !(to instanceof Choice.To(Keyspace other)
+                                    && other.state() != Keyspace.State.DELETED)
                             && !to.equals(new Choice.Refused(Refusal.AMBIGUOUS));
             if (!isMeant && !store(to).equals(from.name())) {
                 moves.add(

@@ -24,6 +24,7 @@ final class Confirmations {
     private final Desk desk;
     private final List<Call> calls = new ArrayList<>();
     private boolean isBusy;
+    private boolean hasWarned;
 
     Confirmations(Desk desk) {
         this.desk = desk;
@@ -49,8 +50,23 @@ final class Confirmations {
                                 })
                                 .thenCompose(_ -> desk.kept().portsSettled())
                                 .thenCompose(_ -> desk.kept().change(change)),
-                        _ -> isBusy = false,
-                        _ -> desk.turns().after(PAUSE_NANOS, () -> isBusy = false));
+                        _ -> {
+                            isBusy = false;
+                            hasWarned = false;
+                        },
+                        this::failed);
+    }
+
+    private void failed(Throwable cause) {
+        if (!hasWarned) {
+            hasWarned = true;
+            desk.log()
+                    .warn(
+                            "cannot confirm a keyspace's new port or name yet",
+                            "error",
+                            String.valueOf(cause.getMessage()));
+        }
+        desk.turns().after(PAUSE_NANOS, () -> isBusy = false);
     }
 
     /** Completes a call when clients can use an address, or fails it with what that waits for. */

@@ -117,6 +117,16 @@ class KeyspaceChangesTest extends OnFakeCluster {
     }
 
     @Test
+    void aDeletedKeyspaceDoesNotKeepItsSuccessorFromLeavingThePort() {
+        keyspace("create old --port 3000");
+        keyspace("delete old --confirm old");
+        keyspace("create shop --port 3000");
+        second.tenants.add(new Visitor(3000, "", "", false));
+        keyspace("update shop --port 3001");
+        assertThat(keyspace("list")).contains("3001");
+    }
+
+    @Test
     void aMemberThatCannotBeAskedOnlyStopsWhatMayShutClientsOut() {
         second.stop();
         assertThat(failing("create a --server-name a.db.example --command-timeout 500ms"))
