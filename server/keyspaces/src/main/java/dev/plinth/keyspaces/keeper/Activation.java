@@ -2,9 +2,11 @@ package dev.plinth.keyspaces.keeper;
 
 import dev.plinth.keyspaces.catalog.Change;
 import dev.plinth.keyspaces.catalog.Keyspace;
+import dev.plinth.keyspaces.catalog.ReplicaIds;
 import dev.plinth.keyspaces.replica.Replica;
 import dev.plinth.server.state.cluster.ClusterMember;
 import java.util.List;
+import java.util.Set;
 import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
 
@@ -13,7 +15,7 @@ final class Activation {
     /** The founder activates at once. The others step in if it has stopped. */
     private static final long DEPUTY_NANOS = TimeUnit.SECONDS.toNanos(3);
 
-    /** How long the others have to finish without a founder that has left the cluster. */
+    /** How long the others have to finish without members that have left the cluster. */
     private static final long ABANDONED_NANOS = TimeUnit.MINUTES.toNanos(1);
 
     private static final long KEEP_MILLIS = TimeUnit.HOURS.toMillis(24);
@@ -54,8 +56,8 @@ final class Activation {
             return true;
         }
         completeSinceNanos = null;
-        if (isFounder ? isDefective : isAbandoned(keyspace)) {
-            chores.log().warn("giving up a creation, because the first replica is gone");
+        if ((isFounder && isDefective) || isAbandoned(keyspace, replica)) {
+            chores.log().warn("giving up a creation, because its first replicas are gone");
             chores.propose(
                     new Change.Delete(
                             keyspace.clusterId(),
@@ -66,11 +68,24 @@ final class Activation {
         return false;
     }
 
-    private boolean isAbandoned(Keyspace keyspace) {
-        if (desk.main().members().members().containsKey(keyspace.founderId())) {
+    /** A keyspace that is being created does not keep the cluster from removing its voters. */
+    private boolean isAbandoned(Keyspace keyspace, @Nullable Replica replica) {
+        Set<Long> members = desk.main().members().members().keySet();
+        if (members.contains(keyspace.founderId())
+                && (replica == null || hasMajority(desk.kept().group(replica), members))) {
+            abandonedSinceNanos = null;
             return false;
         }
         abandonedSinceNanos = abandonedSinceNanos == null ? chores.now() : abandonedSinceNanos;
         return chores.isOver(abandonedSinceNanos + ABANDONED_NANOS);
+    }
+
+    /** A replica that waits for its first snapshot knows no voters. */
+    private static boolean hasMajority(Group group, Set<Long> members) {
+        long remaining =
+                group.voters().stream()
+                        .filter(id -> members.stream().anyMatch(on -> ReplicaIds.isOn(id, on)))
+                        .count();
+        return group.voters().isEmpty() || remaining > group.voters().size() / 2;
     }
 }
