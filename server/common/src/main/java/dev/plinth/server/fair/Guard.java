@@ -87,7 +87,7 @@ final class Guard {
                 || (usedElsewhere.size() == 1 && !usedElsewhere.getFirst().equals(keyspace));
     }
 
-    /** Call this for a victim that is not a call of this process. */
+    /** Call this for a victim that has made no call here: it is elsewhere, or yet to come. */
     void raise(long now) {
         keepOn(NANOS_MIN, now);
         hasOtherReason = true;

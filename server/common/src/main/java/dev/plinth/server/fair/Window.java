@@ -91,9 +91,9 @@ final class Window {
     }
 
     /** Call this before {@link #done} for a write. */
-    void wrote(Ticket ticket, boolean isLast, long nowNanos) {
+    void wrote(Ticket ticket, boolean endsAlone, long nowNanos) {
         long nanos = nowNanos - ticket.sinceNanos;
-        boolean wasAlone = isLast && ticket.lightLoad == ticket.cost;
+        boolean wasAlone = endsAlone && ticket.lightLoad == ticket.cost;
         if (wasAlone || quickestNanos == 0 || nanos < quickestNanos) {
             quickestNanos = nanos;
         }

@@ -2,28 +2,19 @@ package dev.plinth.keyspaces.keeper;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import dev.plinth.walio.io.Clock;
+import dev.plinth.server.testing.TestClock;
 import java.util.ArrayList;
 import java.util.List;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 
-class StartsTest implements Clock {
+class StartsTest {
     private long nowNanos;
     private boolean isUnderWay;
     private final List<Long> looked = new ArrayList<>();
-    private final Turns turns = new Turns(Runnable::run, this, () -> {});
+    private final Turns turns =
+            new Turns(Runnable::run, TestClock.ofNanos(() -> nowNanos), () -> {});
     private final Starts starts = new Starts(8, turns, looked::add);
-
-    @Override
-    public long monotonicNanos() {
-        return nowNanos;
-    }
-
-    @Override
-    public long wallMillis() {
-        return 0;
-    }
 
     @BeforeEach
     void fill() {

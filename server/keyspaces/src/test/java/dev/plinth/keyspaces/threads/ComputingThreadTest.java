@@ -3,24 +3,14 @@ package dev.plinth.keyspaces.threads;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.plinth.mvcc.backend.Paced;
-import dev.plinth.walio.io.Clock;
+import dev.plinth.server.testing.TestClock;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 
-class ComputingThreadTest implements Clock {
+class ComputingThreadTest {
     private static final long MILLI = 1_000_000;
 
     private long nowNanos;
-
-    @Override
-    public long monotonicNanos() {
-        return nowNanos;
-    }
-
-    @Override
-    public long wallMillis() {
-        return 0;
-    }
 
     @ParameterizedTest
     @CsvSource({"0.5, 100", "1, 100", "30, 3000"})
@@ -32,7 +22,12 @@ class ComputingThreadTest implements Clock {
                         Paced.betweenSteps();
                     }
                 };
-        Thread thread = new ComputingThread(work, () -> load, this, nanos -> nowNanos += nanos);
+        Thread thread =
+                new ComputingThread(
+                        work,
+                        () -> load,
+                        TestClock.ofNanos(() -> nowNanos),
+                        nanos -> nowNanos += nanos);
         thread.start();
         thread.join();
         assertThat(nowNanos).isEqualTo(millis * MILLI);
