@@ -49,12 +49,20 @@ record SnapshotCommands(String launcher, ProcessGuardian guardian) {
         Process process = guardian.start(builder);
         try {
             if (!process.waitFor(LIMIT) || process.exitValue() != 0) {
-                throw new IOException("ctl: " + Files.readString(errors).strip());
+                throw new IOException(reason(Files.readString(errors)));
             }
         } finally {
             process.destroyForcibly();
         }
         // The tool prints the keyspaces under the same names as an outcome has.
         return InsightCalls.decode(StringValue.of(Files.readString(out)), Outcome.class);
+    }
+
+    /** Leaves out the warnings, because they may quote a refusal that did not end the command. */
+    static String reason(String errors) {
+        int last = ("\n" + errors).lastIndexOf("\nError: ");
+        return last < 0
+                ? "ctl has named no error, so the change " + Tenant.UNKNOWN + ": " + errors.strip()
+                : "ctl: " + errors.substring(last).strip();
     }
 }

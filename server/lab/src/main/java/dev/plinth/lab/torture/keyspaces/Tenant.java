@@ -26,6 +26,9 @@ final class Tenant {
     static final int PORTS = 2;
     static final String CHANGES_HOLD = "an acknowledged change of a keyspace holds";
 
+    /** The words of a failure whose outcome is unknown, whichever cause it quotes. */
+    static final String UNKNOWN = "may still take effect";
+
     /** The words of the refusals that are known to change nothing. */
     private static final List<String> REFUSALS =
             List.of(
@@ -271,13 +274,17 @@ final class Tenant {
             return outcome;
         } catch (IOException e) {
             String reason = String.valueOf(e.getMessage());
-            boolean isRefused = REFUSALS.stream().anyMatch(reason::contains);
+            boolean isRefused = isRefusal(reason);
             String verdict = isRefused ? "refused" : "in doubt";
             journal.note("%s is %s: %s".formatted(subject, verdict, reason));
             journal.count(verdict);
             doubt = isRefused ? null : ifUnknown;
             return null;
         }
+    }
+
+    static boolean isRefusal(String reason) {
+        return !reason.contains(UNKNOWN) && REFUSALS.stream().anyMatch(reason::contains);
     }
 
     /** A change has happened whole or not at all. A creation that has begun gets its time. */

@@ -82,6 +82,21 @@ class KeyspaceChecksTest {
         assertThat(expected.contradiction(List.of(former))).isNull();
     }
 
+    private static boolean isRefusal(String errors) {
+        return Tenant.isRefusal(SnapshotCommands.reason(errors));
+    }
+
+    @Test
+    void onlyTheErrorOfACommandCanBeARefusal() {
+        String warning = "Warning: cannot ask member m2 (Error: so no keyspace can be changed)\n";
+        assertThat(isRefusal(warning + "Error: a new keyspace needs all members\n")).isTrue();
+        assertThat(isRefusal("Error: nothing was changed\n")).isTrue();
+        assertThat(isRefusal(warning + "Error: connection reset\n")).isFalse();
+        assertThat(isRefusal(warning)).isFalse();
+        assertThat(isRefusal("Error: m2 is leaving the cluster; it may still take effect"))
+                .isFalse();
+    }
+
     private static String line(String level, String time, String text) {
         return "{\"level\":\"%s\",\"ts\":\"2026-01-02T%s\",\"msg\":\"%s\"}"
                 .formatted(level, time, text);
