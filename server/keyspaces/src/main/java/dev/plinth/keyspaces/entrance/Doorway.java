@@ -20,6 +20,7 @@ import java.util.Map;
 import java.util.Objects;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.Future;
+import java.util.concurrent.RejectedExecutionException;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.function.Consumer;
@@ -176,8 +177,11 @@ final class Doorway {
             StoreServices built;
             try {
                 built = tenant.connected();
+            } catch (RejectedExecutionException _) {
+                // The replica has closed since the decision.
+                cut();
+                return;
             } catch (StartException | RuntimeException e) {
-                // The replica may have closed since the decision.
                 if (warnings.take()) {
                     log.error("cannot serve a client of a keyspace", e);
                 }

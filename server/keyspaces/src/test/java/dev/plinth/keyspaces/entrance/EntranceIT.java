@@ -157,6 +157,16 @@ class EntranceIT {
     }
 
     @Test
+    void connectionToAClosingReplicaIsCutQuietly() throws Exception {
+        open(shop(ACTIVE));
+        opened.remove(shop);
+        shop.close();
+        WayIn own = way(ownPort, "", "shop");
+        assertThatThrownBy(() -> clusterId(own)).hasMessageContaining("UNAVAILABLE");
+        assertThat(log.toString(UTF_8)).doesNotContain("cannot serve a client");
+    }
+
+    @Test
     void everyProtocolFindsItsStoreAndNothingElse() throws Exception {
         open(shop(ACTIVE));
         WayIn own = way(ownPort, "", "shop");

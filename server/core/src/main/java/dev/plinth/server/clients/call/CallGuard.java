@@ -15,6 +15,7 @@ import dev.plinth.server.state.apply.MvccRefusals;
 import dev.plinth.server.state.result.RefusedException;
 import io.grpc.Status;
 import io.grpc.StatusRuntimeException;
+import java.util.concurrent.RejectedExecutionException;
 
 /**
  * The checks at the start of every call. The cluster must have agreed on a version, a learner only
@@ -85,7 +86,8 @@ public final class CallGuard {
             case RefusedException refused -> ErrorMapping.status(refused);
             case MvccException refused -> ErrorMapping.status(MvccRefusals.refusal(refused));
             case StatusRuntimeException known -> known.getStatus();
-            case DatabaseException.NotOpen _ ->
+            // Only the password threads can be full, and their caller handles that.
+            case DatabaseException.NotOpen _, RejectedExecutionException _ ->
                     ErrorMapping.status(RefusedException.of(EtcdError.STOPPED));
             // The log has a line for the page already, however many calls fail.
             case DatabaseException.Corrupted _ ->
