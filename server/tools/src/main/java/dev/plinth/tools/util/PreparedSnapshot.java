@@ -53,9 +53,15 @@ public final class PreparedSnapshot implements AutoCloseable {
         if (URL.matcher(from).matches()) {
             return;
         }
-        if (from.isEmpty() || Files.isDirectory(context.requireFile(from))) {
+        if (from.isEmpty()) {
             throw ToolFailure.arguments(
                     "--from needs a snapshot file, or a backup as file:///DIRECTORY or s3://BUCKET/PREFIX");
+        }
+        Path file = context.requireFile(from);
+        if (Files.isDirectory(file)) {
+            throw ToolFailure.error(
+                    "%s is a directory; --from needs a snapshot file, or file://%s if it holds a backup"
+                            .formatted(from, file.toAbsolutePath().normalize()));
         }
         for (String flag : BACKUP_FLAGS) {
             if (flags.isGiven(flag)) {

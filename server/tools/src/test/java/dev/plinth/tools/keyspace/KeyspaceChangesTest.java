@@ -7,9 +7,11 @@ import dev.plinth.keyspaces.catalog.Catalog;
 import dev.plinth.keyspaces.entrance.Visitor;
 import dev.plinth.tools.insight.Ctl;
 import java.io.IOException;
+import java.nio.file.Path;
 import java.util.List;
 import java.util.Map;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
 
 class KeyspaceChangesTest extends OnFakeCluster {
     @Test
@@ -61,6 +63,13 @@ class KeyspaceChangesTest extends OnFakeCluster {
                     assertThat(run.code()).as(words).isEqualTo(2);
                     assertThat(run.err().lines().findFirst().orElseThrow()).contains(message);
                 });
+    }
+
+    @Test
+    void aDirectoryIsNoSnapshot(@TempDir Path folder) {
+        Ctl run = ctl("keyspace create a --port 3000 --from " + folder);
+        assertThat(run.code()).isOne();
+        assertThat(run.err()).contains(folder + " is a directory", "file://" + folder);
     }
 
     @Test
