@@ -41,6 +41,7 @@ final class CatalogRules {
         switch (change) {
             case Change.Create it -> create(it);
             case Change.Seat it -> seat(it);
+            case Change.Vote it -> vote(it);
             case Change.Activate it -> activate(it);
             case Change.Update it -> update(it);
             case Change.Delete it -> delete(it);
@@ -113,7 +114,11 @@ final class CatalogRules {
                 Map.of(change.founderId(), change.founderId()),
                 0,
                 new Keyspace.Origin(
-                        false, Math.max(0, change.keepReplacedMillis()), false, Set.of()));
+                        false,
+                        Math.max(0, change.keepReplacedMillis()),
+                        false,
+                        Set.of(),
+                        Set.of()));
     }
 
     private void checkNew(String name, Address address) throws RefusedException {
@@ -152,7 +157,8 @@ final class CatalogRules {
         if (keyspace.state() == State.DELETED || keyspace.isOrphan()) {
             throw refused("keyspace " + quoted(keyspace.name()) + " has no replicas");
         }
-        long member = staying(change.memberId()).id();
+        long member = change.memberId();
+        boolean isLearner = staying(member).isLearner();
         long replica = change.replicaId();
         Long before = keyspace.seats().get(member);
         if (replica == 0
@@ -167,9 +173,30 @@ final class CatalogRules {
                             + MemberIds.text(member));
         }
         Map<Long, Long> seats = new HashMap<>(keyspace.seats());
-        seats.keySet().retainAll(members.members().keySet());
         seats.put(member, replica);
-        content.put(keyspace.with(seats));
+        Set<Long> unconfirmed = new HashSet<>(keyspace.origin().unconfirmed());
+        // The end of a creation proves the votes of the cluster's voters.
+        if (!seats.equals(keyspace.seats()) && (isLearner || keyspace.state() == State.ACTIVE)) {
+            unconfirmed.add(member);
+        }
+        content.put(keyspace.with(seats).withUnconfirmed(unconfirmed));
+    }
+
+    private void vote(Change.Vote change) throws RefusedException {
+        Keyspace keyspace = existing(change.clusterId());
+        if (keyspace.state() != State.ACTIVE
+                || keyspace.seats().getOrDefault(change.memberId(), 0L) != change.replicaId()) {
+            throw refused(
+                    "replica "
+                            + MemberIds.text(change.replicaId())
+                            + " has no seat in an active keyspace");
+        }
+        Map<Long, Long> seats = new HashMap<>(keyspace.seats());
+        seats.keySet().retainAll(members.members().keySet());
+        Set<Long> unconfirmed = new HashSet<>(keyspace.origin().unconfirmed());
+        unconfirmed.retainAll(seats.keySet());
+        unconfirmed.remove(staying(change.memberId()).id());
+        content.put(keyspace.with(seats).withUnconfirmed(unconfirmed));
     }
 
     private void activate(Change.Activate change) throws RefusedException {
@@ -236,7 +263,11 @@ final class CatalogRules {
         }
         Set<Long> learners = new HashSet<>(members.confState().learners());
         learners.retainAll(keyspace.seats().keySet());
-        return deleted.withOrigin(keyspace.isOrphan(), learners);
+        // The group may have removed a leaving member, even if the cluster keeps it after all.
+        Set<Long> unconfirmed = new HashSet<>(content.leaving());
+        unconfirmed.retainAll(keyspace.seats().keySet());
+        unconfirmed.addAll(keyspace.origin().unconfirmed());
+        return deleted.withOrigin(keyspace.isOrphan(), learners).withUnconfirmed(unconfirmed);
     }
 
     private void retireUnused(Address names) {
@@ -260,22 +291,50 @@ final class CatalogRules {
         if (!keyspace.origin().wasActive()) {
             throw refused("the creation of keyspace " + name + " never ended; create it again");
         }
-        List<Long> voters = new ArrayList<>(keyspace.seats().keySet());
-        voters.removeAll(keyspace.origin().learners());
-        long remaining = voters.stream().filter(members.members()::containsKey).count();
-        if (remaining * 2 <= voters.size()) {
+        checkMajority(keyspace);
+        checkNew(keyspace.name(), keyspace.address());
+        content.put(keyspace.with(State.ACTIVE, 0));
+        content.reuse(keyspace.address());
+    }
+
+    /**
+     * A group that comes back without a majority would block all removals of members. So this
+     * counts each seat that may have a vote, and relies only on those that are known to have one.
+     */
+    private void checkMajority(Keyspace keyspace) throws RefusedException {
+        List<Long> seated = new ArrayList<>(keyspace.seats().keySet());
+        seated.removeAll(keyspace.origin().learners());
+        if (seated.stream().allMatch(this::stays)) {
+            return;
+        }
+        int voters = 0;
+        int remaining = 0;
+        for (long member : seated) {
+            if (!stays(member)) {
+                voters++;
+            } else if (!keyspace.origin().unconfirmed().contains(member)) {
+                voters++;
+                remaining++;
+            } else if (keyspace.seats().getOrDefault(member, member) != member) {
+                // The group may still count the replica that this one replaces.
+                voters++;
+            }
+        }
+        if (remaining * 2 <= voters) {
             throw refused(
                     "only "
                             + remaining
                             + " of the "
-                            + voters.size()
+                            + voters
                             + " members that had keyspace "
-                            + name
-                            + " are still in the cluster; create a new one from its files");
+                            + quoted(keyspace.name())
+                            + " are still in the cluster, have a vote in it and are not leaving;"
+                            + " create a new one from its files");
         }
-        checkNew(keyspace.name(), keyspace.address());
-        content.put(keyspace.with(State.ACTIVE, 0));
-        content.reuse(keyspace.address());
+    }
+
+    private boolean stays(long memberId) {
+        return members.members().containsKey(memberId) && !content.leaving().contains(memberId);
     }
 
     private void expire(Change.Expire change) throws RefusedException {

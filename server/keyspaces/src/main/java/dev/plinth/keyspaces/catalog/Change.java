@@ -26,6 +26,12 @@ public sealed interface Change {
 
     record Seat(long clusterId, long memberId, long replicaId) implements Change {}
 
+    /**
+     * A replica votes in its group, and no voter there belongs to a member that has left. This
+     * confirms its seat, and drops the seats of those members.
+     */
+    record Vote(long clusterId, long memberId, long replicaId) implements Change {}
+
     /** Ends a creation, and deletes the keyspace that had the name so far. */
     record Activate(long clusterId, long nowMillis) implements Change {}
 

@@ -66,7 +66,7 @@ final class Content {
                 leaving.add(member);
             }
         } else if (key.startsWith(HOLD)) {
-            holds.put(key.substring(HOLD.length()), new Hold(in.number(), in.rest()));
+            holds.put(key.substring(HOLD.length()), new Hold(in.number(), in.ids()));
         } else if (key.startsWith(SERVER_NAME) || key.startsWith(CLIENT_NAME)) {
             retired.put(key, in.number());
         } else {
@@ -131,7 +131,7 @@ final class Content {
             holds.put(key, hold);
             write(
                     HOLD + key,
-                    new Encoding.Out().numbers(hold.serial()).rest(hold.members()).bytes());
+                    new Encoding.Out().numbers(hold.serial()).ids(hold.members()).bytes());
         }
     }
 

@@ -63,6 +63,8 @@ final class Encoding {
                     case Change.Compare it -> out.numbers(10).constant(it.wish());
                     case Change.Copy it -> out.numbers(11).rows(it.rows()).flag(it.isBest());
                     case Change.Confirm it -> out.numbers(12, it.memberId(), it.serial());
+                    case Change.Vote it ->
+                            out.numbers(13, it.clusterId(), it.memberId(), it.replicaId());
                 };
         return whole.bytes();
     }
@@ -93,6 +95,7 @@ final class Encoding {
                     case 10 -> new Change.Compare(in.constant(Change.Wish.values()));
                     case 11 -> new Change.Copy(in.rows(), in.flag());
                     case 12 -> new Change.Confirm(in.number(), in.number());
+                    case 13 -> new Change.Vote(in.number(), in.number(), in.number());
                     default -> throw new IOException("unknown kind of change " + kind);
                 };
         return new Stamped(serial, change);
@@ -113,11 +116,14 @@ final class Encoding {
                                 keyspace.founderId(),
                                 keyspace.seats().size());
         new TreeMap<>(keyspace.seats()).forEach((member, replica) -> out.numbers(member, replica));
-        return out.numbers(keyspace.keepUntilMillis())
+        out.numbers(keyspace.keepUntilMillis())
                 .flag(keyspace.origin().wasActive())
                 .numbers(keyspace.origin().keepReplacedMillis(), keyspace.isOrphan() ? 0 : homeId)
-                .rest(keyspace.origin().learners())
-                .bytes();
+                .ids(keyspace.origin().learners());
+        if (!keyspace.origin().unconfirmed().isEmpty()) {
+            out.numbers(0).ids(keyspace.origin().unconfirmed());
+        }
+        return out.bytes();
     }
 
     static Keyspace decodeKeyspace(ByteString bytes, long homeId) throws IOException {
@@ -131,7 +137,8 @@ final class Encoding {
                 in.number(),
                 in.seats(),
                 in.number(),
-                new Keyspace.Origin(in.flag(), in.number(), in.number() != homeId, in.rest()));
+                new Keyspace.Origin(
+                        in.flag(), in.number(), in.number() != homeId, in.ids(), in.ids()));
     }
 
     static final class Out {
@@ -155,7 +162,7 @@ final class Encoding {
             return this;
         }
 
-        Out rest(Set<Long> numbers) {
+        Out ids(Set<Long> numbers) {
             return numbers(numbers.stream().mapToLong(number -> number).sorted().toArray());
         }
 
@@ -250,11 +257,17 @@ final class Encoding {
             return texts;
         }
 
-        /** A list at the end of the bytes needs no size. */
-        Set<Long> rest() throws IOException {
+        /**
+         * A list of member IDs needs no size. It ends with the bytes, or with 0, which is no ID.
+         */
+        Set<Long> ids() throws IOException {
             Set<Long> numbers = new TreeSet<>();
             while (!in.isAtEnd()) {
-                numbers.add(number());
+                long id = number();
+                if (id == 0) {
+                    break;
+                }
+                numbers.add(id);
             }
             return numbers;
         }

@@ -36,11 +36,18 @@ public record Keyspace(
      * @param keepReplacedMillis how long the keyspace that it replaces keeps its files
      * @param isOrphan see {@link Keyspace#isOrphan}
      * @param learners the members with a seat that were learners when it was last deleted
+     * @param unconfirmed the members with a seat that may have no vote, until their {@link
+     *     Change.Vote}
      */
     public record Origin(
-            boolean wasActive, long keepReplacedMillis, boolean isOrphan, Set<Long> learners) {
+            boolean wasActive,
+            long keepReplacedMillis,
+            boolean isOrphan,
+            Set<Long> learners,
+            Set<Long> unconfirmed) {
         public Origin {
             learners = Set.copyOf(learners);
+            unconfirmed = Set.copyOf(unconfirmed);
         }
     }
 
@@ -67,7 +74,7 @@ public record Keyspace(
                 founderId,
                 seats,
                 keepUntilMillis,
-                new Origin(state != State.CREATING, 0, false, Set.of()));
+                new Origin(state != State.CREATING, 0, false, Set.of(), Set.of()));
     }
 
     /**
@@ -89,7 +96,8 @@ public record Keyspace(
                         origin.wasActive() || newState == State.ACTIVE,
                         origin.keepReplacedMillis(),
                         origin.isOrphan(),
-                        origin.learners());
+                        origin.learners(),
+                        origin.unconfirmed());
         return new Keyspace(
                 name,
                 clusterId,
@@ -103,6 +111,14 @@ public record Keyspace(
     }
 
     Keyspace withOrigin(boolean isOrphan, Set<Long> learners) {
+        return withOrigin(isOrphan, learners, origin.unconfirmed());
+    }
+
+    Keyspace withUnconfirmed(Set<Long> unconfirmed) {
+        return withOrigin(origin.isOrphan(), origin.learners(), unconfirmed);
+    }
+
+    private Keyspace withOrigin(boolean isOrphan, Set<Long> learners, Set<Long> unconfirmed) {
         return new Keyspace(
                 name,
                 clusterId,
@@ -112,7 +128,12 @@ public record Keyspace(
                 founderId,
                 seats,
                 keepUntilMillis,
-                new Origin(origin.wasActive(), origin.keepReplacedMillis(), isOrphan, learners));
+                new Origin(
+                        origin.wasActive(),
+                        origin.keepReplacedMillis(),
+                        isOrphan,
+                        learners,
+                        unconfirmed));
     }
 
     Keyspace with(Address newAddress, long newQuotaBytes) {

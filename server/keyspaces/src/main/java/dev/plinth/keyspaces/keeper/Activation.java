@@ -5,12 +5,16 @@ import dev.plinth.keyspaces.catalog.Keyspace;
 import dev.plinth.keyspaces.catalog.ReplicaIds;
 import dev.plinth.keyspaces.replica.Replica;
 import dev.plinth.server.state.cluster.ClusterMember;
+import java.util.Collection;
 import java.util.List;
 import java.util.Set;
 import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
 
-/** Ends a creation: makes the keyspace active, or gives it up if it never can be. */
+/**
+ * Tells the catalog who votes in a group. That ends a creation, which is given up if it never can
+ * end. Later, it decides whether a deleted keyspace can come back.
+ */
 final class Activation {
     /** The founder activates at once. The others step in if it has stopped. */
     private static final long DEPUTY_NANOS = TimeUnit.SECONDS.toNanos(3);
@@ -68,6 +72,30 @@ final class Activation {
         return false;
     }
 
+    /**
+     * Each new voter speaks for itself, and the leader for the members that have left. This only
+     * reads what the replica knows, so a resting group stays at rest.
+     */
+    void confirmVote(Keyspace keyspace, Replica replica) {
+        Set<Long> members = desk.main().members().members().keySet();
+        boolean isUnconfirmed = keyspace.origin().unconfirmed().contains(desk.memberId());
+        if ((!isUnconfirmed && members.containsAll(keyspace.seats().keySet()))
+                || !replica.isAnnounced()) {
+            return;
+        }
+        Group group = desk.kept().group(replica);
+        List<Long> staying = members.stream().filter(id -> !desk.store().isLeaving(id)).toList();
+        if ((isUnconfirmed || group.leaderId() == replica.id())
+                && group.voters().contains(replica.id())
+                && group.voters().stream().allMatch(id -> isOnAny(id, staying))) {
+            chores.propose(new Change.Vote(keyspace.clusterId(), desk.memberId(), replica.id()));
+        }
+    }
+
+    private static boolean isOnAny(long replicaId, Collection<Long> members) {
+        return members.stream().anyMatch(member -> ReplicaIds.isOn(replicaId, member));
+    }
+
     /** A keyspace that is being created does not keep the cluster from removing its voters. */
     private boolean isAbandoned(Keyspace keyspace, @Nullable Replica replica) {
         Set<Long> members = desk.main().members().members().keySet();
@@ -82,10 +110,7 @@ final class Activation {
 
     /** A replica that waits for its first snapshot knows no voters. */
     private static boolean hasMajority(Group group, Set<Long> members) {
-        long remaining =
-                group.voters().stream()
-                        .filter(id -> members.stream().anyMatch(on -> ReplicaIds.isOn(id, on)))
-                        .count();
+        long remaining = group.voters().stream().filter(id -> isOnAny(id, members)).count();
         return group.voters().isEmpty() || remaining > group.voters().size() / 2;
     }
 }

@@ -162,6 +162,8 @@ final class Tender {
         } else if (!isSeated(running.id(), keyspace) && mayTakeSeat()) {
             // A copy of the catalog has taken it back.
             chores.propose(new Change.Seat(clusterId, desk.memberId(), running.id()));
+        } else if (keyspace.state() == Keyspace.State.ACTIVE && mayTakeSeat()) {
+            activation.confirmVote(keyspace, running);
         } else {
             var _ = activation.step(keyspace, running, false);
         }

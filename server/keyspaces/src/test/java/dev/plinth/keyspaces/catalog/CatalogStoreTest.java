@@ -29,6 +29,8 @@ import org.junit.jupiter.params.provider.ValueSource;
 class CatalogStoreTest {
     private static final long HOME = 77;
     private static final Address SHOP = new Address(2479, List.of("shop.db"), List.of("api"));
+    private static final Change DELETE = new Change.Delete(10, 100, false);
+    private static final Change UNDELETE = new Change.Undelete(10);
 
     private final TreeMap<Long, ClusterMember> members = new TreeMap<>();
     private final MemoryRows rows = new MemoryRows(Map.of());
@@ -222,6 +224,105 @@ class CatalogStoreTest {
         refused("only 1 of the 2 members", new Change.Undelete(10));
     }
 
+    private void activeOn(long... others) throws RefusedException {
+        apply(create("shop", 10, SHOP));
+        for (long member : others) {
+            apply(new Change.Seat(10, member, member));
+        }
+        apply(new Change.Activate(10, 0));
+    }
+
+    private void join(long id) {
+        members.put(id, new ClusterMember(id, "m" + id, List.of(), List.of(), false));
+    }
+
+    @Test
+    void undeleteDoesNotCountOnASeatThatHasNoVoteYet() throws RefusedException {
+        activeOn(2, 3);
+        apply(DELETE);
+        members.remove(1L);
+        join(5);
+        apply(UNDELETE, new Change.Seat(10, 5, 5), DELETE, UNDELETE, DELETE);
+        members.remove(2L);
+        refused("are still in the cluster", UNDELETE);
+    }
+
+    @Test
+    void undeleteDoesNotCountOnAPromotionThatTheGroupHasMissed() throws RefusedException {
+        apply(create("shop", 10, SHOP), new Change.Seat(10, 2, 2), new Change.Seat(10, 4, 4));
+        apply(new Change.Activate(10, 0));
+        join(4);
+        apply(DELETE);
+        members.remove(2L);
+        refused("only 1 of the 2 members", UNDELETE);
+    }
+
+    @Test
+    void undeleteDoesNotCountOnAReplicaThatIsBeingRepaired() throws RefusedException {
+        activeOn(2, 3);
+        apply(new Change.Seat(10, 3, ReplicaIds.next(3)), DELETE);
+        members.remove(2L);
+        refused("only 1 of the 3 members", UNDELETE);
+    }
+
+    @Test
+    void undeleteRemembersVotersThatTheGroupHasNotRemovedYet() throws RefusedException {
+        join(4);
+        join(5);
+        activeOn(2, 3, 4, 5);
+        apply(DELETE);
+        members.keySet().removeAll(Set.of(1L, 2L));
+        join(6);
+        apply(UNDELETE, new Change.Seat(10, 6, 6), DELETE);
+        members.remove(3L);
+        refused("only 2 of the 5 members", UNDELETE);
+    }
+
+    @Test
+    void undeleteDoesNotCountOnALeavingMember() throws RefusedException {
+        activeOn(2, 3);
+        apply(DELETE);
+        members.remove(1L);
+        apply(new Change.Leave(2, true));
+        refused("only 1 of the 3 members", UNDELETE);
+        apply(new Change.Leave(2, false), UNDELETE);
+    }
+
+    @Test
+    void undeleteDoesNotCountOnAMemberThatTheGroupMayHaveRemoved() throws RefusedException {
+        activeOn(2, 3);
+        apply(new Change.Leave(3, true), DELETE, new Change.Leave(3, false), UNDELETE, DELETE);
+        members.remove(2L);
+        refused("only 1 of the 2 members", UNDELETE);
+    }
+
+    @Test
+    void undeleteCountsOnAConfirmedVote() throws RefusedException {
+        activeOn(2, 3);
+        members.remove(1L);
+        join(5);
+        apply(new Change.Seat(10, 5, 5), new Change.Vote(10, 5, 5), new Change.Seat(10, 5, 5));
+        apply(DELETE);
+        members.remove(2L);
+        refused("has no seat", new Change.Vote(10, 5, 5));
+        apply(UNDELETE);
+    }
+
+    @Test
+    void lateVoteConfirmsNoOtherSeat() throws RefusedException {
+        activeOn(2);
+        apply(new Change.Seat(10, 2, ReplicaIds.next(2)), new Change.Seat(10, 3, 3));
+        refused("has no seat", new Change.Vote(10, 2, 2));
+        apply(new Change.Vote(10, 1, 1));
+        assertEquals(Set.of(2L, 3L), get(10).origin().unconfirmed());
+    }
+
+    @Test
+    void undeleteNeedsNoVotesWhileAllMembersRemain() throws RefusedException {
+        activeOn(2);
+        apply(new Change.Seat(10, 2, ReplicaIds.next(2)), DELETE, UNDELETE);
+    }
+
     /** Otherwise, each keyspace without client names would admit that former tenant. */
     @Test
     void nameStaysRetiredWhenTheMainStoreHasHadItToo() throws RefusedException {
@@ -299,6 +400,7 @@ class CatalogStoreTest {
         changes.put("080102", new Change.Release(1, 2));
         changes.put("090101", new Change.Leave(1, true));
         changes.put("0c0102", new Change.Confirm(1, 2));
+        changes.put("0d010203", new Change.Vote(1, 2, 3));
         changes.put("0a01", new Change.Compare(Change.Wish.COMPARISON));
         changes.put("0a02", new Change.Compare(Change.Wish.COPY));
         changes.put(
@@ -312,6 +414,12 @@ class CatalogStoreTest {
         Keyspace keyspace = new Keyspace("a", 2, State.DELETED, address, 3, 4, Map.of(4L, 5L), 6);
         assertEquals(
                 "010161020207010173010163030401040506010008", hex(Encoding.encode(keyspace, 8)));
+        assertEquals(
+                "010161020207010173010163030401040506010008010002",
+                hex(
+                        Encoding.encode(
+                                keyspace.withOrigin(false, Set.of(1L)).withUnconfirmed(Set.of(2L)),
+                                8)));
         assertEquals(List.of(State.CREATING, State.ACTIVE, State.DELETED), List.of(State.values()));
     }
 

@@ -281,6 +281,41 @@ class KeeperTest {
     }
 
     @Test
+    void newVoterConfirmsItsSeatOnce_afterTheGroupHasRemovedTheOldOne() {
+        long id = create("shop");
+        three.kill();
+        three.id = 4;
+        three.start();
+        cluster.run(60);
+        assertEquals(Set.of(4L), requireNonNull(cluster.truth().get(id)).origin().unconfirmed());
+        long serial = cluster.truth().serial();
+        cluster.group(id).remove(3);
+        cluster.run(600);
+        Keyspace keyspace = requireNonNull(cluster.truth().get(id));
+        assertEquals(Set.of(), keyspace.origin().unconfirmed());
+        assertEquals(Set.of(1L, 2L, 4L), keyspace.seats().keySet());
+        // One entry of the new voter, and at most one of the leader.
+        assertTrue(cluster.truth().serial() <= serial + 2);
+        cluster.members.forEach(
+                each -> assertEquals(Long.MAX_VALUE, each.up().keeper.idleNanosMax()));
+    }
+
+    @Test
+    void undeleteWorksAfterTheClusterHasShrunk() {
+        long id = create("shop");
+        for (FakeMember gone : List.of(three, two)) {
+            cluster.group(id).remove(gone.id);
+            gone.kill();
+            cluster.members.remove(gone);
+            cluster.announce();
+            cluster.run(0);
+        }
+        await(one.control().delete(id, 60_000));
+        await(one.control().undelete(id));
+        requireVoters(id, 1L);
+    }
+
+    @Test
     void unknownFilesAreReportedAndLeftAlone() {
         one.files.stored.put(99L, new FakeFiles.Stored(1));
         one.restart();

@@ -108,6 +108,13 @@ final class Tenant {
                 || present().size() != world.members().members().size()) {
             return false;
         }
+        // An undelete goes by these.
+        if (!keyspace.seats().keySet().equals(world.members().members().keySet())
+                || !keyspace.origin()
+                        .unconfirmed()
+                        .equals(Set.copyOf(world.members().confState().learners()))) {
+            return false;
+        }
         Map<Long, Boolean> wanted = new HashMap<>();
         for (ClusterMember member : world.members().list()) {
             wanted.put(keyspace.seats().getOrDefault(member.id(), 0L), member.isLearner());
