@@ -370,10 +370,24 @@ final class CatalogRules {
     private void leave(Change.Leave change) throws RefusedException {
         if (change.isLeaving()) {
             var _ = member(change.memberId());
+        } else if (content.leaving().contains(change.memberId())
+                && members.members().containsKey(change.memberId())) {
+            doubtVotesOf(change.memberId());
         }
         content.setLeaving(change.memberId(), change.isLeaving());
         for (long member : List.copyOf(content.leaving())) {
             content.setLeaving(member, members.members().containsKey(member));
+        }
+    }
+
+    /** The groups may have removed a member before its removal was withdrawn. */
+    private void doubtVotesOf(long member) {
+        for (Keyspace each : live()) {
+            if (!each.isOrphan() && each.seats().containsKey(member)) {
+                Set<Long> unconfirmed = new HashSet<>(each.origin().unconfirmed());
+                unconfirmed.add(member);
+                content.put(each.withUnconfirmed(unconfirmed));
+            }
         }
     }
 

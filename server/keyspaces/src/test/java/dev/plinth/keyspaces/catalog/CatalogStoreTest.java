@@ -297,6 +297,14 @@ class CatalogStoreTest {
     }
 
     @Test
+    void withdrawnRemovalNeedsANewConfirmation() throws RefusedException {
+        activeOn(2, 3);
+        apply(new Change.Leave(3, true), new Change.Leave(3, false), DELETE);
+        members.remove(2L);
+        refused("only 1 of the 2 members", UNDELETE);
+    }
+
+    @Test
     void undeleteCountsOnAConfirmedVote() throws RefusedException {
         activeOn(2, 3);
         members.remove(1L);
