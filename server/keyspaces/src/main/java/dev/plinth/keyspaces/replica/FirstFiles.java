@@ -41,9 +41,12 @@ record FirstFiles(
         Disk disk, Clock clock, WalOptions wal, WalMetadata owner, CompatVersion version) {
     private static final long TRANSACTION_BYTES = 16 << 20;
 
-    /** The mapping grows with the file. */
+    /** The file grows in small steps, because some disks stall while they free its blocks. */
     private static final Options OPTIONS =
-            Options.etcd().withInitialMapBytes(256 << 10).withPopulate(false);
+            Options.etcd()
+                    .withInitialMapBytes(256 << 10)
+                    .withAllocationStepBytes(1 << 20)
+                    .withPopulate(false);
 
     /** For a replica that gets everything from its leader. */
     void joining(DataDir dir) throws IOException {
