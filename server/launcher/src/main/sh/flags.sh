@@ -161,6 +161,8 @@ heap_limit_flags() {
 #                     puts left 529 MB there, nearly all of it garbage. The space for new objects always becomes
 #                     resident, but the survivor spaces only as far as the load fills them. A small heap gives them a
 #                     quarter.
+#   TenuringThreshold What survives three collections stays for long, such as a new keyspace. By default, it would be
+#                     copied 15 times, and a hundred keyspaces make each of these pauses last 30 ms or more.
 collector_flags() {
   young_mib=$((heap_mib < 128 ? heap_mib / 4 : 36))
   initial=-Xms$((young_mib + (heap_mib < 32 ? young_mib : 8)))m
@@ -172,7 +174,8 @@ collector_flags() {
   ! user_sets -Xmn -XX:NewSize -XX:MaxNewSize -XX:NewRatio || initial='' young=''
   is_large=$((millicores > 4000 && heap_mib > 8192))
   if user_sets -XX:+UseSerialGC || { ! user_sets_collector && [ $is_large = 0 ]; }; then
-    defaults -XX:+UseSerialGC $initial $young -XX:SurvivorRatio=1 -XX:TargetSurvivorRatio=90 -XX:-ShrinkHeapInSteps
+    defaults -XX:+UseSerialGC $initial $young -XX:SurvivorRatio=1 -XX:TargetSurvivorRatio=90 \
+      -XX:MaxTenuringThreshold=3 -XX:-ShrinkHeapInSteps
   else
     defaults -XX:+UseG1GC $initial
   fi
