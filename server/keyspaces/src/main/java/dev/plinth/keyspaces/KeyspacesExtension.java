@@ -35,4 +35,9 @@ final class KeyspacesExtension implements MemberExtension {
     public void announced() {
         Objects.requireNonNull(keyspaces).startIfNeeded();
     }
+
+    @Override
+    public long operations() {
+        return Objects.requireNonNull(keyspaces).operations();
+    }
 }

@@ -7,6 +7,7 @@ import dev.plinth.keyspaces.keeper.KeptKeyspaces;
 import dev.plinth.keyspaces.keeper.MemberCatalog;
 import dev.plinth.keyspaces.links.sockets.KeyspacePaths;
 import dev.plinth.keyspaces.members.MembersPort;
+import dev.plinth.keyspaces.replica.Replica;
 import dev.plinth.keyspaces.replica.Replicas;
 import dev.plinth.server.boot.engine.Surroundings;
 import dev.plinth.server.boot.extension.ClientPorts;
@@ -115,6 +116,17 @@ final class MemberKeyspaces implements AutoCloseable {
     private @Nullable Entrance entrance() {
         RunningKeyspaces started = running;
         return started == null ? null : started.entrance();
+    }
+
+    /** What clients have done in the replicas that run. */
+    long operations() {
+        long total = 0;
+        if (running != null) {
+            for (Replica replica : view().replicas()) {
+                total += replica.services().measurements().recorder().operations().count();
+            }
+        }
+        return total;
     }
 
     /** Called on the apply loop, within an entry. */

@@ -58,7 +58,7 @@ class CatalogIT {
                         StringValue.of(json));
     }
 
-    private static void create(ClusterNode node, String name, int port) {
+    static void create(ClusterNode node, String name, int port) {
         change(
                 node,
                 """
@@ -68,7 +68,7 @@ class CatalogIT {
                         .formatted(name, port));
     }
 
-    private static void inKeyspace(int port, Consumer<KVGrpc.KVBlockingStub> calls) {
+    static void inKeyspace(int port, Consumer<KVGrpc.KVBlockingStub> calls) {
         ManagedChannel channel =
                 NettyChannelBuilder.forAddress("127.0.0.1", port).usePlaintext().build();
         try {

@@ -13,6 +13,7 @@ import dev.plinth.server.boot.extension.RunningMember;
 import dev.plinth.server.boot.formation.FirstElection;
 import dev.plinth.server.boot.process.LifeLog;
 import dev.plinth.server.boot.process.Lifecycle;
+import dev.plinth.server.boot.process.OldGenerationWatch;
 import dev.plinth.server.clients.call.UnaryHandler;
 import dev.plinth.server.clients.context.ServiceContext;
 import dev.plinth.server.clients.fair.Fairness;
@@ -54,6 +55,7 @@ import java.security.SecureRandom;
 import java.time.Instant;
 import java.util.concurrent.ScheduledExecutorService;
 import java.util.concurrent.TimeUnit;
+import java.util.function.LongSupplier;
 import java.util.function.UnaryOperator;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
@@ -183,8 +185,13 @@ final class Assembly {
             extensions.announced();
             ready(root, clients, services, watchdog);
         });
+        // The heap and the compilers serve the keyspaces too.
+        LongSupplier operations =
+                () -> core.recorder().operations().count() + extensions.operations();
+        OldGenerationWatch.ofProcess(operations)
+                .ifPresent(watch -> timers.every(TimeUnit.SECONDS.toNanos(1), watch::turn));
         if (lifecycle.ownsProcess()) {
-            Scheduling.compilers(core.recorder().operations()::count, log)
+            Scheduling.compilers(operations, log)
                     .forEach(compiler -> timers.until(TimeUnit.SECONDS.toNanos(1), compiler::turn));
         }
         var _ = member.loops().startOne(timers);

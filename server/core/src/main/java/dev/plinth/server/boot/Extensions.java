@@ -119,6 +119,11 @@ final class Extensions implements MemberExtension {
     }
 
     @Override
+    public long operations() {
+        return all.stream().mapToLong(MemberExtension::operations).sum();
+    }
+
+    @Override
     public CompletionStage<Set<Long>> fitToLead() {
         return all.stream()
                 .map(MemberExtension::fitToLead)

@@ -3,7 +3,6 @@ package dev.plinth.server.boot;
 import dev.plinth.mvcc.KeyValueStore;
 import dev.plinth.server.boot.engine.Engine;
 import dev.plinth.server.boot.engine.Surroundings;
-import dev.plinth.server.boot.process.OldGenerationWatch;
 import dev.plinth.server.clients.context.ServiceContext;
 import dev.plinth.server.replication.consensus.Consensus;
 import dev.plinth.server.replication.maintenance.Announcer;
@@ -113,8 +112,6 @@ final class PeriodicTasks {
         if (downgradeCheckNanos > 0) {
             timers.every(downgradeCheckNanos, downgrade::turn);
         }
-        OldGenerationWatch.ofProcess(services.measurements().recorder().operations()::count)
-                .ifPresent(watch -> timers.every(SECOND, watch::turn));
     }
 
     /**

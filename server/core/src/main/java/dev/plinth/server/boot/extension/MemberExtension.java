@@ -53,6 +53,11 @@ public interface MemberExtension {
     /** The cluster knows the member, which now begins to serve clients. Any thread. */
     default void announced() {}
 
+    /** A number that grows while clients use keys that are not in the main store. Any thread. */
+    default long operations() {
+        return 0;
+    }
+
     /**
      * The member must give up its leadership. Any thread; it must not block.
      *
