@@ -5,6 +5,7 @@ import java.util.List;
 import java.util.NavigableSet;
 import java.util.Objects;
 import java.util.SequencedSet;
+import java.util.Set;
 import java.util.TreeSet;
 import org.jspecify.annotations.Nullable;
 
@@ -28,6 +29,14 @@ final class Account implements Comparable<Account> {
     long runningCost;
     int running;
     int waiting;
+
+    // Only for a keyspace; see Pauses.
+    boolean isPausing;
+    long pauseBeginNanos;
+    long pauseEndNanos;
+
+    /** What ran when the pause began. */
+    long pausedCost;
 
     private int busyChildren;
     private long tag;
@@ -71,7 +80,7 @@ final class Account implements Comparable<Account> {
      */
     boolean hasRoom(long cost, Window window) {
         if (parent == null) {
-            return runningCost < window.cost() || running < window.callsMin;
+            return window.hasRoom(running, runningCost);
         }
         double room = share() * window.cost();
         return party.level == Party.KEYSPACE ? runningCost < room : runningCost + cost <= room;
@@ -80,6 +89,7 @@ final class Account implements Comparable<Account> {
     /** Whether a new ticket has room at some level, with nobody of that party waiting for it. */
     boolean letsPass(long cost, Window window) {
         return waiting == 0
+                && !isPausing
                 && (hasRoom(cost, window) || (parent != null && parent.letsPass(cost, window)));
     }
 
@@ -181,7 +191,7 @@ final class Account implements Comparable<Account> {
         waitingBelow().forEach(child -> child.collectWaiting(all));
     }
 
-    Iterable<Account> waitingBelow() {
-        return waitingChildren == null ? List.of() : waitingChildren;
+    Set<Account> waitingBelow() {
+        return waitingChildren == null ? Set.of() : waitingChildren;
     }
 }

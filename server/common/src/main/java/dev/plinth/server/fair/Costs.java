@@ -14,6 +14,9 @@ public final class Costs {
     /** Work whose size nobody knows beforehand. */
     public static final long UNKNOWN = 64 << 10;
 
+    /** A few dozen such writes ahead of a newcomer would delay it for long, and fill the heap. */
+    static final long LARGE = 128 << 10;
+
     /** Short calls are too cheap for a ticket each. A connection takes one for so much of them. */
     static final long TOLL = 64 << 10;
 

@@ -37,8 +37,16 @@ final class Guard {
 
     private List<Party> usedElsewhere = List.of();
 
+    private boolean isShared;
+    private long sharedEndNanos;
+
     boolean isOn() {
         return isOn;
+    }
+
+    /** Whether it is on because several keyspaces are in use. */
+    boolean isShared() {
+        return isShared;
     }
 
     /**
@@ -55,10 +63,16 @@ final class Guard {
         // Long enough for its next call.
         long nanos = Math.clamp(2 * (now - connection.lastNanos), NANOS_MIN, NANOS_MAX);
         boolean isCounted = isOn && connection.lightPeriod == period;
+        Party keyspace = connection.above(Party.KEYSPACE);
+        if (allLoad > keyspace.load) {
+            share(nanos, now);
+        } else if (isAnotherUsedElsewhere(keyspace)) {
+            share(NANOS_MIN, now);
+        }
         if (allLoad > user.load) {
             keepOn(nanos, now);
             hasOtherReason = true;
-        } else if (isAnotherUsedElsewhere(connection.above(Party.KEYSPACE))) {
+        } else if (isAnotherUsedElsewhere(keyspace)) {
             raise(now);
         } else if (othersLoad >= HARMFUL_COST && Math.min(heaviest, othersLoad) > UNEVEN * peak) {
             keepOn(nanos, now);
@@ -75,6 +89,13 @@ final class Guard {
         }
         connection.lastNanos = now;
         user.lastNanos = now;
+    }
+
+    private void share(long nanos, long now) {
+        if (!isShared || now + nanos - sharedEndNanos > 0) {
+            sharedEndNanos = now + nanos;
+        }
+        isShared = true;
     }
 
     /** Tells to which keyspaces other members have written lately. */
@@ -106,6 +127,7 @@ final class Guard {
     }
 
     void review(long now) {
+        isShared &= now - sharedEndNanos < 0;
         if (isOn && now - endNanos >= 0) {
             isOn = false;
         }

@@ -8,6 +8,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.Set;
+import java.util.function.DoubleSupplier;
 import java.util.function.LongSupplier;
 
 /**
@@ -32,9 +33,6 @@ public final class Scheduler {
     /** One write is being copied while the other is synced. */
     private static final int WRITES_MIN = 2;
 
-    /** A few dozen of these ahead of a newcomer would delay it for long, and fill the heap. */
-    private static final long LARGE_COST = 128 << 10;
-
     private static final long IDLE_NANOS = 60_000_000_000L;
 
     /** How long a request that has its turn may take to arrive. Later, it needs another turn. */
@@ -42,12 +40,19 @@ public final class Scheduler {
 
     private static final List<Lane> LANES = List.of(Lane.values());
 
+    /** Ends the {@link Pauses}. */
+    public interface Alarm {
+        /** Runs a short task later. It is called with the lock held, and must not block. */
+        void after(long nanos, Runnable task);
+    }
+
     private final LongSupplier clock;
     private final long patienceNanos;
     private final Party root;
     private final Map<Lane, Window> windows = new EnumMap<>(Lane.class);
 
     private final Guard guard = new Guard();
+    private final Pauses pauses;
     private long sweptNanos;
 
     /** The running tickets whose requests have yet to arrive. */
@@ -55,11 +60,21 @@ public final class Scheduler {
 
     /**
      * @param clock monotonic nanoseconds
+     * @param machineLoad the busy part of the processors since the last call; negative if unknown
      * @param threads how many reads or computations can make progress at a time
      * @param patienceNanos how long a write may wait
      */
-    public Scheduler(LongSupplier clock, int threads, long patienceNanos) {
+    public Scheduler(
+            LongSupplier clock,
+            Alarm alarm,
+            DoubleSupplier machineLoad,
+            int threads,
+            long patienceNanos) {
         this.clock = clock;
+        this.pauses =
+                new Pauses(
+                        machineLoad,
+                        (keyspace, nanos) -> alarm.after(nanos, () -> resume(keyspace)));
         this.patienceNanos = patienceNanos;
         this.sweptNanos = clock.getAsLong();
         for (Lane lane : LANES) {
@@ -70,7 +85,9 @@ public final class Scheduler {
     }
 
     private Window windowOf(Lane lane) {
-        return Objects.requireNonNull(windows.get(lane));
+        Window window = Objects.requireNonNull(windows.get(lane));
+        window.isStrict = lane == Lane.WRITES && guard.isShared() && pauses.areNeeded();
+        return window;
     }
 
     long nowNanos() {
@@ -151,7 +168,7 @@ public final class Scheduler {
 
     private void lookForPile(Lane lane, long cost, long now) {
         if (lane == Lane.WRITES
-                && cost >= LARGE_COST
+                && cost >= Costs.LARGE
                 && !root.account(lane).hasRoom(cost, windowOf(lane))) {
             guard.raise(now);
         }
@@ -226,7 +243,13 @@ public final class Scheduler {
                 return;
             }
             Account all = root.account(account.lane);
-            if (isMeasured && !ticket.isWaiting && !ticket.hasSkipped) {
+            boolean hasRun = !ticket.isWaiting && !ticket.hasSkipped;
+            // A write that was refused or given up has gone through the log all the same.
+            if (hasRun && !ticket.isEarly && account.lane == Lane.WRITES) {
+                Account keyspace = account.party.above(Party.KEYSPACE).account(Lane.WRITES);
+                pauses.wrote(keyspace, ticket, windowOf(Lane.WRITES), guard.isShared(), now);
+            }
+            if (hasRun && isMeasured) {
                 measure(ticket, account, all.waiting > 0, now);
             }
             takeOut(ticket);
@@ -253,6 +276,21 @@ public final class Scheduler {
         window.done(ticket, hasWaiters, now);
     }
 
+    private void resume(Account keyspace) {
+        long now = nowNanos();
+        List<Ticket> started = new ArrayList<>();
+        synchronized (this) {
+            if (pauses.ends(keyspace, now)) {
+                startWaiting(keyspace, started, now);
+            }
+            if (started.size() > 1 && keyspace.runningCost > 2 * Window.COST_MIN) {
+                // The first ones share a sync with the rest, so they would raise the base.
+                started.forEach(ticket -> ticket.lightLoad = 0);
+            }
+        }
+        started.forEach(Ticket::started);
+    }
+
     private void takeOut(Ticket ticket) {
         Account account = Objects.requireNonNull(ticket.account);
         endArrival(ticket);
@@ -269,7 +307,7 @@ public final class Scheduler {
 
     /**
      * Fills the room of a party and of those above it. Afterwards, a keyspace that waits also has a
-     * running ticket, whose end comes here again.
+     * running ticket or a pause, whose end comes here again.
      */
     private void startWaiting(Account account, List<Ticket> started, long now) {
         if (account.parent != null) {
@@ -279,7 +317,9 @@ public final class Scheduler {
         while (account.waiting > 0) {
             Ticket next = account.next();
             lookForPile(account.lane, next.cost, now);
-            if (guard.isOn() && !account.hasRoom(next.cost, window)) {
+            Party keyspace = Objects.requireNonNull(next.account).party.above(Party.KEYSPACE);
+            if (keyspace.account(account.lane).isPausing
+                    || (guard.isOn() && !account.hasRoom(next.cost, window))) {
                 return;
             }
             start(next, now);
@@ -289,6 +329,7 @@ public final class Scheduler {
 
     /** Call this once a second, so that no write waits for ever. */
     public void secondPassed() {
+        double load = pauses.readLoad();
         long now = nowNanos();
         List<Ticket> late = new ArrayList<>();
         List<Ticket> started = new ArrayList<>();
@@ -308,7 +349,7 @@ public final class Scheduler {
             late.removeIf(ticket -> now - ticket.sinceNanos < patienceNanos);
             late.forEach(this::takeOut);
             guard.review(now);
-            guard.usedElsewhere(usedElsewhere());
+            pauses.secondPassed(load, readLogs());
             for (Lane lane : LANES) {
                 startWaiting(root.account(lane), started, now);
             }
@@ -321,15 +362,19 @@ public final class Scheduler {
         started.forEach(Ticket::started);
     }
 
-    /** The keyspaces to which other members have written since the last call. */
-    private List<Party> usedElsewhere() {
+    /** Tells the guard where other members have written since the last call. Returns the cost. */
+    private long readLogs() {
         List<Party> used = new ArrayList<>();
+        long total = 0;
         for (Party keyspace : root.children.values()) {
-            if (Objects.requireNonNull(keyspace.log).haveOthersWritten()) {
+            long cost = Objects.requireNonNull(keyspace.log).takeOthersCost();
+            total += cost;
+            if (cost != 0) {
                 used.add(keyspace);
             }
         }
-        return used;
+        guard.usedElsewhere(used);
+        return total;
     }
 
     private static void forgetIdle(Party parent, long now) {

@@ -33,11 +33,11 @@ final class SharedLog {
         return news;
     }
 
-    /** Whether other members have written since the last call. */
-    boolean haveOthersWritten() {
+    /** The cost of what other members have written since the last call. */
+    long takeOthersCost() {
         long before = askedTotal;
         askedTotal = othersTotal.getAsLong();
-        return askedTotal != before;
+        return askedTotal - before;
     }
 
     /** Whether a period has just ended in which others wrote, but far less than this member. */

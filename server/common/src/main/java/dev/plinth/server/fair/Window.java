@@ -12,6 +12,9 @@ package dev.plinth.server.fair;
  * <p>Large writes cannot tell the base, because their size may explain their time. So the target is
  * also at least half more than the quickest write takes.
  *
+ * <p>Keyspaces are promised more than the clients of one store. So a strict window has a target of
+ * twice the base, however large the calls are.
+ *
  * <p>Not thread-safe.
  */
 final class Window {
@@ -23,6 +26,7 @@ final class Window {
 
     private static final long COST_MAX = 1L << 32;
     private static final int TARGET_BASES = 3;
+    private static final int STRICT_TARGET_BASES = 2;
     private static final long BASE_NANOS_MIN = TARGET_NANOS_MIN / TARGET_BASES;
     private static final long REVIEW_NANOS_MIN = 20_000_000;
 
@@ -30,7 +34,7 @@ final class Window {
     private static final long SIZE_NANOS = 8;
 
     /** On a slow machine, it may be this much. Within that doubt, the base stays as it is. */
-    private static final long SLOW_SIZE_NANOS = 32;
+    static final long SLOW_SIZE_NANOS = 32;
 
     /**
      * If other members write more than a unit in this time, their calls may be the reason for a
@@ -46,6 +50,9 @@ final class Window {
 
     /** So many calls may run however large they are, which keeps all threads at work. */
     final int callsMin;
+
+    /** Whether several keyspaces are in use, and floods need {@link Pauses}. */
+    boolean isStrict;
 
     private long cost = COST_FIRST;
     private long baseNanos = BASE_NANOS_MIN;
@@ -78,7 +85,20 @@ final class Window {
         return isProbing ? COST_MIN : cost;
     }
 
+    /** Whether another call may start, beside so many that have this cost. */
+    boolean hasRoom(int running, long runningCost) {
+        return runningCost < cost() || (!isStrict && running < callsMin);
+    }
+
+    /** Whether one call of this cost takes longer than the target. */
+    boolean isTooSmallFor(long callCost) {
+        return cost < callCost;
+    }
+
     private long targetNanos() {
+        if (isStrict) {
+            return STRICT_TARGET_BASES * baseNanos;
+        }
         return Math.max(TARGET_BASES * baseNanos, quickestNanos + quickestNanos / 2);
     }
 
@@ -161,7 +181,8 @@ final class Window {
             // The throughput tells the right size even if the last change has had no effect yet.
             next = Math.clamp(inTarget, cost / 2.0, (double) cost);
         } else if (hasHeldBack) {
-            next = cost * Math.min(2, spare);
+            // During a pause, only a few calls that have passed it are done.
+            next = isStrict && doneCost < cost / 2 ? cost : cost * Math.min(2, spare);
         } else {
             next = Math.max(inTarget, (double) Math.max(cost, Math.min(2 * cost, COST_FIRST)));
         }

@@ -118,25 +118,151 @@ final class FairShareTest {
         assertThat(large.use(MEASURED)).isBetween(0.4, 0.6);
     }
 
-    @Test
-    void keyspacesGetTheSameWhateverTheirUsers() {
+    @ParameterizedTest
+    @CsvSource({"0.3, 0.4, 0.6", "1, 0.2, 0.35"})
+    void keyspacesGetTheSameWhateverTheirUsers(double machineLoad, double least, double most) {
+        member.machineLoad = machineLoad;
         Party crowded = member.scheduler.open("crowded", () -> 0);
         Load crowd = member.new Load(LARGE, 0);
         for (int user = 0; user < 100; user++) {
             var _ = crowd.on(crowded.connection("user" + user, 0), 1);
         }
         Load one = hog(main, "", 4 * SMALL, 1, 200);
-        measure(SECOND, crowd, one);
-        assertThat(one.use(MEASURED)).isBetween(0.4, 0.6);
+        measure(6 * SECOND, crowd, one);
+        assertThat(one.use(MEASURED)).isBetween(least, most);
+        assertThat(crowd.use(MEASURED)).isBetween(least, most);
+    }
+
+    @ParameterizedTest
+    @CsvSource({"400000, 1, 1", "400000, 1, 64", "400000, 5, 64", "100000, 1, 64", "256, 1, 2000"})
+    void floodsLeaveOtherKeyspacesHalfOfABusyMachine(long bytes, int keyspaces, int callers) {
+        member.nanosPerCost = 20;
+        Load hogs = member.new Load(Costs.ofWrite(bytes), 0);
+        for (int i = 0; i < keyspaces; i++) {
+            var _ = hogs.on(member.scheduler.open("hog" + i, () -> 0).connection("", 0), callers);
+        }
+        Load polite = polite(main);
+        measure(2 * SECOND, hogs, polite);
+        assertThat(hogs.use(MEASURED)).isBetween(0.3, 0.65);
+    }
+
+    @Test
+    void writesThatStartTogetherAfterAPauseDoNotWidenTheWindow() {
+        member.syncsGroups = true;
+        member.nanosPerCost = 20;
+        var _ = hog(member.scheduler.open("hog", () -> 0), "", SMALL, 1, 500);
+        Load polite = polite(main);
+        measure(2 * SECOND, polite);
+        assertThat(polite.p99()).isLessThan(6 * MILLI);
+    }
+
+    @Test
+    void floodsOnOtherMembersShareThatHalf() {
+        member.nanosPerCost = 20;
+        long start = member.scheduler.nowNanos();
+        // The others keep a third of the machine busy.
+        var _ =
+                member.scheduler.open(
+                        "elsewhere", () -> (member.scheduler.nowNanos() - start) / 60);
+        Load hog = hog(main, "", LARGE, 1, 64);
+        measure(6 * SECOND, hog);
+        assertThat(hog.use(MEASURED)).isBetween(0.1, 0.25);
+    }
+
+    @Test
+    void windowDoesNotGrowDuringLongPauses() {
+        member.nanosPerCost = 20;
+        long start = member.scheduler.nowNanos();
+        var _ =
+                member.scheduler.open(
+                        "elsewhere", () -> (member.scheduler.nowNanos() - start) / 10);
+        var _ = hog(member.scheduler.open("hog", () -> 0), "", SMALL, 1, 2000);
+        Load polite = member.new Load(SMALL, MILLI).on(main.connection("", "polite"), 1);
+        measure(4 * SECOND, polite);
+        assertThat(polite.latencies).allMatch(nanos -> nanos < 10 * MILLI);
+    }
+
+    @Test
+    void writesThatAreRefusedAfterTheLogPauseToo() {
+        member.nanosPerCost = 20;
+        Load hog = hog(member.scheduler.open("hog", () -> 0), "", LARGE, 1, 64);
+        hog.isRefused = true;
+        var _ = polite(main);
+        measure(2 * SECOND, hog);
+        assertThat(hog.use(MEASURED)).isBetween(0.3, 0.65);
+    }
+
+    /** Such as after an election. */
+    @Test
+    void manyKeyspacesWithAFewWaitingWritesDoNotPause() {
+        Load all = member.new Load(SMALL, 0);
+        for (int i = 0; i < 200; i++) {
+            var _ = all.on(member.scheduler.open("tenant" + i, () -> 0).connection("", 0), 5);
+        }
+        measure(SECOND, all);
+        assertThat(all.use(MEASURED)).isGreaterThan(0.9);
+    }
+
+    @ParameterizedTest
+    @CsvSource({
+        "400000, 20, 0, 0",
+        "400000, 5, 30, 0",
+        "4096, 5, 0, 0",
+        "32768, 5, 10, 0",
+        "32768, 5, 1, 30"
+    })
+    void floodKeepsItsRateOnAMachineWithProcessorsToSpare(
+            long bytes, long nanosPerCost, long leastMillis, long moreMillis) {
+        member.machineLoad = 0.3;
+        member.nanosPerCost = nanosPerCost;
+        member.distanceNanos =
+                () -> leastMillis * MILLI + member.random().nextLong(moreMillis * MILLI + 1);
+        Load hog = hog(member.scheduler.open("hog", () -> 0), "", Costs.ofWrite(bytes), 1, 2000);
+        Load polite = polite(main);
+        measure(8 * SECOND, hog, polite);
+        assertThat(hog.use(MEASURED)).isGreaterThan(0.8);
+    }
+
+    @Test
+    void pausesReturnWhenTheMachineIsBusyAgain() {
+        member.machineLoad = 0.3;
+        Load hog = hog(member.scheduler.open("hog", () -> 0), "", LARGE, 1, 64);
+        var _ = polite(main);
+        member.run(6 * SECOND);
+        member.machineLoad = 1;
+        measure(2 * SECOND, hog);
+        assertThat(hog.use(MEASURED)).isBetween(0.3, 0.65);
+    }
+
+    @Test
+    void politeClientOfTheFloodingKeyspaceDoesNotWaitForItsPauses() {
+        Party flooded = member.scheduler.open("flooded", () -> 0);
+        var _ = hog(flooded, "hog", LARGE, 1, 64);
+        var _ = polite(main);
+        Load polite = polite(flooded);
+        measure(2 * SECOND, polite);
+        assertThat(polite.held).isZero();
+    }
+
+    @Test
+    void pausesEndWhenTheOtherKeyspaceIsIdle() {
+        member.nanosPerCost = 20;
+        Load hog = hog(main, "", LARGE, 1, 64);
+        Load polite = polite(member.scheduler.open("other", () -> 0));
+        member.run(2 * SECOND);
+        polite.hasEnded = true;
+        measure(3 * SECOND, hog);
+        assertThat(hog.use(MEASURED)).isGreaterThan(0.9);
     }
 
     @Test
     void keyspaceWithoutAQuorumTakesNothingFromOthers() {
+        member.machineLoad = 0.3;
         Load stuck = hog(member.scheduler.open("stuck", () -> 0), "", LARGE, 4, 100);
         stuck.isStuck = true;
         member.run(100 * MILLI);
         Load hog = hog(main, "", LARGE, 1, 64);
-        measure(SECOND, hog);
+        measure(6 * SECOND, hog);
         assertThat(hog.use(MEASURED)).isGreaterThan(0.9);
     }
 

@@ -16,7 +16,9 @@ final class SchedulerTest {
     private static final long HUGE = 1 << 20;
 
     private long now;
-    private final Scheduler scheduler = new Scheduler(() -> now, 2, 7 * SECOND);
+    private final List<Runnable> alarms = new ArrayList<>();
+    private final Scheduler scheduler =
+            new Scheduler(() -> now, (_, task) -> alarms.add(task), () -> 1, 2, 7 * SECOND);
     private final Party main = scheduler.open("main", () -> 0);
     private final Party hog = main.connection("hog", 1);
     private final Party other = main.connection("other", 1);
@@ -217,6 +219,8 @@ final class SchedulerTest {
                 keyspaces[which] = scheduler.open(Integer.toString(which), () -> 0);
             } else if (choice < 3) {
                 scheduler.secondPassed();
+            } else if (choice > 180 && !alarms.isEmpty()) {
+                alarms.removeFirst().run();
             } else if (open.size() < 10 || (choice < 110 && open.size() < 60)) {
                 Party party =
                         keyspaces[which].connection("u" + random.nextInt(3), random.nextInt(3));
@@ -233,8 +237,7 @@ final class SchedulerTest {
                                     .filter(work -> !work.party.above(Party.KEYSPACE).isGone())
                                     .mapToLong(work -> work.size)
                                     .sum());
-            assertThat(open)
-                    .allMatch(work -> work.state == State.RUNS || hasRunningNeighbour(work, open));
+            assertThat(open).allMatch(work -> work.state == State.RUNS || willBeWoken(work, open));
         }
         assertThat(waits).isGreaterThan(100);
         open.forEach(work -> work.leave(false));
@@ -242,8 +245,11 @@ final class SchedulerTest {
         assertThat(scheduler.waiting()).isEmpty();
     }
 
-    private static boolean hasRunningNeighbour(Work waiting, List<Work> all) {
+    private boolean willBeWoken(Work waiting, List<Work> all) {
         Party keyspace = waiting.party.above(Party.KEYSPACE);
+        if (keyspace.account(waiting.lane).isPausing) {
+            return !alarms.isEmpty();
+        }
         return all.stream()
                 .anyMatch(work ->
                         work.state == State.RUNS

@@ -28,13 +28,27 @@ final class SimulatedMember {
 
     final Scheduler scheduler;
     long nanosPerCost = 5;
+    double machineLoad = 1;
+
+    /** Whether writes that start at the same moment share a sync, and end together. */
+    boolean syncsGroups;
+
     LongSupplier distanceNanos = () -> MILLI / 2;
 
     SimulatedMember(long seed) {
         random = new Random(seed);
         now = random.nextLong() / 2;
         freeNanos = now;
-        scheduler = new Scheduler(() -> now, 2, 7 * SECOND);
+        scheduler = newScheduler();
+    }
+
+    private Scheduler newScheduler() {
+        return new Scheduler(
+                () -> now,
+                (nanos, task) -> at(now + nanos, task),
+                () -> machineLoad,
+                2,
+                7 * SECOND);
     }
 
     Random random() {
@@ -43,7 +57,7 @@ final class SimulatedMember {
 
     /** One more member that writes to the same log. Returns its only keyspace. */
     Party otherMember(long[] ownCost) {
-        return new Scheduler(() -> now, 2, 7 * SECOND).open("main", () -> allCost - ownCost[0]);
+        return newScheduler().open("main", () -> allCost - ownCost[0]);
     }
 
     private void at(long nanos, Runnable action) {
@@ -70,6 +84,8 @@ final class SimulatedMember {
         long doneCost;
         int held;
         boolean isStuck;
+        boolean hasEnded;
+        boolean isRefused;
         private final long cost;
         private final long pauseNanos;
 
@@ -109,6 +125,9 @@ final class SimulatedMember {
             }
 
             void call() {
+                if (hasEnded) {
+                    return;
+                }
                 calledNanos = now;
                 long due = connection.sample(Load.this.cost);
                 if (due == 0 || enter(connection, Lane.WRITES, due, false) == Entry.STARTED) {
@@ -122,8 +141,16 @@ final class SimulatedMember {
             protected void started() {
                 if (!isStuck) {
                     freeNanos = Math.max(freeNanos, now) + Load.this.cost * nanosPerCost;
-                    at(freeNanos + distanceNanos.getAsLong(), this::done);
+                    if (syncsGroups) {
+                        at(now, this::sync);
+                    } else {
+                        sync();
+                    }
                 }
+            }
+
+            private void sync() {
+                at(freeNanos + distanceNanos.getAsLong(), this::done);
             }
 
             private void done() {
@@ -131,7 +158,7 @@ final class SimulatedMember {
                 doneCost += Load.this.cost;
                 allCost += Load.this.cost;
                 memberCost[0] += Load.this.cost;
-                leave(true);
+                leave(!isRefused);
                 at(now + pauseNanos + random.nextLong(pauseNanos / 10 + 50_000), this::call);
             }
 

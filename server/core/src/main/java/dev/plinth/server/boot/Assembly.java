@@ -1,6 +1,7 @@
 package dev.plinth.server.boot;
 
 import com.google.protobuf.StringValue;
+import com.sun.management.OperatingSystemMXBean;
 import dev.plinth.server.boot.engine.Engine;
 import dev.plinth.server.boot.engine.Loops;
 import dev.plinth.server.boot.engine.MemberCore;
@@ -50,6 +51,7 @@ import dev.plinth.server.state.cluster.MemberIds;
 import dev.plinth.walio.io.Clock;
 import io.grpc.MethodDescriptor;
 import io.netty.util.concurrent.EventExecutor;
+import java.lang.management.ManagementFactory;
 import java.nio.file.Path;
 import java.security.SecureRandom;
 import java.time.Instant;
@@ -232,10 +234,22 @@ final class Assembly {
                         config.clients().isFair(),
                         config.clients().limits(),
                         cores(),
-                        config.raft().requestTimeoutNanos()),
+                        config.raft().requestTimeoutNanos(),
+                        Assembly::machineLoad),
                 main.threads().timer(),
                 clock,
                 metrics);
+    }
+
+    /** In a container, the JDK measures against its limit. */
+    private static double machineLoad() {
+        try {
+            return ((OperatingSystemMXBean) ManagementFactory.getOperatingSystemMXBean())
+                    .getCpuLoad();
+        } catch (RuntimeException | InternalError _) {
+            // The JDK fails on some layouts of cgroups, which must not end the scheduler's timer.
+            return -1;
+        }
     }
 
     private @Nullable String rootPassword() throws StartException {

@@ -17,8 +17,10 @@ import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.RejectedExecutionException;
 import java.util.concurrent.ScheduledExecutorService;
 import java.util.concurrent.TimeUnit;
+import java.util.function.DoubleSupplier;
 
 /** The one scheduler of a process, its limits and its metrics. Any thread. */
 public final class Fairness {
@@ -36,8 +38,14 @@ public final class Fairness {
      * @param isOn whether calls are scheduled; the limits hold either way
      * @param threads how many threads read for clients
      * @param patienceNanos how long a write may wait for its turn
+     * @param machineLoad the busy part of the processors since the last call; negative if unknown
      */
-    public record Settings(boolean isOn, List<Limit> limits, int threads, long patienceNanos) {}
+    public record Settings(
+            boolean isOn,
+            List<Limit> limits,
+            int threads,
+            long patienceNanos,
+            DoubleSupplier machineLoad) {}
 
     final Settings settings;
     final Scheduler scheduler;
@@ -57,7 +65,12 @@ public final class Fairness {
         this.timer = timer;
         this.clock = clock;
         this.scheduler =
-                new Scheduler(clock::monotonicNanos, settings.threads(), settings.patienceNanos());
+                new Scheduler(
+                        clock::monotonicNanos,
+                        this::later,
+                        settings.machineLoad(),
+                        settings.threads(),
+                        settings.patienceNanos());
         Labeled<Counter> held =
                 metrics.counters(
                         "plinth_fairness_held_calls_total",
@@ -74,6 +87,14 @@ public final class Fairness {
                 List.of("keyspace", "user"),
                 this::waiting);
         var _ = timer.scheduleWithFixedDelay(scheduler::secondPassed, 1, 1, TimeUnit.SECONDS);
+    }
+
+    private void later(long nanos, Runnable task) {
+        try {
+            var _ = timer.schedule(task, nanos, TimeUnit.NANOSECONDS);
+        } catch (RejectedExecutionException _) {
+            // The member is stopping.
+        }
     }
 
     /** Gives a keyspace its share, until that is closed. */

@@ -107,7 +107,7 @@ final class FairCallsTest {
     private void start(boolean isOn, String limits) {
         around = new ServiceSurroundings(folder, memory, pool::add);
         Fairness.Settings settings =
-                new Fairness.Settings(isOn, LimitSyntax.parse(limits), 2, Long.MAX_VALUE);
+                new Fairness.Settings(isOn, LimitSyntax.parse(limits), 2, Long.MAX_VALUE, () -> 1);
         fairness = new Fairness(settings, timer, TestClock.ofNanos(() -> nowNanos), around.metrics);
         context = around.context.sharing(fairness, "shop");
         methods =
