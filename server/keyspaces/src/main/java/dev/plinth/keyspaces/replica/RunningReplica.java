@@ -220,7 +220,7 @@ final class RunningReplica implements Replica {
                 () -> opened.consensus().expire(clock.monotonicNanos()));
         timers.every(DAMAGE_CHECK_NANOS, this::checkDamage);
         AgentRunner.Driver driver = agents.drive(timers, AgentRunner.Work.UPKEEP);
-        timers.restWhenIdle(driver::wake);
+        timers.restWhenIdle(clusterId(), driver::wake);
         driver.start();
         parts.onClose(timers.name(), driver);
     }

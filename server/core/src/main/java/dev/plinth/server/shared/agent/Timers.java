@@ -12,7 +12,9 @@ import org.jspecify.annotations.Nullable;
  * Runs small periodic tasks on one thread. If a task throws, the member stops, as for any agent.
  *
  * <p>One of many stores in a process {@linkplain #restWhenIdle rests}: its tasks run together, at
- * most twice a second, and only twice a minute while nothing happens.
+ * most twice a second, and only twice a minute while nothing happens. Each store has its own moment
+ * for that. Otherwise, all would shrink and delete their files at once after a common load, which
+ * stalls the disk.
  *
  * <p>Add all tasks before starting the thread.
  */
@@ -48,6 +50,7 @@ public final class Timers implements Agent {
     private final long startNanos;
     private long activeNanos;
     private long workedNanos;
+    private long offsetNanos;
 
     /** Null unless the tasks may rest. */
     private volatile @Nullable Runnable waker;
@@ -63,8 +66,13 @@ public final class Timers implements Agent {
         this.workedNanos = startNanos;
     }
 
-    /** Lets the tasks rest while nobody calls {@link #noteActivity}. */
-    public void restWhenIdle(Runnable newWaker) {
+    /**
+     * Lets the tasks rest while nobody calls {@link #noteActivity}.
+     *
+     * @param storeId chooses the store's moment in each half minute
+     */
+    public void restWhenIdle(long storeId, Runnable newWaker) {
+        offsetNanos = Math.floorMod(storeId, REST_NANOS / STEP_NANOS) * STEP_NANOS;
         waker = newWaker;
     }
 
@@ -140,8 +148,15 @@ public final class Timers implements Agent {
         if (!mayRest()) {
             return now + task.intervalNanos;
         }
+        if (task.intervalNanos == REST_NANOS) {
+            return ownMomentAfter(now);
+        }
         long lastStep = now - (now - startNanos) % STEP_NANOS;
         return lastStep + Math.ceilDiv(task.intervalNanos, STEP_NANOS) * STEP_NANOS;
+    }
+
+    private long ownMomentAfter(long nanos) {
+        return nanos + REST_NANOS - Math.floorMod(nanos - startNanos - offsetNanos, REST_NANOS);
     }
 
     @Override
@@ -165,7 +180,7 @@ public final class Timers implements Agent {
     }
 
     private long restNanos(long now) {
-        long nanos = REST_NANOS - (now - workedNanos);
+        long nanos = ownMomentAfter(workedNanos) - now;
         for (LongSupplier limit : restLimits) {
             nanos = Math.min(nanos, limit.getAsLong());
         }

@@ -3,6 +3,10 @@ package dev.plinth.server.shared.agent;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.plinth.server.testing.TestClock;
+import java.util.ArrayList;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Set;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.atomic.AtomicLong;
 import org.junit.jupiter.api.Test;
@@ -29,7 +33,7 @@ class TimersTest {
         Timers timers = new Timers(TestClock.ofNanos(now::get));
         timers.every(Timers.STEP_NANOS / 3, () -> {});
         timers.restAtMost(limit::get);
-        timers.restWhenIdle(wakes::incrementAndGet);
+        timers.restWhenIdle(Timers.AWAKE_NANOS / Timers.STEP_NANOS, wakes::incrementAndGet);
         timers.doWork();
         assertThat(timers.idleNanosMax()).isEqualTo(Timers.STEP_NANOS);
 
@@ -50,11 +54,33 @@ class TimersTest {
     }
 
     @Test
+    void storesThatBecomeIdleTogetherTidyUpAtDifferentTimes() {
+        long loadEndNanos = 2 * Timers.REST_NANOS - Timers.STEP_NANOS;
+        Set<Long> times = new HashSet<>();
+        for (long store = 1; store <= 20; store++) {
+            AtomicLong now = new AtomicLong();
+            List<Long> runs = new ArrayList<>();
+            Timers timers = new Timers(TestClock.ofNanos(now::get));
+            timers.every(Timers.STEP_NANOS, () -> {});
+            timers.every(Timers.REST_NANOS, () -> runs.add(now.get()));
+            timers.restWhenIdle(store, () -> {});
+            for (; now.get() < 4 * Timers.REST_NANOS; now.addAndGet(timers.idleNanosMax())) {
+                if (now.get() < loadEndNanos) {
+                    timers.noteActivity();
+                }
+                timers.doWork();
+            }
+            assertThat(runs).hasSize(5);
+            runs.stream().skip(1).forEach(time -> assertThat(times.add(time)).isTrue());
+        }
+    }
+
+    @Test
     void activityRunsAnAwaitedTaskAtOnce() {
         AtomicInteger turns = new AtomicInteger();
         Timers timers = new Timers(TestClock.STOPPED);
         timers.until(10, () -> turns.incrementAndGet() == 2);
-        timers.restWhenIdle(() -> {});
+        timers.restWhenIdle(0, () -> {});
         timers.doWork();
         timers.noteActivity();
         assertThat(timers.idleNanosMax()).isZero();
