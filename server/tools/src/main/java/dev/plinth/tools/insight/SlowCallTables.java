@@ -66,7 +66,7 @@ record SlowCallTables(List<OfMember> members, List<String> missing) {
 
     private static String summary(@Nullable SlowCallReport report) {
         if (report == null) {
-            return "no record of slow calls, which needs a direct connection to Plinth 0.4.0 or later";
+            return "no record of slow calls: keyspaces keep none, and that of the main store needs a direct connection to Plinth 0.4.0 or later";
         }
         String period = " in the last " + Amounts.seconds((double) report.seconds());
         if (report.calls() == 0) {

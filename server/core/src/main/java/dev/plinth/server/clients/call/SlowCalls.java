@@ -20,6 +20,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -125,26 +126,31 @@ public final class SlowCalls {
         if (!isWarned) {
             return;
         }
-        log.warn(
-                "request stats",
-                "start time",
-                start.toString(),
-                "time spent",
-                GoDuration.format(nanos),
-                "remote",
-                Objects.toString(Client.of(call).address(), Client.of(call).origin().address()),
-                "response type",
-                "/" + call.method().getFullMethodName(),
-                "request count",
-                requestCount(message),
-                "request size",
-                message instanceof MessageLite sized ? sized.getSerializedSize() : -1,
-                "response size",
-                response == null ? -1 : response.size(),
-                "request content",
-                message == null ? "" : RequestText.oneLine(message),
-                "breakdown",
-                breakdown);
+        Object[] fields = {
+            "start time",
+            start.toString(),
+            "time spent",
+            GoDuration.format(nanos),
+            "remote",
+            Objects.toString(Client.of(call).address(), Client.of(call).origin().address()),
+            "response type",
+            "/" + call.method().getFullMethodName(),
+            "request count",
+            requestCount(message),
+            "request size",
+            message instanceof MessageLite sized ? sized.getSerializedSize() : -1,
+            "response size",
+            response == null ? -1 : response.size(),
+            "request content",
+            message == null ? "" : RequestText.oneLine(message)
+        };
+        log.warn("request stats", withBreakdown(fields, breakdown));
+    }
+
+    private static Object[] withBreakdown(Object[] fields, String breakdown) {
+        return breakdown.isEmpty()
+                ? fields
+                : Stream.concat(Stream.of(fields), Stream.of("breakdown", breakdown)).toArray();
     }
 
     /**
@@ -190,22 +196,21 @@ public final class SlowCalls {
                             times.found() - times.readable()));
             steps.add(step(name, "send answer", endNanos - times.found()));
         }
-        log.info(
-                name + " " + operation,
-                "detail",
-                "{" + (message == null ? "" : RequestText.oneLine(message)) + "}",
-                "duration",
-                GoDuration.format(nanos),
-                "start",
-                start.toString(),
-                "end",
-                start.plusNanos(nanos).toString(),
-                "steps",
-                steps,
-                "step_count",
-                steps.size(),
-                "breakdown",
-                breakdown);
+        Object[] fields = {
+            "detail",
+            "{" + (message == null ? "" : RequestText.oneLine(message)) + "}",
+            "duration",
+            GoDuration.format(nanos),
+            "start",
+            start.toString(),
+            "end",
+            start.plusNanos(nanos).toString(),
+            "steps",
+            steps,
+            "step_count",
+            steps.size()
+        };
+        log.info(name + " " + operation, withBreakdown(fields, breakdown));
     }
 
     private static String step(String name, String what, long nanos) {

@@ -110,6 +110,15 @@ class SlowCallsTest {
     }
 
     @Test
+    void linesHaveNoBreakdownWithoutARecord() {
+        now = 400 * MILLI;
+        calls.responded(new FakeCall(KVGrpc.getPutMethod()), null, null, Status.OK, 0, 0, 0);
+        assertThat(log.text())
+                .contains("trace[0] put", "request stats")
+                .doesNotContain("breakdown");
+    }
+
+    @Test
     void callsWithoutKeysAreNotTraced() {
         calls.trace(
                 "etcdserverpb.Auth/AuthStatus",
