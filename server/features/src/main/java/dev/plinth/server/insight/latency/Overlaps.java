@@ -112,11 +112,14 @@ final class Overlaps {
             nanos = nanos(Activity.COLLECTION, call);
         } else if (nanos(Activity.THROTTLING, call) > enough) {
             cause = Cause.THROTTLING;
-            nanos = Math.min(nanos, nanos(Activity.THROTTLING, call));
+            nanos = nanos(Activity.THROTTLING, call);
         } else if (isStalled(call, enough)) {
             cause = nanos(Activity.STEAL, call) > enough ? Cause.STEAL : Cause.STALL;
+            nanos = nanos(cause == Cause.STEAL ? Activity.STEAL : Activity.STALL, call);
         }
-        return new Verdict(call.totalNanos(), cause, nanos, meanwhile, weight);
+        // A sample covers more time than the call.
+        long causeNanos = Math.min(nanos, call.totalNanos());
+        return new Verdict(call.totalNanos(), cause, causeNanos, meanwhile, weight);
     }
 
     private long nanos(Activity activity, Stages call) {

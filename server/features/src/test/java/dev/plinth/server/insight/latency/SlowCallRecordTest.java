@@ -190,6 +190,35 @@ class SlowCallRecordTest {
                 .isEqualTo("writing and syncing the log 3003.0ms");
     }
 
+    private void requireOnlyRow(long start, Cause cause, double causeMillis) {
+        record.ended(start, start, 0, now, true);
+        assertThat(record.report(300).causes())
+                .extracting(Row::cause, Row::causeMillis)
+                .containsExactly(tuple(cause.text(), causeMillis));
+    }
+
+    @Test
+    void stallHasItsOwnTimeAndNotThatOfTheLongestStage() {
+        long start = write(52, 418);
+        line.ticked(now - 126 * MILLI, now, 100 * MILLI);
+        requireOnlyRow(start, Cause.STALL, 126);
+    }
+
+    @Test
+    void stolenTimeHasItsOwnTime() {
+        long start = write(52, 418);
+        line.ticked(now - 126 * MILLI, now, 100 * MILLI);
+        nextSample = into -> into.track(Activity.STEAL).add(200 * MILLI, start, now);
+        requireOnlyRow(start, Cause.STEAL, 200);
+    }
+
+    @Test
+    void limitHasItsOwnTimeUpToThatOfTheCall() {
+        long start = write(50, 50);
+        nextSample = into -> into.track(Activity.THROTTLING).add(300 * MILLI, 0, now);
+        requireOnlyRow(start, Cause.THROTTLING, 100);
+    }
+
     /** A second of 200 calls, two of which may be slow. */
     private void second(Runnable slowCalls) {
         long end = now + 1000 * MILLI;
