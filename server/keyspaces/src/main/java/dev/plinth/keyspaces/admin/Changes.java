@@ -63,7 +63,8 @@ final class Changes {
         if (content != null) {
             transfers.requireRoom(content.bytes());
         }
-        return new Outcome(MemberIds.text(parts.local().memberId()), access, null, null, null);
+        return new Outcome(
+                MemberIds.text(parts.local().memberId()), access, null, null, null, false);
     }
 
     /**
@@ -258,7 +259,11 @@ final class Changes {
                 former == null ? null : KeyspaceEntry.of(former),
                 former == null
                         ? null
-                        : parts.files().get().directory(former).toAbsolutePath().toString());
+                        : parts.files().get().directory(former).toAbsolutePath().toString(),
+                change.action() == Change.Action.UNDELETE
+                        && keyspace != null
+                        && keyspace.state() != Keyspace.State.DELETED
+                        && !parts.local().serves(keyspace.clusterId()));
     }
 
     private static <T> T await(CompletionStage<T> stage)

@@ -16,7 +16,7 @@ import org.jspecify.annotations.Nullable;
  * an open connection, nor after a crash. Only for the keeper's turns.
  */
 final class Confirmations {
-    private static final long PATIENCE_NANOS = TimeUnit.SECONDS.toNanos(6);
+    static final long PATIENCE_NANOS = TimeUnit.SECONDS.toNanos(6);
     private static final long PAUSE_NANOS = TimeUnit.SECONDS.toNanos(1);
 
     private record Call(Address address, CompletableFuture<Void> done) {}

@@ -11,7 +11,9 @@ import dev.plinth.server.error.EtcdError;
 import dev.plinth.server.state.cluster.MemberIds;
 import dev.plinth.server.state.result.RefusedException;
 import java.nio.file.Path;
+import java.util.ArrayList;
 import java.util.HashMap;
+import java.util.List;
 import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
@@ -25,12 +27,18 @@ final class Control implements KeyspaceControl {
     /** A deletion needs only the quorum, so it does not wait long for a member that is silent. */
     private static final long CLOCKS_NANOS = TimeUnit.SECONDS.toNanos(1);
 
+    /** An undelete that waits for this member's replica. */
+    private record Start(long clusterId, CompletableFuture<Void> done) {}
+
     private final Desk desk;
     private final Confirmations confirmations;
     private final LongFunction<Tender> tenders;
 
     /** Only for the keeper's turns. */
     private final Map<Long, Creation> creations = new HashMap<>();
+
+    /** Only for the keeper's turns. */
+    private final List<Start> starts = new ArrayList<>();
 
     /** Guarded by this, so that no call is posted after the keeper's last turn. */
     private boolean isStopped;
@@ -115,8 +123,32 @@ final class Control implements KeyspaceControl {
         return change(new Change.Undelete(clusterId))
                 .thenCompose(_ -> {
                     Keyspace keyspace = desk.store().get(clusterId);
-                    return confirmed(keyspace == null ? Address.NONE : keyspace.address());
+                    // Both waits begin now, so that they share one time limit.
+                    CompletionStage<Void> started = inTurn(done -> awaitStart(clusterId, done));
+                    return confirmed(keyspace == null ? Address.NONE : keyspace.address())
+                            .thenCompose(_ -> started);
                 });
+    }
+
+    /** Never fails the call, because the keyspace is back whether or not it serves here. */
+    private void awaitStart(long clusterId, CompletableFuture<Void> done) {
+        Start start = new Start(clusterId, done);
+        starts.add(start);
+        desk.turns()
+                .after(
+                        Confirmations.PATIENCE_NANOS,
+                        () -> {
+                            starts.remove(start);
+                            done.complete(null);
+                        });
+        desk.look().accept(clusterId);
+    }
+
+    private boolean isStarting(long clusterId) {
+        Keyspace keyspace = desk.store().get(clusterId);
+        return keyspace != null
+                && keyspace.state() != Keyspace.State.DELETED
+                && !desk.kept().serves(clusterId);
     }
 
     private CompletionStage<Void> change(Change change) {
@@ -171,6 +203,11 @@ final class Control implements KeyspaceControl {
     }
 
     void look(long clusterId) {
+        for (Start start : starts) {
+            if (start.clusterId() == clusterId && !isStarting(clusterId)) {
+                start.done().complete(null);
+            }
+        }
         Creation creation = creations.get(clusterId);
         if (creation != null) {
             creation.look();
@@ -186,6 +223,7 @@ final class Control implements KeyspaceControl {
 
     void failCalls() {
         confirmations.failCalls();
+        starts.forEach(start -> start.done().complete(null));
         creations.values().forEach(each -> each.fail("the member is stopping; " + each.progress()));
     }
 

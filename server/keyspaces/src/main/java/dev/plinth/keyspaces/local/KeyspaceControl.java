@@ -31,7 +31,10 @@ public interface KeyspaceControl {
 
     CompletionStage<Void> delete(long clusterId, long keepMillis);
 
-    /** Brings a deleted keyspace back, while its files are kept and its name is free. */
+    /**
+     * Brings a deleted keyspace back, while its files are kept and its name is free. Waits some
+     * seconds until this member can serve it, but also succeeds if it cannot yet.
+     */
     CompletionStage<Void> undelete(long clusterId);
 
     /** Replaces this member's replica with a new one, if the others can fill it. */

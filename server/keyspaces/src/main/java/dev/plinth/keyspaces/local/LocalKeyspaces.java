@@ -32,6 +32,12 @@ public interface LocalKeyspaces {
     /** Null unless it runs here. */
     @Nullable Replica replica(long clusterId);
 
+    /** Whether its replica runs here, and its group knows that. */
+    default boolean serves(long clusterId) {
+        Replica replica = replica(clusterId);
+        return replica != null && replica.isAnnounced();
+    }
+
     Collection<Replica> replicas();
 
     /**

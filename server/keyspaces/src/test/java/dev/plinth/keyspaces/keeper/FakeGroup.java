@@ -41,6 +41,7 @@ final class FakeGroup {
     private final Map<Long, FakeFiles.Stored> used = new HashMap<>();
     private final FakeCluster cluster;
     private final long clusterId;
+    private boolean isSlow;
 
     FakeGroup(FakeCluster cluster, long clusterId, long founder, @Nullable Path snapshot) {
         this.cluster = cluster;
@@ -68,7 +69,7 @@ final class FakeGroup {
                                     case "clusterId" -> clusterId;
                                     case "id" -> id;
                                     case "isElecting" -> false;
-                                    case "isAnnounced" -> voters.contains(id);
+                                    case "isAnnounced" -> !isSlow && voters.contains(id);
                                     case "refusesAsLearner" -> false;
                                     case "end" -> one.end;
                                     case "update" -> {
@@ -80,6 +81,12 @@ final class FakeGroup {
                                             throw new UnsupportedOperationException(
                                                     method.getName());
                                 });
+    }
+
+    /** The replicas of a slow group open, but do not serve. */
+    void setSlow(boolean slow) {
+        isSlow = slow;
+        changed();
     }
 
     boolean hasRun() {

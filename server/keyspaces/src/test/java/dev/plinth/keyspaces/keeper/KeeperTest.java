@@ -163,6 +163,39 @@ class KeeperTest {
         requireVoters(id, 1L, 2L, 3L);
     }
 
+    private CompletableFuture<Void> undeletingSlowly(long id) {
+        await(one.control().delete(id, 60_000));
+        cluster.group(id).setSlow(true);
+        CompletableFuture<Void> call = one.control().undelete(id).toCompletableFuture();
+        cluster.run(5);
+        assertFalse(call.isDone());
+        return call;
+    }
+
+    @Test
+    void undeleteWaitsUntilTheReplicaServes() {
+        long id = create("shop");
+        CompletableFuture<Void> call = undeletingSlowly(id);
+        cluster.group(id).setSlow(false);
+        assertTrue(cluster.runUntil(call::isDone, 0));
+        call.join();
+    }
+
+    @Test
+    void undeleteSucceedsIfTheReplicaDoesNotServeInTime() {
+        CompletableFuture<Void> call = undeletingSlowly(create("shop"));
+        assertTrue(cluster.runUntil(call::isDone, 1));
+        call.join();
+    }
+
+    @Test
+    void undeleteSucceedsIfTheMemberStopsMeanwhile() {
+        CompletableFuture<Void> call = undeletingSlowly(create("shop"));
+        var _ = one.up().keeper.stop();
+        assertTrue(cluster.runUntil(call::isDone, 0));
+        call.join();
+    }
+
     private void requireKeptFor(long seconds, long id) {
         cluster.run(seconds - 10);
         assertFalse(cluster.hasExpired(id));

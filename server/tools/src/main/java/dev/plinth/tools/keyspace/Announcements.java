@@ -21,7 +21,8 @@ record Announcements(Console console, Layout layout) {
             List<String> endpoints,
             Address addedToMain,
             @Nullable KeyspaceEntry former,
-            @Nullable String formerFiles) {}
+            @Nullable String formerFiles,
+            boolean isStarting) {}
 
     /**
      * @param showsAccess whether to say how clients connect
@@ -40,10 +41,21 @@ record Announcements(Console console, Layout layout) {
             console.println(
                     Layout.json(
                             new Document(
-                                    keyspace, endpoints, added, former, outcome.formerFiles())));
+                                    keyspace,
+                                    endpoints,
+                                    added,
+                                    former,
+                                    outcome.formerFiles(),
+                                    outcome.isStarting())));
             return;
         }
         List<String> lines = new ArrayList<>(List.of(sentence));
+        if (keyspace != null && outcome.isStarting()) {
+            lines.add(
+                    "It is still starting, so calls may fail; see plinth ctl keyspace status "
+                            + keyspace.name()
+                            + ".");
+        }
         if (keyspace != null && showsAccess) {
             lines.add(
                     "Its ID is %s, and its quota %s."

@@ -117,7 +117,8 @@ final class Editor {
                 }
                 announcements.print(
                         "Keyspace " + name + " exists already.",
-                        new Outcome(report.member(), MainAccess.UNCHANGED, entry, null, null),
+                        new Outcome(
+                                report.member(), MainAccess.UNCHANGED, entry, null, null, false),
                         report.members(),
                         true);
                 return true;
@@ -191,7 +192,13 @@ final class Editor {
     }
 
     private static Outcome withoutFormer(Outcome outcome) {
-        return new Outcome(outcome.member(), outcome.access(), outcome.keyspace(), null, null);
+        return new Outcome(
+                outcome.member(),
+                outcome.access(),
+                outcome.keyspace(),
+                null,
+                null,
+                outcome.isStarting());
     }
 
     void undelete() throws CommandFailure, ToolFailure, CallFailure {

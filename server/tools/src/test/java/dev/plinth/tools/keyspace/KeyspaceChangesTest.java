@@ -175,6 +175,17 @@ class KeyspaceChangesTest extends OnFakeCluster {
     }
 
     @Test
+    void anUndeleteSaysIfTheKeyspaceIsStillStarting() {
+        keyspace("create shop --port 3000");
+        keyspace("delete shop --confirm shop");
+        assertThat(keyspace("undelete shop")).doesNotContain("still starting");
+        keyspace("delete shop --confirm shop");
+        cluster.members.forEach(member -> member.troubles.put(0xa1L, "it is not open yet"));
+        assertThat(keyspace("undelete shop"))
+                .contains("Brought keyspace shop back", "still starting", "keyspace status shop");
+    }
+
+    @Test
     void aChangeThatTakesTheRevisionBackSaysSo() {
         assertThat(ctl("keyspace create shop --port 3000").err()).isEmpty();
         keyspace("delete shop --confirm shop");
