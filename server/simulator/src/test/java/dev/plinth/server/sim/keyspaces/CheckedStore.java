@@ -9,6 +9,7 @@ import dev.plinth.api.etcdserverpb.AlarmType;
 import dev.plinth.api.etcdserverpb.AuthUserAddRequest;
 import dev.plinth.api.etcdserverpb.InternalRaftRequest;
 import dev.plinth.api.etcdserverpb.PutRequest;
+import dev.plinth.pagestore.error.DatabaseException;
 import dev.plinth.server.replication.maintenance.OwnProposals;
 import dev.plinth.server.sim.CommittedLog;
 import dev.plinth.server.sim.History;
@@ -186,7 +187,15 @@ final class CheckedStore {
         slot.call(
                 slot.life(),
                 () -> {
-                    slot.backend().forceCommit();
+                    try {
+                        slot.backend().forceCommit();
+                    } catch (DatabaseException.Failed e) {
+                        // The fault was meant for the store's own threads, which will find it too.
+                        if (String.valueOf(e.getMessage()).contains("(injected)")) {
+                            return;
+                        }
+                        throw e;
+                    }
                     long index = slot.backend().durableConsistentIndex();
                     byte[] database =
                             world.machines[slot.index()]
