@@ -53,6 +53,7 @@ public final class Scheduler {
 
     private final Guard guard = new Guard();
     private final Pauses pauses;
+    private final RunningWrites writes = new RunningWrites();
     private long sweptNanos;
 
     /** The running tickets whose requests have yet to arrive. */
@@ -117,6 +118,7 @@ public final class Scheduler {
         synchronized (this) {
             LANES.forEach(lane -> keyspace.account(lane).collectWaiting(dropped));
             dropped.forEach(this::takeOut);
+            writes.removeAllOf(keyspace);
             keyspace.remove();
             root.load -= keyspace.load;
             keyspace.load = 0;
@@ -209,6 +211,8 @@ public final class Scheduler {
         }
         if (ticket.isEarly) {
             arriving.add(ticket);
+        } else if (account.lane == Lane.WRITES) {
+            writes.add(ticket);
         }
         ticket.sinceNanos = now;
         ticket.lightLoad = isLight ? all.runningCost : 0;
@@ -220,6 +224,11 @@ public final class Scheduler {
             if (ticket.account != null && !ticket.isWaiting && realCost <= 2 * ticket.cost) {
                 endArrival(ticket);
                 ticket.sinceNanos = now;
+                if (ticket.account.lane == Lane.WRITES
+                        && !ticket.account.party.above(Party.KEYSPACE).isGone()) {
+                    writes.remove(ticket);
+                    writes.add(ticket);
+                }
                 return true;
             }
         }
@@ -259,8 +268,26 @@ public final class Scheduler {
             }
             started = new ArrayList<>();
             startWaiting(account, started, now);
+            forgetLostWrites(started, now);
         }
         started.forEach(Ticket::started);
+    }
+
+    /**
+     * A write that was sent to a leader that has died runs until its timeout. It must not keep its
+     * room from those that the next leader could take.
+     */
+    private void forgetLostWrites(List<Ticket> started, long now) {
+        long limit = windowOf(Lane.WRITES).lostNanos();
+        for (Ticket oldest = writes.oldest();
+                oldest != null
+                        && now - oldest.sinceNanos >= limit
+                        && root.account(Lane.WRITES).waiting > 0;
+                oldest = writes.oldest()) {
+            Account account = Objects.requireNonNull(oldest.account);
+            takeOut(oldest);
+            startWaiting(account, started, now);
+        }
     }
 
     private void measure(Ticket ticket, Account account, boolean hasWaiters, long now) {
@@ -294,6 +321,7 @@ public final class Scheduler {
     private void takeOut(Ticket ticket) {
         Account account = Objects.requireNonNull(ticket.account);
         endArrival(ticket);
+        writes.remove(ticket);
         if (!account.party.above(Party.KEYSPACE).isGone()) {
             if (ticket.isWaiting) {
                 account.dequeue(ticket);
@@ -348,6 +376,7 @@ public final class Scheduler {
             }
             late.removeIf(ticket -> now - ticket.sinceNanos < patienceNanos);
             late.forEach(this::takeOut);
+            forgetLostWrites(started, now);
             guard.review(now);
             pauses.secondPassed(load, readLogs());
             for (Lane lane : LANES) {

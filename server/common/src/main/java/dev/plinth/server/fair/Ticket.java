@@ -32,6 +32,10 @@ public abstract class Ticket {
     /** What ran in its lane at its start, if that was hardly anything; otherwise 0. */
     long lightLoad;
 
+    // Its neighbours among the running writes.
+    @Nullable Ticket older;
+    @Nullable Ticket newer;
+
     /**
      * Asks to start.
      *

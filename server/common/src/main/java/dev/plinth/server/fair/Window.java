@@ -48,6 +48,9 @@ final class Window {
     private static final int TARGETS_BETWEEN_PROBES = 40;
     private static final int PROBE_TARGETS_MAX = 3;
 
+    private static final long LOST_NANOS_MIN = 500_000_000;
+    private static final int LOST_TARGETS = 8;
+
     /** So many calls may run however large they are, which keeps all threads at work. */
     final int callsMin;
 
@@ -93,6 +96,11 @@ final class Window {
     /** Whether one call of this cost takes longer than the target. */
     boolean isTooSmallFor(long callCost) {
         return cost < callCost;
+    }
+
+    /** After this long, a write is no longer in a queue that a newcomer would have to wait for. */
+    long lostNanos() {
+        return Math.max(LOST_NANOS_MIN, LOST_TARGETS * targetNanos());
     }
 
     private long targetNanos() {

@@ -266,6 +266,20 @@ final class FairShareTest {
         assertThat(hog.use(MEASURED)).isGreaterThan(0.9);
     }
 
+    /** Writes that were sent to a leader that has died end only with their timeout. */
+    @Test
+    void lostWritesDoNotKeepTheirKeyspaceWaiting() {
+        Load busy = hog(member.scheduler.open("busy", () -> 0), "", SMALL, 1, 1000);
+        var _ = polite(main);
+        member.run(SECOND);
+        busy.isStuck = true;
+        member.run(SECOND / 5);
+        busy.isStuck = false;
+        busy.reset();
+        member.run(SECOND / 2);
+        assertThat(busy.doneCost).isPositive();
+    }
+
     @Test
     void hogGivesWayToAClientOfAnotherMember() {
         long[] here = {0};

@@ -86,7 +86,8 @@ final class SchedulerTest {
         assertThat(scheduler.waiting()).containsEntry(List.of("main", "hog"), 61);
         now += 2 * SECOND;
         scheduler.secondPassed();
-        assertThat(scheduler.waiting()).containsEntry(List.of("main", "hog"), 61);
+        // Only the two that count as lost have been replaced.
+        assertThat(scheduler.waiting()).containsEntry(List.of("main", "hog"), 59);
         assertThat(write(other, 1).state).isEqualTo(State.RUNS);
     }
 
@@ -231,6 +232,7 @@ final class SchedulerTest {
                 open.remove(random.nextInt(open.size())).leave(random.nextBoolean());
             }
             open.removeIf(work -> work.state != State.RUNS && work.state != State.WAITS);
+            open.removeIf(this::countsAsLost);
             assertThat(scheduler.load())
                     .isEqualTo(
                             open.stream()
@@ -243,6 +245,12 @@ final class SchedulerTest {
         open.forEach(work -> work.leave(false));
         assertThat(scheduler.load()).isZero();
         assertThat(scheduler.waiting()).isEmpty();
+    }
+
+    private boolean countsAsLost(Work work) {
+        return work.account == null
+                && work.lane == Lane.WRITES
+                && now - work.sinceNanos >= SECOND / 2;
     }
 
     private boolean willBeWoken(Work waiting, List<Work> all) {
