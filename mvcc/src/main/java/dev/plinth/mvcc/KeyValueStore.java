@@ -172,6 +172,7 @@ public final class KeyValueStore implements PreviousPairs, AutoCloseable {
         RevisionSegment[] segments = backend.revisions().segments();
         Generation generation = backend.generation();
         return new PinnedView(
+                this,
                 backend.epochs(),
                 ticket,
                 new RangeReader(seen.index().newReader(), new ValueLocator(segments, generation)),
@@ -405,10 +406,18 @@ public final class KeyValueStore implements PreviousPairs, AutoCloseable {
      */
     @Override
     public void close() {
+        closeWithin(CLOSE_WAIT_SECONDS);
+    }
+
+    boolean isClosed() {
+        return isClosed;
+    }
+
+    void closeWithin(long seconds) {
         isClosed = true;
         compactor.clear();
         held.endAll();
-        var _ = published.backend().epochs().awaitUnpinned(CLOSE_WAIT_SECONDS, TimeUnit.SECONDS);
+        var _ = published.backend().epochs().awaitUnpinned(seconds, TimeUnit.SECONDS);
         closeReplaced();
         published.index().close();
     }

@@ -2,6 +2,7 @@ package dev.plinth.mvcc;
 
 import dev.plinth.mvcc.quota.LiveKeys;
 import dev.plinth.mvcc.reclaim.Epochs;
+import dev.plinth.pagestore.error.DatabaseException;
 import java.util.concurrent.atomic.AtomicInteger;
 
 /**
@@ -11,6 +12,7 @@ import java.util.concurrent.atomic.AtomicInteger;
 final class PinnedView implements ReadView {
     private static final int CLOSED = -1;
 
+    private final KeyValueStore store;
     private final Epochs epochs;
 
     /** For unpinning the epoch; {@link #CLOSED} after that. */
@@ -25,12 +27,14 @@ final class PinnedView implements ReadView {
     private final long compactRevision;
 
     PinnedView(
+            KeyValueStore store,
             Epochs epochs,
             int ticket,
             RangeReader reader,
             int root,
             long revision,
             long compactRevision) {
+        this.store = store;
         this.epochs = epochs;
         this.ticket = new AtomicInteger(ticket);
         this.reader = reader;
@@ -52,13 +56,21 @@ final class PinnedView implements ReadView {
     @Override
     public RangeResult range(RangeQuery query) {
         requireOpen();
-        return reader.range(query, root, revision, compactRevision);
+        try {
+            return reader.range(query, root, revision, compactRevision);
+        } catch (IllegalStateException e) {
+            throw explained(e);
+        }
     }
 
     @Override
     public RangeResult piece(RangeQuery query) {
         requireOpen();
-        return reader.piece(query, root, revision, compactRevision);
+        try {
+            return reader.piece(query, root, revision, compactRevision);
+        } catch (IllegalStateException e) {
+            throw explained(e);
+        }
     }
 
     @Override
@@ -70,7 +82,16 @@ final class PinnedView implements ReadView {
     /** Whether the put {@code (main, sub)} is a key's value at a revision. */
     boolean isValueAt(byte[] key, long at, long main, int sub) {
         requireOpen();
-        return reader.isValueAt(root, key, at, main, sub);
+        try {
+            return reader.isValueAt(root, key, at, main, sub);
+        } catch (IllegalStateException e) {
+            throw explained(e);
+        }
+    }
+
+    /** A store that closes waits only so long for a view, and then frees the index under it. */
+    private RuntimeException explained(IllegalStateException fault) {
+        return store.isClosed() ? new DatabaseException.NotOpen() : fault;
     }
 
     private void requireOpen() {

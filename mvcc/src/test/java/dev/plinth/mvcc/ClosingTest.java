@@ -33,4 +33,16 @@ final class ClosingTest {
             closer.join();
         }
     }
+
+    @Test
+    void viewThatOutlastsTheWaitSaysThatTheStoreIsClosed() {
+        try (TestMember member = new TestMember(dir.resolve("db"))) {
+            var _ = member.put(KEY, KEY, 0);
+            try (ReadView view = member.store().read()) {
+                member.store().closeWithin(0);
+                assertThatThrownBy(() -> view.range(RangeQuery.ofKey(KEY)))
+                        .isInstanceOf(DatabaseException.NotOpen.class);
+            }
+        }
+    }
 }
