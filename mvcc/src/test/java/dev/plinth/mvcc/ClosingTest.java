@@ -36,7 +36,8 @@ final class ClosingTest {
 
     @Test
     void viewThatOutlastsTheWaitSaysThatTheStoreIsClosed() {
-        try (TestMember member = new TestMember(dir.resolve("db"))) {
+        TestMember member = new TestMember(dir.resolve("db"));
+        try (var _ = member.backend()) {
             var _ = member.put(KEY, KEY, 0);
             try (ReadView view = member.store().read()) {
                 member.store().closeWithin(0);
