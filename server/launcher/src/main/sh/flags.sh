@@ -161,7 +161,7 @@ heap_limit_flags() {
 #                     puts left 529 MB there, nearly all of it garbage. The space for new objects always becomes
 #                     resident, but the survivor spaces only as far as the load fills them. A small heap gives them a
 #                     quarter.
-#   TenuringThreshold What survives three collections stays for long, such as a new keyspace. By default, it would be
+#   TenuringThreshold What survives three collections lives long, such as a new keyspace. By default, it would be
 #                     copied 15 times, and a hundred keyspaces make each of these pauses last 30 ms or more.
 collector_flags() {
   young_mib=$((heap_mib < 128 ? heap_mib / 4 : 36))

@@ -44,7 +44,7 @@ final class Guard {
         return isOn;
     }
 
-    /** Whether it is on because several keyspaces are in use. */
+    /** Whether several keyspaces are in use. */
     boolean isShared() {
         return isShared;
     }

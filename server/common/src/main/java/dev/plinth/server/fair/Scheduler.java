@@ -274,8 +274,8 @@ public final class Scheduler {
     }
 
     /**
-     * A write that was sent to a leader that has died runs until its timeout. It must not keep its
-     * room from those that the next leader could take.
+     * A write that was sent to a leader that has died runs until its timeout. It must not block
+     * writes that the new leader could accept. On a disk that is this slow, the window only widens.
      */
     private void forgetLostWrites(List<Ticket> started, long now) {
         long limit = windowOf(Lane.WRITES).lostNanos();

@@ -98,7 +98,7 @@ final class Window {
         return cost < callCost;
     }
 
-    /** After this long, a write is no longer in a queue that a newcomer would have to wait for. */
+    /** A write that has run this long counts as lost. */
     long lostNanos() {
         return Math.max(LOST_NANOS_MIN, LOST_TARGETS * targetNanos());
     }
