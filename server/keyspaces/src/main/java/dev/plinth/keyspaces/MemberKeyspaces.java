@@ -105,9 +105,14 @@ final class MemberKeyspaces implements AutoCloseable {
         }
     }
 
-    private Replicas replicas() {
+    /** A call may still ask for their files while the member stops. */
+    private synchronized Replicas replicas() {
+        RunningKeyspaces started = running;
+        if (started == null && isClosed) {
+            throw new RejectedExecutionException("the member is stopping");
+        }
         try {
-            return running().replicas();
+            return (started != null ? started : running()).replicas();
         } catch (StartException e) {
             throw new IllegalStateException(e.getMessage(), e);
         }
