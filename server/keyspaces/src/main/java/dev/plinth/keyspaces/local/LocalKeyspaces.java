@@ -32,10 +32,10 @@ public interface LocalKeyspaces {
     /** Null unless it runs here. */
     @Nullable Replica replica(long clusterId);
 
-    /** Whether its replica runs here, and its group knows that. */
+    /** Whether its replica runs here, and is ready for clients. */
     default boolean serves(long clusterId) {
         Replica replica = replica(clusterId);
-        return replica != null && replica.isAnnounced();
+        return replica != null && replica.end() == null && isReady(replica);
     }
 
     Collection<Replica> replicas();

@@ -106,8 +106,10 @@ class ReceptionTest {
         keyspaces.running.put(1L, FakeKeyspaces.replica(1, null, isLearner::get));
         Client client = connect(1, "");
         assertThat(client.state).isEqualTo("waiting");
+        assertThat(keyspaces.serves(1)).isFalse();
 
         isLearner.set(false);
+        assertThat(keyspaces.serves(1)).isTrue();
         reception.review();
         assertThat(client.state).isEqualTo("served");
     }
