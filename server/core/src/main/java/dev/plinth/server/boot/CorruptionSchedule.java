@@ -162,6 +162,8 @@ final class CorruptionSchedule {
         } catch (InterruptedException _) {
             // The member is stopping.
             Thread.currentThread().interrupt();
+        } catch (DatabaseException.NotOpen _) {
+            // The same, during a hash, which an interrupt does not end.
         } catch (MvccException | DatabaseException.Corrupted e) {
             log.warn("corruption check failed", "error", String.valueOf(e.getMessage()));
         } finally {

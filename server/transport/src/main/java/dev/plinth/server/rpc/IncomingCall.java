@@ -12,6 +12,7 @@ import java.io.IOException;
 import java.io.InputStream;
 import java.lang.System.Logger;
 import java.lang.System.Logger.Level;
+import java.util.concurrent.RejectedExecutionException;
 import java.util.zip.GZIPInputStream;
 import org.jspecify.annotations.Nullable;
 
@@ -98,6 +99,11 @@ abstract class IncomingCall extends Call implements StreamListener {
     }
 
     private void failed(Throwable fault) {
+        if (fault instanceof RejectedExecutionException) {
+            // A store's threads may stop before its connections close.
+            abort(Status.UNAVAILABLE.withDescription("etcdserver: server stopped"));
+            return;
+        }
         LOG.log(Level.ERROR, "request failed: " + method().getFullMethodName(), fault);
         abort(Status.UNKNOWN.withDescription("Application error processing RPC"));
     }

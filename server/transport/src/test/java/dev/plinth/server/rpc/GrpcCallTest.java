@@ -8,6 +8,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.grpc.Status;
 import java.time.Duration;
 import java.util.List;
+import java.util.concurrent.RejectedExecutionException;
 import org.junit.jupiter.api.Test;
 
 /** How calls go and end. */
@@ -129,6 +130,19 @@ final class GrpcCallTest extends OpenCalls {
                         trailersOnly(Status.Code.UNKNOWN, "Application error processing RPC"));
         assertThat(call.events).containsExactly("message a", "cancel");
         assertThat(client.socket().isOpen()).isTrue();
+    }
+
+    @Test
+    void handlerThatMeetsStoppedThreadsSaysThatTheServerHasStopped() {
+        Begun call = start(UNARY);
+        call.server.request(1);
+        call.afterMessage =
+                () -> {
+                    throw new RejectedExecutionException();
+                };
+        assertThat(client.data(1, framed("a"), true).exchange())
+                .containsExactly(
+                        trailersOnly(Status.Code.UNAVAILABLE, "etcdserver: server stopped"));
     }
 
     @Test

@@ -242,7 +242,7 @@ final class WatchHandler implements Call.Handler {
             try {
                 context.threads().deliveries().execute(() -> runOrAbort(step));
             } catch (RejectedExecutionException _) {
-                step.run(); // The store has stopped, and commits no more.
+                runOrAbort(step); // The store has stopped, and commits no more.
             }
         }
 

@@ -1,6 +1,7 @@
 package dev.plinth.server.clients.call;
 
 import dev.plinth.mvcc.error.MvccException;
+import dev.plinth.pagestore.error.DatabaseException;
 import dev.plinth.server.error.EtcdError;
 import dev.plinth.server.replication.member.Barrier;
 import dev.plinth.server.replication.member.LocalMember;
@@ -163,6 +164,8 @@ public final class Callers {
             run(action, auth.caller(token), refusal);
         } catch (RefusedException refused) {
             refusal.refuse(refused);
+        } catch (DatabaseException.NotOpen | RejectedExecutionException _) {
+            refusal.refuse(RefusedException.of(EtcdError.STOPPED));
         } catch (RuntimeException | Error fault) {
             log.error("request failed after waiting for its token", fault);
             refusal.refuse(RefusedException.of(fault));

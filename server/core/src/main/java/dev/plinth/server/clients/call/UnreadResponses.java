@@ -1,9 +1,10 @@
 package dev.plinth.server.clients.call;
 
 import dev.plinth.server.shared.memory.MemoryPlan;
-import java.util.Iterator;
 import java.util.LinkedHashMap;
 import java.util.Map;
+import java.util.SequencedMap;
+import java.util.concurrent.RejectedExecutionException;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -30,7 +31,7 @@ public final class UnreadResponses {
     private static final int WOKEN_AT_ONCE = 2;
 
     private final long bytesMax;
-    private final Map<UnaryCall, Runnable> waiting = new LinkedHashMap<>();
+    private final SequencedMap<UnaryCall, Runnable> waiting = new LinkedHashMap<>();
 
     /** Written with the lock held. */
     private volatile long bytes;
@@ -79,21 +80,20 @@ public final class UnreadResponses {
             call.untakenBytes = 0;
         }
         for (int i = 0; i < WOKEN_AT_ONCE; i++) {
-            Runnable next = next();
+            Map.Entry<UnaryCall, Runnable> next = next();
             if (next == null) {
                 return;
             }
-            next.run();
+            try {
+                next.getValue().run();
+            } catch (RejectedExecutionException stopped) {
+                // The call that has ended must still give its memory back.
+                next.getKey().failWith(stopped);
+            }
         }
     }
 
-    private synchronized @Nullable Runnable next() {
-        Iterator<Runnable> first = waiting.values().iterator();
-        if (isFull() || !first.hasNext()) {
-            return null;
-        }
-        Runnable next = first.next();
-        first.remove();
-        return next;
+    private synchronized Map.@Nullable Entry<UnaryCall, Runnable> next() {
+        return isFull() ? null : waiting.pollFirstEntry();
     }
 }

@@ -167,7 +167,7 @@ public final class SnapshotSender {
                     "retry-in",
                     GoDuration.format(pauseNanos));
             return false;
-        } catch (IOException e) {
+        } catch (IOException | DatabaseException.NotOpen e) {
             metrics.sendFailed();
             status.deactivate("post snapshot", String.valueOf(e.getMessage()));
             surroundings.receiver().unreachable(memberId);

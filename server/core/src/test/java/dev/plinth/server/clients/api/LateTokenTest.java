@@ -8,6 +8,7 @@ import dev.plinth.api.etcdserverpb.RangeRequest;
 import dev.plinth.api.etcdserverpb.WatchCreateRequest;
 import dev.plinth.api.etcdserverpb.WatchGrpc;
 import dev.plinth.api.etcdserverpb.WatchRequest;
+import dev.plinth.pagestore.error.DatabaseException;
 import dev.plinth.server.clients.budget.MemoryBudget;
 import dev.plinth.server.clients.budget.MemoryBudget.Use;
 import dev.plinth.server.clients.call.FakeCall;
@@ -54,6 +55,19 @@ final class LateTokenTest {
     private void applyTheRest() {
         assertThat(member.late).hasSize(1);
         member.late.forEach(Barrier::passed);
+    }
+
+    @Test
+    void callThatFindsTheStoreClosedIsToldThatItHasStopped() {
+        List<EtcdError> errors = new ArrayList<>();
+        around.callers.identify(
+                new FakeCall(KVGrpc.getRangeMethod(), headers),
+                _ -> {
+                    throw new DatabaseException.NotOpen();
+                },
+                reason -> errors.add(reason.error()));
+        applyTheRest();
+        assertThat(errors).containsExactly(EtcdError.STOPPED);
     }
 
     @Test

@@ -8,6 +8,7 @@ import dev.plinth.server.state.result.ResponseBody;
 import io.grpc.Status;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.concurrent.RejectedExecutionException;
 import java.util.concurrent.atomic.AtomicLong;
 import org.junit.jupiter.api.Test;
 
@@ -36,6 +37,20 @@ final class UnreadResponsesTest {
         assertThat(continued).isEqualTo(late);
         second.unary.ended();
         assertThat(responses.isFull()).isFalse();
+    }
+
+    @Test
+    void waitingCallIsRefusedIfItsThreadsHaveStopped() {
+        Call first = answered();
+        answered();
+        Call waiting = new Call();
+        Runnable rejected =
+                () -> {
+                    throw new RejectedExecutionException();
+                };
+        assertThat(waiting.unary.putOff(rejected)).isTrue();
+        first.unary.ended();
+        assertThat(waiting.call.end().getCode()).isEqualTo(Status.Code.UNAVAILABLE);
     }
 
     @Test

@@ -6,6 +6,8 @@ import com.google.gson.JsonParseException;
 import com.google.gson.JsonParser;
 import dev.plinth.mvcc.HashResult;
 import dev.plinth.mvcc.error.MvccException;
+import dev.plinth.pagestore.error.DatabaseException;
+import dev.plinth.server.error.EtcdError;
 import dev.plinth.server.replication.member.LocalMember;
 import dev.plinth.server.replication.peer.http.PeerExchange;
 import dev.plinth.server.replication.peer.http.PeerHeaders;
@@ -86,6 +88,8 @@ public final class HashEndpoint implements PeerRouter.Endpoint {
                         default -> String.valueOf(e.getMessage());
                     };
             exchange.refuse(400, reason);
+        } catch (DatabaseException.NotOpen _) {
+            exchange.refuse(503, EtcdError.STOPPED.text());
         } catch (RuntimeException | Error e) {
             // For example, a page is damaged. Without a response, the other member would wait until
             // its timeout. The exception still shows up on this member's error stream.

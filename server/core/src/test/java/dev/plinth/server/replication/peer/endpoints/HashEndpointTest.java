@@ -3,6 +3,7 @@ package dev.plinth.server.replication.peer.endpoints;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatIllegalStateException;
 
+import dev.plinth.pagestore.error.DatabaseException;
 import dev.plinth.server.replication.peer.http.PeerConnection;
 import dev.plinth.server.replication.peer.http.PeerExchange;
 import dev.plinth.server.replication.peer.http.PeerRequests;
@@ -20,14 +21,15 @@ import java.util.ArrayDeque;
 import java.util.Queue;
 import org.junit.jupiter.api.Test;
 
-/** Asks for a hash of keys on a damaged page. */
+/** Asks for a hash of keys that cannot be read. */
 class HashEndpointTest {
     private final Queue<Runnable> background = new ArrayDeque<>();
+    private RuntimeException fault = new IllegalStateException("page 7 is damaged");
     private final HashEndpoint endpoint =
             new HashEndpoint(
                     new FakeMember(),
                     _ -> {
-                        throw new IllegalStateException("page 7 is damaged");
+                        throw fault;
                     },
                     background::add);
 
@@ -43,13 +45,31 @@ class HashEndpointTest {
         }
     }
 
-    @Test
-    void failureIsAnsweredAtOnce() {
+    private EmbeddedChannel ask() {
         EmbeddedChannel channel = new EmbeddedChannel(new PeerConnection(new OnlyHashes()));
         var request =
                 new DefaultFullHttpRequest(HttpVersion.HTTP_1_1, HttpMethod.GET, HashEndpoint.PATH);
         request.content().writeBytes("{\"revision\":3}".getBytes(StandardCharsets.UTF_8));
         channel.writeInbound(request);
+        return channel;
+    }
+
+    @Test
+    void closedStoreIsNoFault() {
+        fault = new DatabaseException.NotOpen();
+        EmbeddedChannel channel = ask();
+        background.remove().run();
+        channel.runPendingTasks();
+
+        FullHttpResponse response = channel.readOutbound();
+        assertThat(response.status().code()).isEqualTo(503);
+        response.release();
+        channel.finishAndReleaseAll();
+    }
+
+    @Test
+    void failureIsAnsweredAtOnce() {
+        EmbeddedChannel channel = ask();
         assertThatIllegalStateException().isThrownBy(background.remove()::run);
         channel.runPendingTasks();
 
