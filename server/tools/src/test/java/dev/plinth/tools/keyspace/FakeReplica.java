@@ -52,6 +52,11 @@ record FakeReplica(
     }
 
     @Override
+    public boolean refusesAsLearner() {
+        return false;
+    }
+
+    @Override
     public @Nullable End end() {
         return null;
     }
