@@ -331,13 +331,12 @@ final class Admission {
                 : RequestValidator.isSerializable((TxnRequest) read.message());
     }
 
-    /** Whether an event loop may read this, or estimate the response of this write. */
+    /** Whether an event loop may read this, or check this write and estimate its response. */
     private boolean isShort(KvCall call) {
         return switch (call.message()) {
             case RangeRequest range -> range.getRangeEnd().isEmpty();
             case DeleteRangeRequest delete -> !memory.isBounded() || delete.getRangeEnd().isEmpty();
-            case TxnRequest txn ->
-                    !call.isRead() && !(memory.isBounded() && ResponseSizes.isLong(txn));
+            case TxnRequest txn -> !call.isRead() && !ResponseSizes.isLong(txn);
             default -> true;
         };
     }

@@ -164,8 +164,16 @@ final class ResponseSizes {
         }
     }
 
-    /** Whether a transaction reads or deletes intervals, so that the estimate may take a while. */
+    /**
+     * Whether a transaction compares, reads or deletes intervals, so that its estimate and its
+     * checks may take a while.
+     */
     static boolean isLong(TxnRequest request) {
+        for (int i = 0; i < request.getCompareCount(); i++) {
+            if (!request.getCompare(i).getRangeEnd().isEmpty()) {
+                return true;
+            }
+        }
         return isLong(request.getSuccessList()) || isLong(request.getFailureList());
     }
 
