@@ -164,7 +164,7 @@ public final class Top {
             boolean isLive = intervals != 1 && console.isOutputTerminal();
             console.print(
                     (isLive ? CLEAR_SCREEN : "")
-                            + screen(shown)
+                            + screen(shown, layout)
                             + (isLive || intervals == 1 ? "" : "\n"));
         }
         console.flush();
@@ -178,7 +178,7 @@ public final class Top {
                 .toList();
     }
 
-    private String screen(TrafficReport report) {
+    static String screen(TrafficReport report, Layout layout) {
         TrafficRow total = report.total();
         int members = report.members().size();
         return "%s in %s: %s calls/s, %s/s in, %s/s out, %s watchers%s\n\n"
@@ -194,13 +194,17 @@ public final class Top {
                                 report.sampled() ? " (from a sample)" : "")
                 + String.join(
                         "\n",
-                        table("USER", report.users(), "(no name)", report),
-                        table("ADDRESS", report.addresses(), "(unknown)", report),
-                        table("PREFIX", report.prefixes(), "(no key)", report));
+                        table("USER", report.users(), "(no name)", report, layout),
+                        table("ADDRESS", report.addresses(), "(unknown)", report, layout),
+                        table("PREFIX", report.prefixes(), "(no key)", report, layout));
     }
 
-    private String table(
-            String title, List<TrafficRow> shown, String nameless, TrafficReport report) {
+    private static String table(
+            String title,
+            List<TrafficRow> shown,
+            String nameless,
+            TrafficReport report,
+            Layout layout) {
         List<List<String>> lines = new ArrayList<>();
         for (TrafficRow row : shown) {
             lines.add(
