@@ -23,6 +23,7 @@ class ReasonsTest {
                 "DAMAGED_PAGE",
                 "DAMAGED_MEMBER",
                 "NAME_TOO_LONG",
+                "LEARNER_REQUIRED",
                 "RANGE_STREAM_SORT_UNSUPPORTED",
                 "RANGE_STREAM_FILTER_UNSUPPORTED"
             })

@@ -110,6 +110,12 @@ public enum EtcdError {
     /** Not in etcd, whose members stop: the database cannot store such a name. */
     NAME_TOO_LONG(Code.INVALID_ARGUMENT, "plinth: name of a user or role exceeds 32768 bytes"),
 
+    /** Not in etcd: a member was to be added as a voter to a cluster with keyspaces. */
+    LEARNER_REQUIRED(
+            Code.FAILED_PRECONDITION,
+            "plinth: a cluster with keyspaces takes new members only as learners; add it with"
+                    + " --learner, start it, and then promote it"),
+
     /** An error without a fixed text. The exception contains the text. */
     UNMAPPED(Code.UNKNOWN, "", "");
 

@@ -25,26 +25,29 @@ record Gates(Site site, Surveyor surveyor, Removals removals) implements Depende
     public CompletionStage<Void> checkNewVoter() {
         return hasKeyspaces()
                 ? CompletableFuture.failedStage(
-                        RefusedException.unmapped(
-                                "a cluster with keyspaces takes new members only as learners; add"
-                                        + " it with --learner, start it, and then promote it"))
+                        RefusedException.of(
+                                EtcdError.LEARNER_REQUIRED, EtcdError.LEARNER_REQUIRED.text()))
                 : CompletableFuture.completedStage(null);
     }
 
     @Override
     public CompletionStage<Void> checkPromotion(long id) {
-        return check(
-                EtcdError.LEARNER_NOT_READY.text() + ": ", rules -> rules.againstPromotion(id));
+        return check(Gates::notReady, rules -> rules.againstPromotion(id));
+    }
+
+    private static RefusedException notReady(String objection) {
+        EtcdError error = EtcdError.LEARNER_NOT_READY;
+        return RefusedException.of(error, error.text() + ": " + objection);
     }
 
     @Override
     public CompletionStage<Void> checkAbsence(Set<Long> ids) {
-        return check("", rules -> rules.againstAbsence(ids));
+        return check(RefusedException::unmapped, rules -> rules.againstAbsence(ids));
     }
 
     @Override
     public CompletionStage<Void> checkRemoval(long id, Set<Long> absent) {
-        return check("", rules -> rules.againstRemoval(id, absent));
+        return check(RefusedException::unmapped, rules -> rules.againstRemoval(id, absent));
     }
 
     @Override
@@ -62,7 +65,9 @@ record Gates(Site site, Surveyor surveyor, Removals removals) implements Depende
         return !site.catalog().keyspaces().isEmpty();
     }
 
-    private CompletionStage<Void> check(String prefix, Function<GateRules, @Nullable String> rule) {
+    private CompletionStage<Void> check(
+            Function<String, RefusedException> refusal,
+            Function<GateRules, @Nullable String> rule) {
         if (!hasKeyspaces()) {
             return CompletableFuture.completedStage(null);
         }
@@ -77,8 +82,7 @@ record Gates(Site site, Surveyor surveyor, Removals removals) implements Depende
                                             survey));
                     return objection == null
                             ? CompletableFuture.completedStage(null)
-                            : CompletableFuture.failedStage(
-                                    RefusedException.unmapped(prefix + objection));
+                            : CompletableFuture.failedStage(refusal.apply(objection));
                 });
     }
 }

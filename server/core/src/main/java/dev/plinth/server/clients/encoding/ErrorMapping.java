@@ -19,6 +19,11 @@ public final class ErrorMapping {
                             .code()
                             .toStatus()
                             .withDescription("etcdserver: plinth: " + refused.getMessage());
+            // Keyspaces add their reason to etcd's text.
+            case LEARNER_NOT_READY ->
+                    EtcdError.isServerText(refused.getMessage())
+                            ? refused.error().status().withDescription(refused.getMessage())
+                            : refused.error().status();
             default -> refused.error().status();
         };
     }
