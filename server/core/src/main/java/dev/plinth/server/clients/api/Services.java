@@ -21,6 +21,7 @@ import dev.plinth.server.clients.call.UnaryHandler;
 import dev.plinth.server.clients.concurrency.ConcurrencyServices;
 import dev.plinth.server.clients.context.ServiceContext;
 import dev.plinth.server.clients.encoding.RequestDecoder;
+import dev.plinth.server.clients.fair.RequestKeys;
 import dev.plinth.server.clients.local.LocalServices;
 import dev.plinth.server.rpc.Call;
 import dev.plinth.server.rpc.Meter;
@@ -160,7 +161,8 @@ public final class Services {
         }
         TenantMemory tenant = context.state().memory().tenant();
         if (tenant != null) {
-            all.replaceAll(method -> ChargedCall.around(method, tenant));
+            all.replaceAll(method ->
+                    ChargedCall.around(method, tenant, RequestKeys.vitalOf(method.descriptor())));
         }
         return all;
     }

@@ -29,7 +29,7 @@ public final class TenantMemory {
     /** With so few quotas of prefixes, a keyspace takes puts whatever else is full. */
     private static final long QUOTA_BYTES_FREE = 64 << 10;
 
-    /** Such a part of the room for calls is kept for those that must get through. */
+    /** Such a part of the room for calls is kept for renewals of leases. */
     private static final int VITAL_PARTS = 8;
 
     private final AuthStore auth;
@@ -37,6 +37,7 @@ public final class TenantMemory {
     private final Allowance settings;
     private final Allowance tokens;
     private final Allowance calls;
+    private final SpareRoom spare;
     private final AtomicLong promisedBytes = new AtomicLong();
     private final AtomicLong callBytes = new AtomicLong();
 
@@ -57,6 +58,12 @@ public final class TenantMemory {
                                         + quotas.heapBytes());
         tokens = share.of(Kind.TOKENS).watch(auth.tokens()::heapBytes);
         calls = share.of(Kind.CALLS).watch(callBytes::get);
+        spare = new SpareRoom(() -> share.of(Kind.CALLS).limitBytes() / VITAL_PARTS);
+    }
+
+    /** It comes on top of the limit of calls, because streams of renewals may fill that for good. */
+    public SpareRoom spareRoom() {
+        return spare;
     }
 
     /**
@@ -114,7 +121,7 @@ public final class TenantMemory {
     /**
      * Charges what a call holds until its end.
      *
-     * @param isVital whether it keeps leases alive, compacts, or checks the health
+     * @param isVital whether it keeps leases alive
      */
     public void chargeCall(long bytes, boolean isVital) throws RefusedException {
         long all = calls.limitBytes();

@@ -1,6 +1,5 @@
 package dev.plinth.server.clients.call;
 
-import dev.plinth.api.etcdserverpb.KVGrpc;
 import dev.plinth.api.etcdserverpb.LeaseGrpc;
 import dev.plinth.api.v3electionpb.ElectionGrpc;
 import dev.plinth.api.v3lockpb.LockGrpc;
@@ -10,7 +9,7 @@ import dev.plinth.server.rpc.Call;
 import dev.plinth.server.rpc.ServedMethod;
 import dev.plinth.server.state.result.RefusedException;
 import io.grpc.MethodDescriptor;
-import io.grpc.health.v1.HealthGrpc;
+import io.grpc.Status;
 import java.util.Set;
 import java.util.function.LongSupplier;
 import org.jspecify.annotations.Nullable;
@@ -31,11 +30,7 @@ public final class ChargedCall implements Call.Listener {
     private static final Set<String> CONTENDERS =
             Set.of(LockGrpc.SERVICE_NAME, ElectionGrpc.SERVICE_NAME);
 
-    private static final Set<String> VITAL =
-            Set.of(
-                    LeaseGrpc.getLeaseKeepAliveMethod().getFullMethodName(),
-                    KVGrpc.getCompactMethod().getFullMethodName(),
-                    HealthGrpc.getCheckMethod().getFullMethodName());
+    private static final String RENEWAL = LeaseGrpc.getLeaseKeepAliveMethod().getFullMethodName();
 
     private final Call call;
     private final TenantMemory memory;
@@ -49,21 +44,31 @@ public final class ChargedCall implements Call.Listener {
         this.isContender = isContender;
     }
 
-    /** The same method, which refuses the calls for which its keyspace has no room. */
-    public static ServedMethod around(ServedMethod method, TenantMemory memory) {
+    /**
+     * The same method, which refuses the calls for which its keyspace has no room.
+     *
+     * @param vital the requests that get through even then; null if it has none
+     */
+    public static ServedMethod around(
+            ServedMethod method, TenantMemory memory, @Nullable VitalRequests vital) {
         MethodDescriptor<?, ?> descriptor = method.descriptor();
-        boolean isVital = VITAL.contains(descriptor.getFullMethodName());
+        boolean isRenewal = RENEWAL.equals(descriptor.getFullMethodName());
         boolean isContender = CONTENDERS.contains(String.valueOf(descriptor.getServiceName()));
         return new ServedMethod(
                 descriptor,
                 call ->
                         new ChargedCall(call, memory, isContender)
-                                .start(method.handler(), isVital));
+                                .start(method.handler(), isRenewal, vital));
     }
 
-    private Call.Listener start(Call.Handler handler, boolean isVital) {
-        if (charge(
-                (isContender ? CONTENDER_BYTES : CALL_BYTES) + call.headers().bytes(), isVital)) {
+    private Call.Listener start(
+            Call.Handler handler, boolean isRenewal, @Nullable VitalRequests vital) {
+        long bytes = (isContender ? CONTENDER_BYTES : CALL_BYTES) + call.headers().bytes();
+        Status refusal = charge(bytes, isRenewal);
+        if (refusal != null && vital != null) {
+            return new SpareCall(call, handler, vital, memory.spareRoom(), refusal).start(bytes);
+        }
+        if (passes(refusal)) {
             try {
                 inner = handler.start(call);
             } catch (RuntimeException | Error fault) {
@@ -74,15 +79,22 @@ public final class ChargedCall implements Call.Listener {
         return this;
     }
 
-    private boolean charge(long bytes, boolean isVital) {
+    /** Returns the refusal if there is no room. */
+    private @Nullable Status charge(long bytes, boolean isVital) {
         try {
             memory.chargeCall(bytes, isVital);
             heldBytes += bytes;
-            return true;
+            return null;
         } catch (RefusedException refused) {
-            call.close(ErrorMapping.status(refused));
-            return false;
+            return ErrorMapping.status(refused);
         }
+    }
+
+    private boolean passes(@Nullable Status refusal) {
+        if (refusal != null) {
+            call.close(refusal);
+        }
+        return refusal == null;
     }
 
     @Override
@@ -107,7 +119,7 @@ public final class ChargedCall implements Call.Listener {
 
     @Override
     public void message(byte[] array, int offset, int length) {
-        if (!isContender || charge(CONTENDER_COPIES * length, /* isVital= */ false)) {
+        if (!isContender || passes(charge(CONTENDER_COPIES * length, /* isVital= */ false))) {
             inner.message(array, offset, length);
         }
     }

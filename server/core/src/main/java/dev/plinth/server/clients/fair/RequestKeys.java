@@ -2,7 +2,10 @@ package dev.plinth.server.clients.fair;
 
 import com.google.protobuf.ByteString;
 import com.google.protobuf.Message;
+import dev.plinth.api.etcdserverpb.AlarmRequest;
 import dev.plinth.api.etcdserverpb.DeleteRangeRequest;
+import dev.plinth.api.etcdserverpb.KVGrpc;
+import dev.plinth.api.etcdserverpb.MaintenanceGrpc;
 import dev.plinth.api.etcdserverpb.PutRequest;
 import dev.plinth.api.etcdserverpb.RangeRequest;
 import dev.plinth.api.etcdserverpb.RequestOp;
@@ -10,17 +13,24 @@ import dev.plinth.api.etcdserverpb.TxnRequest;
 import dev.plinth.api.etcdserverpb.WatchCreateRequest;
 import dev.plinth.server.clients.call.Callers;
 import dev.plinth.server.clients.call.Client;
+import dev.plinth.server.clients.call.VitalRequests;
+import dev.plinth.server.clients.encoding.RequestDecoder;
 import dev.plinth.server.rpc.Call;
 import dev.plinth.server.state.auth.AuthStore;
 import dev.plinth.server.state.auth.Caller;
 import dev.plinth.server.state.auth.RequestRights;
 import dev.plinth.server.state.result.RefusedException;
+import io.grpc.MethodDescriptor;
+import io.grpc.StatusRuntimeException;
+import io.grpc.health.v1.HealthGrpc;
+import java.util.Map;
 import java.util.function.BiPredicate;
+import java.util.function.Predicate;
+import org.jspecify.annotations.Nullable;
 
 /** What the keys of a request mean for its limits. A range counts with its first key. */
 public final class RequestKeys {
-    /** Longer requests are not vital, so they need not be decoded to tell. */
-    static final int VITAL_BYTES_MAX = 256;
+    static final int VITAL_BYTES_MAX = VitalRequests.BYTES_MAX;
 
     /** What etcd's tools read as a health check. An API server puts its prefix in front. */
     private static final ByteString HEALTH = ByteString.copyFromUtf8("health");
@@ -29,6 +39,16 @@ public final class RequestKeys {
 
     /** API servers agree on a compaction through this key. */
     private static final ByteString COMPACTION = ByteString.copyFromUtf8("compact_rev_key");
+
+    private static final Map<String, VitalRequests> VITAL =
+            Map.ofEntries(
+                    vital(KVGrpc.getRangeMethod(), RequestKeys::isVital),
+                    vital(KVGrpc.getTxnMethod(), RequestKeys::isVital),
+                    vital(KVGrpc.getCompactMethod(), _ -> true),
+                    vital(HealthGrpc.getCheckMethod(), _ -> true),
+                    vital(
+                            MaintenanceGrpc.getAlarmMethod(),
+                            alarm -> alarm.getAction() == AlarmRequest.AlarmAction.GET));
 
     private final AuthStore auth;
     private final RequestRights rights;
@@ -47,6 +67,25 @@ public final class RequestKeys {
         return request instanceof TxnRequest
                 && hasKey(request, (key, _) -> key.equals(COMPACTION))
                 && !hasKey(request, (key, end) -> !key.equals(COMPACTION) || !end.isEmpty());
+    }
+
+    /** Returns null for a method that has no such requests. */
+    public static @Nullable VitalRequests vitalOf(MethodDescriptor<?, ?> method) {
+        return VITAL.get(method.getFullMethodName());
+    }
+
+    private static <Q extends Message> Map.Entry<String, VitalRequests> vital(
+            MethodDescriptor<Q, ?> method, Predicate<Q> isVital) {
+        RequestDecoder<Q> decoder = RequestDecoder.of(method);
+        return Map.entry(
+                method.getFullMethodName(),
+                request -> {
+                    try {
+                        return isVital.test(decoder.decode(request, 0, request.length));
+                    } catch (StatusRuntimeException _) {
+                        return false;
+                    }
+                });
     }
 
     /** A caller without the permission must not use up the limit of those who have it. */

@@ -1,0 +1,100 @@
+package dev.plinth.server.clients.call;
+
+import dev.plinth.server.clients.budget.SpareRoom;
+import dev.plinth.server.rpc.Call;
+import io.grpc.Status;
+import java.util.function.LongSupplier;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * A call with one request, beyond its keyspace's limit of open calls. It waits in the {@link
+ * SpareRoom} for its request, and its method starts only if that is vital. For the call's loop.
+ */
+final class SpareCall implements Call.Listener {
+    private final Call call;
+    private final Call.Handler handler;
+    private final VitalRequests vital;
+    private final SpareRoom room;
+    private final Status refusal;
+    private SpareRoom.@Nullable Place place;
+    private byte @Nullable [] request;
+    private Call.Listener inner = Call.Listener.NONE;
+
+    SpareCall(
+            Call call, Call.Handler handler, VitalRequests vital, SpareRoom room, Status refusal) {
+        this.call = call;
+        this.handler = handler;
+        this.vital = vital;
+        this.room = room;
+        this.refusal = refusal;
+    }
+
+    Call.Listener start(long bytes) {
+        place = room.enter(bytes, () -> call.later(this::refuse));
+        if (place == null) {
+            call.close(refusal);
+        } else {
+            // Two, to notice a client that violates the protocol by sending a second one.
+            call.request(2);
+        }
+        return this;
+    }
+
+    private void refuse() {
+        if (place != null) {
+            leave();
+            call.close(refusal);
+        }
+    }
+
+    private void leave() {
+        if (place != null) {
+            room.leave(place);
+            place = null;
+        }
+    }
+
+    @Override
+    public Call.Memory announced(int length, @Nullable LongSupplier connectionBytes) {
+        if (length > VitalRequests.BYTES_MAX) {
+            refuse();
+        }
+        return place == null ? Call.Memory.AWAITED : Call.Memory.UNRESERVED;
+    }
+
+    @Override
+    public void message(byte[] array, int offset, int length) {
+        // It may have been compressed, or come from the gateway, which announces nothing.
+        if (request == null && length <= VitalRequests.BYTES_MAX && vital.includes(array)) {
+            request = array;
+        } else {
+            refuse();
+        }
+    }
+
+    @Override
+    public void halfClosed() {
+        byte[] bytes = request;
+        if (bytes == null || place == null || !room.keep(place)) {
+            refuse();
+            return;
+        }
+        inner = handler.start(call);
+        byte[] array = inner.arrayFor(bytes.length);
+        int offset = inner.offsetFor(bytes.length);
+        System.arraycopy(bytes, 0, array, offset, bytes.length);
+        inner.message(array, offset, bytes.length);
+        inner.halfClosed();
+    }
+
+    @Override
+    public void ready() {
+        inner.ready();
+    }
+
+    @Override
+    public void ended() {
+        leave();
+        inner.ended();
+    }
+}
