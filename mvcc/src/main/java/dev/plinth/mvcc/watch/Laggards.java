@@ -9,31 +9,23 @@ import java.util.Map;
 import java.util.Objects;
 import java.util.SequencedMap;
 import java.util.Set;
-import java.util.WeakHashMap;
 
 /**
  * The watchers that have fallen behind, in the order in which they are served: all in one queue,
  * and again in a queue for each connection of each user. Guarded by the hub's lock.
  */
 final class Laggards {
-    private record Owner(Object user, Object connection) {}
+    /** Whose watchers a stream has. */
+    record Owner(Object user, Object connection) {}
 
-    private static final Owner ANYBODY = new Owner(new Object(), new Object());
-
-    /** An entry goes away with its stream. */
-    private final Map<WatchStream, Owner> owners = new WeakHashMap<>();
+    static final Owner ANYBODY = new Owner(new Object(), new Object());
 
     private final Set<Watcher> all = new LinkedHashSet<>();
     private final SequencedMap<Object, SequencedMap<Object, Set<Watcher>>> users =
             new LinkedHashMap<>();
 
-    /** Call this before the stream has a watcher. */
-    void assign(WatchStream stream, Object user, Object connection) {
-        owners.put(stream, new Owner(user, connection));
-    }
-
-    private Owner ownerOf(Watcher watcher) {
-        return owners.getOrDefault(watcher.stream, ANYBODY);
+    private static Owner ownerOf(Watcher watcher) {
+        return watcher.stream.owner;
     }
 
     int size() {

@@ -79,9 +79,9 @@ public final class WatchHub {
         this.revision = revision;
     }
 
-    /** Opens a stream for one client. */
+    /** Opens a stream for one client. Never waits for a commit. */
     public WatchStream open(WatchSink sink) {
-        return new WatchStream(this, sink);
+        return new WatchStream(this, sink, Laggards.ANYBODY);
     }
 
     /**
@@ -89,14 +89,7 @@ public final class WatchHub {
      * then the connections of each. Any objects may stand for these, compared by {@code equals}.
      */
     public WatchStream open(WatchSink sink, Object user, Object connection) {
-        WatchStream stream = open(sink);
-        lock.lock();
-        try {
-            behind.assign(stream, user, connection);
-        } finally {
-            lock.unlock();
-        }
-        return stream;
+        return new WatchStream(this, sink, new Laggards.Owner(user, connection));
     }
 
     /**
@@ -226,9 +219,14 @@ public final class WatchHub {
         }
     }
 
-    /** Whether a change of this key would become an event at once. Any thread. */
+    /**
+     * Whether a change of this key would become an event at once. Any thread. Says yes while the
+     * hub is busy, because a socket's thread must not wait for a long commit.
+     */
     public boolean isWatched(byte[] key) {
-        lock.lock();
+        if (!lock.tryLock()) {
+            return true;
+        }
         try {
             return synced.concerns(key);
         } finally {

@@ -16,6 +16,7 @@ public final class WatchStream implements AutoCloseable {
 
     private static final long NOT_BLOCKED = -1;
 
+    final Laggards.Owner owner;
     private final WatchHub hub;
     private final WatchSink sink;
 
@@ -33,7 +34,8 @@ public final class WatchStream implements AutoCloseable {
 
     private volatile long resumes;
 
-    WatchStream(WatchHub hub, WatchSink sink) {
+    WatchStream(WatchHub hub, WatchSink sink, Laggards.Owner owner) {
+        this.owner = owner;
         this.hub = hub;
         this.sink = sink;
     }

@@ -58,6 +58,7 @@ import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.ConcurrentLinkedQueue;
 import java.util.concurrent.Semaphore;
 import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.IntFunction;
 import java.util.stream.IntStream;
@@ -326,6 +327,7 @@ class GreedyTenantTest {
     void longCommitForWatchersDoesNotHoldTheSocket() throws Exception {
         Semaphore begun = new Semaphore(0);
         Semaphore gate = new Semaphore(0);
+        AtomicBoolean hasWaited = new AtomicBoolean();
         WatchSink slow =
                 (WatchSink)
                         Proxy.newProxyInstance(
@@ -334,7 +336,8 @@ class GreedyTenantTest {
                                 (_, method, _) -> {
                                     if (method.getName().equals("events")) {
                                         begun.release();
-                                        assertThat(gate.tryAcquire(5, TimeUnit.SECONDS)).isTrue();
+                                        var _ = gate.tryAcquire(5, TimeUnit.SECONDS);
+                                        hasWaited.set(true);
                                     }
                                     return true;
                                 });
@@ -354,6 +357,8 @@ class GreedyTenantTest {
         assertThat(stream.end()).isNull();
         stream.call.cancel();
         assertThat(greedy.open(WatchGrpc.getWatchMethod()).end()).isNull();
+        assertThat(replica.opened().store().watchHub().isWatched(new byte[] {'k'})).isTrue();
+        assertThat(hasWaited).as("the commit has ended").isFalse();
         gate.release();
         assertThat(write.await()).matches(Status::isOk);
     }

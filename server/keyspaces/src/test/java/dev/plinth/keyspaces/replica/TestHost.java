@@ -13,6 +13,7 @@ import dev.plinth.raft.Snapshot;
 import dev.plinth.server.boot.engine.Engine;
 import dev.plinth.server.boot.engine.MemberCore;
 import dev.plinth.server.boot.engine.Surroundings;
+import dev.plinth.server.clients.fair.Fairness;
 import dev.plinth.server.insight.InsightProvider;
 import dev.plinth.server.replication.consensus.PeerTransport;
 import dev.plinth.server.replication.maintenance.OwnProposals;
@@ -58,6 +59,7 @@ import java.util.Set;
 import java.util.TreeMap;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
+import java.util.concurrent.ScheduledExecutorService;
 import java.util.concurrent.Semaphore;
 import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
@@ -71,6 +73,7 @@ final class TestHost implements ReplicaNetwork, AutoCloseable {
     final MemberReplicas replicas;
     final KeyspaceEngines engines;
     private final Map<List<Long>, MemberCore> network;
+    private final ScheduledExecutorService timer = Executors.newSingleThreadScheduledExecutor();
     private volatile String version = "3.7.0";
 
     /**
@@ -104,8 +107,22 @@ final class TestHost implements ReplicaNetwork, AutoCloseable {
                                 threads,
                                 engines,
                                 new SecureRandom(),
-                                List.of(new InsightProvider())),
+                                List.of(new InsightProvider()),
+                                fairness(main)),
                         threads::close);
+    }
+
+    /** Calls are scheduled, as they are by default. */
+    private Fairness fairness(Surroundings main) {
+        ServerConfig config = main.config();
+        Fairness.Settings settings =
+                new Fairness.Settings(
+                        config.clients().isFair(),
+                        config.clients().limits(),
+                        2,
+                        config.raft().requestTimeoutNanos(),
+                        () -> -1);
+        return new Fairness(settings, timer, main.clock(), main.metrics());
     }
 
     private static MemoryShare mainMemory() {
@@ -273,5 +290,6 @@ final class TestHost implements ReplicaNetwork, AutoCloseable {
     @Override
     public void close() {
         replicas.close();
+        timer.shutdownNow();
     }
 }
