@@ -20,6 +20,7 @@ import dev.plinth.pagestore.error.DatabaseException;
 import dev.plinth.walio.io.Check;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Objects;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
@@ -306,10 +307,31 @@ public final class KeyValueStore implements PreviousPairs, AutoCloseable {
 
     @Override
     public byte[] withPrevious(byte[] event, byte[] key, long modRevision) {
+        return Objects.requireNonNull(withPrevious(event, key, modRevision, Integer.MAX_VALUE));
+    }
+
+    @Override
+    public int sizeWithPrevious(byte[] event, byte[] key, long modRevision) {
+        try (ReadView view = read()) {
+            RangeResult found = view.range(RangeQuery.of(key, null, 0, modRevision - 1));
+            int added = found.size() == 0 ? 0 : EventEncoder.previousSize(found.encodedSize(0));
+            found.recheck();
+            return event.length + added;
+        } catch (MvccException compacted) {
+            return event.length;
+        }
+    }
+
+    @Override
+    public byte @Nullable [] withPrevious(
+            byte[] event, byte[] key, long modRevision, int addedBytesMax) {
         try (ReadView view = read()) {
             RangeResult found = view.range(RangeQuery.of(key, null, 0, modRevision - 1));
             if (found.size() == 0) {
                 return event;
+            }
+            if (EventEncoder.previousSize(found.encodedSize(0)) > addedBytesMax) {
+                return null;
             }
             byte[] both =
                     EventEncoder.withPrevious(

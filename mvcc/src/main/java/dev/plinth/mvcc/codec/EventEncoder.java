@@ -61,10 +61,15 @@ public final class EventEncoder {
         return fields;
     }
 
+    /** How much a previous pair of this length adds to an event. */
+    public static int previousSize(int length) {
+        return 1 + Bytes.varintSize(length) + length;
+    }
+
     /** Adds the previous pair, which this event replaced or deleted. */
     public static byte[] withPrevious(byte[] event, MemorySegment source, long at, int length) {
         int from = event.length;
-        byte[] result = new byte[from + 1 + Bytes.varintSize(length) + length];
+        byte[] result = new byte[from + previousSize(length)];
         System.arraycopy(event, 0, result, 0, from);
         result[from] = PREV_KV;
         int position = Bytes.putVarint(result, from + 1, length);

@@ -4,6 +4,8 @@ import dev.plinth.mvcc.KeyValueStore;
 import dev.plinth.mvcc.buffer.Changes;
 import dev.plinth.mvcc.codec.EventEncoder;
 import java.lang.foreign.MemorySegment;
+import java.lang.ref.WeakReference;
+import java.util.Objects;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -12,14 +14,20 @@ import org.jspecify.annotations.Nullable;
  * it.
  */
 public final class WatchEvent {
+    /**
+     * Streams that wait for their clients hold events, and pay only for {@link #encoded}. So an
+     * event keeps its previous pair alive only if that adds at most so many times as much.
+     */
+    private static final int KEPT_RATIO_MAX = 2;
+
     private final byte[] key;
     private final boolean delete;
     private final long createRevision;
     private final long modRevision;
     private final byte[] encoded;
 
-    /** Two threads may both look this up. They get the same result. */
-    private volatile byte @Nullable [] encodedWithPrevious;
+    /** The array, or a weak reference to it. Two threads that look it up get the same result. */
+    private volatile @Nullable Object withPrevious;
 
     private WatchEvent(
             byte[] key, boolean delete, long createRevision, long modRevision, byte[] encoded) {
@@ -77,18 +85,39 @@ public final class WatchEvent {
 
     /**
      * The event with {@code prev_kv}, the pair before this revision. Without it if the key is new
-     * or the previous pair was compacted. Looked up once. Any thread except the apply thread.
+     * or the previous pair was compacted. Watchers share the array. Any thread except the apply
+     * thread.
      */
     public byte[] encodedWithPrevious(PreviousPairs pairs) {
+        return Objects.requireNonNull(encodedWithPrevious(pairs, Integer.MAX_VALUE));
+    }
+
+    /** The same; null if the previous pair would add more than so many bytes. */
+    byte @Nullable [] encodedWithPrevious(PreviousPairs pairs, int addedBytesMax) {
+        byte[] known = knownWithPrevious();
+        if (known != null) {
+            return known.length - encoded.length <= addedBytesMax ? known : null;
+        }
+        byte[] found = pairs.withPrevious(encoded, key, modRevision, addedBytesMax);
+        if (found != null) {
+            boolean isKept = found.length - encoded.length <= KEPT_RATIO_MAX * (long) encoded.length;
+            withPrevious = isKept ? found : new WeakReference<>(found);
+        }
+        return found;
+    }
+
+    /** The length of {@link #encodedWithPrevious}, without a copy of the pair. */
+    public int sizeWithPrevious(PreviousPairs pairs) {
+        byte[] known = knownWithPrevious();
+        return known != null ? known.length : pairs.sizeWithPrevious(encoded, key, modRevision);
+    }
+
+    private byte @Nullable [] knownWithPrevious() {
         if (createRevision == modRevision) {
             return encoded;
         }
-        byte[] known = encodedWithPrevious;
-        if (known == null) {
-            known = pairs.withPrevious(encoded, key, modRevision);
-            encodedWithPrevious = known;
-        }
-        return known;
+        Object known = withPrevious;
+        return (byte[]) (known instanceof WeakReference<?> weak ? weak.get() : known);
     }
 
     /** The build renames this to {@code encodedWithPrevious}; see {@code OldMethods}. */

@@ -89,6 +89,28 @@ public final class WatchEvents {
         return List.of(all);
     }
 
+    /**
+     * The same; null if the previous pairs would add more than so many bytes. No more than that is
+     * copied.
+     */
+    public @Nullable List<byte[]> encodedWithPrevious(PreviousPairs pairs, int addedBytesMax) {
+        if (events.size() == 1) {
+            byte[] only = events.getFirst().encodedWithPrevious(pairs, addedBytesMax);
+            return only == null ? null : List.of(only);
+        }
+        byte[][] all = new byte[events.size()][];
+        int left = addedBytesMax;
+        for (int i = 0; i < all.length; i++) {
+            byte[] both = events.get(i).encodedWithPrevious(pairs, left);
+            if (both == null) {
+                return null;
+            }
+            all[i] = both;
+            left -= both.length - encoded.get(i).length;
+        }
+        return List.of(all);
+    }
+
     /** The build renames this to {@code encodedWithPrevious}; see {@code OldMethods}. */
     List<byte[]> old$encodedWithPrevious(KeyValueStore store) {
         return encodedWithPrevious(store);

@@ -173,6 +173,12 @@ final class WatchHandler implements Call.Handler {
         }
 
         private void abort(Status status) {
+            // At once, so that nothing follows a message that was lost.
+            outbox.end(status);
+            withHub(this::leave);
+        }
+
+        private void abortNow(Status status) {
             leave();
             outbox.end(status);
         }
@@ -195,7 +201,7 @@ final class WatchHandler implements Call.Handler {
             try {
                 request = REQUESTS.decode(array, offset, length);
             } catch (StatusRuntimeException malformed) {
-                withHub(() -> abort(malformed.getStatus()));
+                withHub(() -> abortNow(malformed.getStatus()));
                 return;
             }
             isCounted = !request.hasCreateRequest() || !context.share().hasLimits();
@@ -250,7 +256,7 @@ final class WatchHandler implements Call.Handler {
             try {
                 step.run();
             } catch (RuntimeException | Error fault) {
-                abort(CallGuard.status(call, fault, context.measurements().log()));
+                abortNow(CallGuard.status(call, fault, context.measurements().log()));
             }
         }
 
@@ -390,7 +396,7 @@ final class WatchHandler implements Call.Handler {
         @Override
         public boolean events(long watchId, WatchEvents events, long revision) {
             Watcher watcher = watchers.get(watchId);
-            if (watcher == null) {
+            if (watcher == null || watcher.delivery.hasEnded) {
                 return true;
             }
             boolean taken = outbox.offer(watchId, watcher.delivery, events, revision);
@@ -415,13 +421,7 @@ final class WatchHandler implements Call.Handler {
         @Override
         public boolean compacted(long watchId, long compactRevision) {
             // As in etcd, the header of this response contains no revision.
-            outbox.offerResponse(
-                    0,
-                    WatchResponse.newBuilder()
-                            .setWatchId(watchId)
-                            .setCanceled(true)
-                            .setCompactRevision(compactRevision)
-                            .build());
+            outbox.offerResponse(0, WatchOutbox.compacted(watchId, compactRevision));
             return true;
         }
 
@@ -450,7 +450,7 @@ final class WatchHandler implements Call.Handler {
 
         private void tick() {
             watchers.forEach((watchId, watcher) -> {
-                if (watcher.wantsProgress && watcher.quiet) {
+                if (watcher.wantsProgress && watcher.quiet && !watcher.delivery.hasEnded) {
                     stream.requestProgress(watchId);
                 }
                 watcher.quiet = true;

@@ -5,15 +5,18 @@ import dev.plinth.mvcc.KeyValueStore;
 import dev.plinth.mvcc.watch.WatchEvents;
 import dev.plinth.server.clients.budget.MemoryBudget;
 import dev.plinth.server.clients.budget.MemoryBudget.Use;
+import dev.plinth.server.clients.budget.UnreadResponse;
 import dev.plinth.server.clients.call.CallGuard;
 import dev.plinth.server.clients.context.ServiceContext;
 import dev.plinth.server.clients.encoding.EncodedResponse;
 import dev.plinth.server.clients.encoding.WatchBody;
+import dev.plinth.server.clients.encoding.WatchPart;
 import dev.plinth.server.clients.fair.DeliveryTurn;
 import dev.plinth.server.fair.Party;
 import dev.plinth.server.replication.member.LocalMember;
 import dev.plinth.server.rpc.Call;
 import dev.plinth.server.shared.observe.Log;
+import dev.plinth.server.state.result.RefusedException;
 import dev.plinth.server.state.result.ResponseBody;
 import io.grpc.Status;
 import java.util.ArrayDeque;
@@ -36,6 +39,11 @@ import org.jspecify.annotations.Nullable;
  * anyway. Bulk work goes to the delivery pool, so that it does not hold up the loop's other calls.
  * There, the streams take turns.
  *
+ * <p>Previous pairs can be far larger than their events. Unless they are short, they are measured
+ * first and sent in parts. Each part gets its memory before it is copied, and keeps it until the
+ * client has read it. A watcher whose part cannot get that ends as compacted: clients know how to
+ * recover from this, while Go's client hides the reason of any other cancellation.
+ *
  * <p>Any thread may add messages; nothing here blocks.
  */
 final class WatchOutbox {
@@ -57,8 +65,22 @@ final class WatchOutbox {
     /** What looking up a previous pair counts against that. Its size is not known before. */
     private static final int PREVIOUS_PAIR_BYTES = 8 << 10;
 
-    /** Which form of events a watcher wants. */
-    record Delivery(boolean previousPairs, boolean fragments) {}
+    /** How much the previous pairs of a message may add without being measured and charged. */
+    private static final int UNCHARGED_BYTES_MAX = 64 << 10;
+
+    /** Which form of events one watcher wants. */
+    static final class Delivery {
+        final boolean previousPairs;
+        final boolean fragments;
+
+        /** Whether the watcher was told that it gets no more events. */
+        volatile boolean hasEnded;
+
+        Delivery(boolean previousPairs, boolean fragments) {
+            this.previousPairs = previousPairs;
+            this.fragments = fragments;
+        }
+    }
 
     private sealed interface Message {}
 
@@ -66,6 +88,9 @@ final class WatchOutbox {
 
     private record Events(long watchId, Delivery delivery, WatchEvents events, long revision)
             implements Message {}
+
+    /** The next part of events with long previous pairs. Always the first in the queue. */
+    private record Rest(Events of, WatchPart part) implements Message {}
 
     private final Call call;
     private final LocalMember member;
@@ -91,6 +116,14 @@ final class WatchOutbox {
     private boolean refused;
     private boolean isDiscarded;
     private @Nullable Status end;
+
+    /** The memory of the part that is next, or that was sent last. Set by the task that sends. */
+    private volatile @Nullable UnreadResponse unread;
+
+    private volatile boolean isOver;
+
+    /** Whether {@link #unread} belongs to a part that was sent. Only for the task that sends. */
+    private boolean isPartSent;
 
     /** Whether the call was closed with {@link #end}. Only for the task that sends. */
     private boolean isClosed;
@@ -237,7 +270,9 @@ final class WatchOutbox {
 
     /** Call this when the call is over. */
     void ended() {
+        isOver = true;
         discard();
+        releasePart();
         delivery.leave(/* isMeasured= */ false);
     }
 
@@ -247,7 +282,7 @@ final class WatchOutbox {
         synchronized (messages) {
             isDiscarded = true;
             for (Message message : messages) {
-                if (message instanceof Events of) {
+                if ((message instanceof Rest rest ? rest.of() : message) instanceof Events of) {
                     events++;
                     bytes += of.events().encodedBytes();
                 }
@@ -275,7 +310,7 @@ final class WatchOutbox {
         long bytes;
         synchronized (messages) {
             long waiting = Math.min(eventBytes + (long) eventCount * MESSAGE_BYTES, TURN_BYTES_MAX);
-            boolean sendsEvents = eventCount > 0 && call.isReady();
+            boolean sendsEvents = eventCount > 0 && call.isReady() && !waitsForMemory();
             bytes = sendsEvents ? Math.max(waiting, cost(messages.peek())) : 0;
         }
         // More may come before the task starts.
@@ -322,6 +357,11 @@ final class WatchOutbox {
 
     private void sendWhileReady() {
         while (!isClosed && !call.isCancelled()) {
+            if (isPartSent && call.isReady()) {
+                releasePart();
+                unread = null;
+                isPartSent = false;
+            }
             Message next;
             synchronized (messages) {
                 if (end != null) {
@@ -329,7 +369,10 @@ final class WatchOutbox {
                     call.close(end);
                     return;
                 }
-                if (!call.isReady() || (messages.isEmpty() && !refused)) {
+                if (isPartSent
+                        || waitsForMemory()
+                        || !call.isReady()
+                        || (messages.isEmpty() && !refused)) {
                     return;
                 }
                 allowedBytes -= cost(messages.peek());
@@ -350,23 +393,20 @@ final class WatchOutbox {
                     times.sent(kind, 0, begun);
                     responseSent();
                 }
-                case Events events -> {
-                    try {
-                        send(events);
-                        times.sent(WatchSendTimes.Kind.EVENTS, events.events().size(), begun);
-                    } finally {
-                        sent(1, events.events().encodedBytes());
-                    }
-                }
+                case Events events -> send(events, null, begun);
+                case Rest(Events events, WatchPart part) -> send(events, part, begun);
             }
         }
     }
 
     private static long cost(@Nullable Message message) {
+        if (message instanceof Rest(Events _, WatchPart part)) {
+            return part.bytes() + (long) (part.to() - part.from()) * PREVIOUS_PAIR_BYTES;
+        }
         if (!(message instanceof Events of)) {
             return MESSAGE_BYTES;
         }
-        long perEvent = of.delivery().previousPairs() ? PREVIOUS_PAIR_BYTES : MESSAGE_BYTES;
+        long perEvent = of.delivery().previousPairs ? PREVIOUS_PAIR_BYTES : MESSAGE_BYTES;
         return of.events().encodedBytes() + of.events().size() * perEvent;
     }
 
@@ -387,14 +427,119 @@ final class WatchOutbox {
         }
     }
 
-    private void send(Events message) {
+    /** Sends a message or a part of it, and puts back what is left. */
+    private void send(Events message, @Nullable WatchPart part, long begun) {
+        boolean isPutBack = false;
+        try {
+            if (!message.delivery().hasEnded) {
+                WatchPart next =
+                        part == null ? sendIfShort(message, begun) : sendPart(message, part, begun);
+                isPutBack = next != null && putBack(new Rest(message, next));
+            }
+        } finally {
+            if (!isPutBack) {
+                sent(1, message.events().encodedBytes());
+            }
+        }
+    }
+
+    private boolean putBack(Rest rest) {
+        synchronized (messages) {
+            return !isDiscarded && messages.offerFirst(rest);
+        }
+    }
+
+    /** Returns the first part if the previous pairs are too long to be sent at once. */
+    private @Nullable WatchPart sendIfShort(Events message, long begun) {
         WatchEvents events = message.events();
-        WatchBody whole =
-                message.delivery().previousPairs()
-                        ? WatchBody.of(message.watchId(), false, events.encodedWithPrevious(store))
-                        : WatchBody.of(message.watchId(), events);
+        if (message.delivery().previousPairs) {
+            List<byte[]> encoded = events.encodedWithPrevious(store, UNCHARGED_BYTES_MAX);
+            if (encoded == null) {
+                return partOf(message, 0);
+            }
+            sendWhole(message, WatchBody.of(message.watchId(), false, encoded));
+        } else {
+            sendWhole(message, WatchBody.of(message.watchId(), events));
+        }
+        times.sent(WatchSendTimes.Kind.EVENTS, events.size(), begun);
+        return null;
+    }
+
+    private WatchPart partOf(Events message, int from) {
+        boolean fragments = message.delivery().fragments;
+        return WatchPart.of(message.events(), from, fragments, messageBytesMax, store);
+    }
+
+    /** Returns the part that is next: the same one if it waits for memory, null if none is left. */
+    private @Nullable WatchPart sendPart(Events message, WatchPart part, long begun) {
+        if (!part.fitsMessage()) {
+            giveUp(message, part, "a response must be shorter than 2 GiB");
+            return null;
+        }
+        UnreadResponse charge = unread;
+        if (charge == null) {
+            charge = UnreadResponse.of(memory, part.memoryBytes(), this::wake);
+            unread = charge;
+        }
+        if (isOver) {
+            releasePart();
+            return null;
+        }
+        if (charge.isWaiting()) {
+            return part;
+        }
+        RefusedException refusal = charge.refusal();
+        if (refusal != null) {
+            unread = null;
+            giveUp(message, part, String.valueOf(refusal.getMessage()));
+            return null;
+        }
+        isPartSent = true;
+        boolean hasMore = part.to() < message.events().size();
+        List<byte[]> encoded = part.read(message.events(), store);
+        sendFragment(message, hasMore && message.delivery().fragments, encoded);
+        times.sent(WatchSendTimes.Kind.EVENTS, encoded.size(), begun);
+        return hasMore ? partOf(message, part.to()) : null;
+    }
+
+    private boolean waitsForMemory() {
+        UnreadResponse charge = unread;
+        return charge != null && charge.isWaiting();
+    }
+
+    /** Not with the lock held, since this wakes other streams. */
+    private void releasePart() {
+        UnreadResponse charge = unread;
+        if (charge != null) {
+            charge.close();
+        }
+    }
+
+    /** Like any compacted watcher, this one keeps its id until the client cancels it. */
+    private void giveUp(Events message, WatchPart part, String why) {
+        long revision = message.events().get(part.from()).modRevision();
+        message.delivery().hasEnded = true;
+        log.warn(
+                "cancelled a watcher as compacted, because previous values do not fit in memory",
+                "revision",
+                revision,
+                "reason",
+                why);
+        call.sendMessage(encode(0, ResponseBody.of(compacted(message.watchId(), revision + 1))));
+    }
+
+    /** The response that ends a watcher which needs a revision below this one. */
+    static WatchResponse compacted(long watchId, long compactRevision) {
+        return WatchResponse.newBuilder()
+                .setWatchId(watchId)
+                .setCanceled(true)
+                .setCompactRevision(compactRevision)
+                .build();
+    }
+
+    private void sendWhole(Events message, WatchBody whole) {
         List<byte[]> encoded = whole.events();
-        if (message.delivery().fragments()
+        if (message.delivery().fragments
                 && encoded.size() > 1
                 && whole.size() >= messageBytesMax) {
             sendFragments(message, encoded);

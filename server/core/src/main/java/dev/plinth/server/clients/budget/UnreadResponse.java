@@ -1,0 +1,69 @@
+package dev.plinth.server.clients.budget;
+
+import dev.plinth.server.clients.budget.MemoryBudget.Use;
+import dev.plinth.server.state.result.RefusedException;
+import java.util.concurrent.atomic.AtomicLong;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * The memory of one long watch response, from before it is copied until its client has read it. It
+ * counts as backlog if there is room, so that events do not wait behind lists. Otherwise it waits
+ * like the response of a range. Any thread.
+ */
+public final class UnreadResponse implements AutoCloseable {
+    /** The limit of the backlog is not exact, so it must not get amounts that matter alone. */
+    private static final long BACKLOG_BYTES_MAX = 8L << 20;
+
+    private final MemoryBudget memory;
+    private final Reservation reservation;
+    private final AtomicLong backlogBytes = new AtomicLong();
+    private volatile boolean isWaiting;
+    private volatile @Nullable RefusedException refusal;
+
+    /**
+     * Asks for the memory.
+     *
+     * @param waited runs when a wait is over, possibly within this call; must not take long
+     */
+    public static UnreadResponse of(MemoryBudget memory, long bytes, Runnable waited) {
+        UnreadResponse response = new UnreadResponse(memory);
+        response.ask(bytes, waited);
+        return response;
+    }
+
+    private UnreadResponse(MemoryBudget memory) {
+        this.memory = memory;
+        this.reservation = new Reservation(memory, Use.READS);
+    }
+
+    private void ask(long bytes, Runnable waited) {
+        if (bytes <= BACKLOG_BYTES_MAX && memory.tryChargeBacklog(Use.WATCHES, bytes)) {
+            backlogBytes.set(bytes);
+        } else if (!reservation.tryHold(bytes)) {
+            isWaiting = true;
+            reservation.await(bytes, () -> endWait(null, waited), why -> endWait(why, waited));
+        }
+    }
+
+    private void endWait(@Nullable RefusedException why, Runnable waited) {
+        refusal = why;
+        isWaiting = false;
+        waited.run();
+    }
+
+    public boolean isWaiting() {
+        return isWaiting;
+    }
+
+    /** Why the memory will never come; null if it is held. Ask when the wait is over. */
+    public @Nullable RefusedException refusal() {
+        return refusal;
+    }
+
+    /** Gives the memory back, or stops waiting. May run the callbacks of other calls that wait. */
+    @Override
+    public void close() {
+        memory.releaseBacklog(Use.WATCHES, backlogBytes.getAndSet(0));
+        reservation.close();
+    }
+}

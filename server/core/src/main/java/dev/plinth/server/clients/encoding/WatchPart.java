@@ -1,0 +1,62 @@
+package dev.plinth.server.clients.encoding;
+
+import dev.plinth.mvcc.watch.PreviousPairs;
+import dev.plinth.mvcc.watch.WatchEvents;
+import java.util.ArrayList;
+import java.util.List;
+
+/**
+ * The events that go into one response with their previous pairs, measured before any is copied.
+ * Measuring costs one lookup for each.
+ *
+ * @param from index of the first event
+ * @param to index after the last one
+ * @param bytes their size in the response; a compaction may still make it smaller
+ */
+public record WatchPart(int from, int to, long bytes) {
+    /**
+     * The longest part below {@code bytesMax}. If there is none, the shortest possible one.
+     *
+     * @param fragments whether a part may end within a revision
+     */
+    public static WatchPart of(
+            WatchEvents events, int from, boolean fragments, int bytesMax, PreviousPairs pairs) {
+        int to = from;
+        long bytes = 0;
+        while (to < events.size()) {
+            long revision = events.get(to).modRevision();
+            int next = to;
+            long nextBytes = bytes;
+            do {
+                nextBytes += WatchBody.fieldSize(events.get(next++).sizeWithPrevious(pairs));
+                if (to > from && nextBytes >= bytesMax) {
+                    return new WatchPart(from, to, bytes);
+                }
+            } while (!fragments
+                    && next < events.size()
+                    && events.get(next).modRevision() == revision);
+            to = next;
+            bytes = nextBytes;
+        }
+        return new WatchPart(from, to, bytes);
+    }
+
+    /** What sending takes. Several events are copied once more, into the connection's buffers. */
+    public long memoryBytes() {
+        return to - from == 1 ? bytes : 2 * bytes;
+    }
+
+    /** Whether protobuf can express a response of this size. */
+    public boolean fitsMessage() {
+        return bytes < Integer.MAX_VALUE - 2 * EncodedResponse.HEADER_BYTES_MAX;
+    }
+
+    /** Copies the previous pairs, and returns the encoded events. */
+    public List<byte[]> read(WatchEvents events, PreviousPairs pairs) {
+        List<byte[]> encoded = new ArrayList<>(to - from);
+        for (int i = from; i < to; i++) {
+            encoded.add(events.get(i).encodedWithPrevious(pairs));
+        }
+        return encoded;
+    }
+}
