@@ -29,6 +29,9 @@ final class Lease {
 
     final Set<ByteKey> keys = new HashSet<>();
 
+    /** The sum of the lengths of {@link #keys}. */
+    long keyBytes;
+
     /** Null until someone's rights for the keys are checked. */
     @Nullable KeyReview review;
 

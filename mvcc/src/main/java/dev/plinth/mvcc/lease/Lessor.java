@@ -9,6 +9,7 @@ import dev.plinth.mvcc.codec.Bytes;
 import dev.plinth.mvcc.codec.LeaseRecord;
 import dev.plinth.mvcc.error.MvccException.Reason;
 import java.util.ArrayList;
+import java.util.Arrays;
 import java.util.Comparator;
 import java.util.HashMap;
 import java.util.List;
@@ -34,8 +35,8 @@ import org.jspecify.annotations.Nullable;
  *
  * <p>A key is in the set of a lease exactly if {@code leaseOfKey} names that lease.
  *
- * <p>There is one lock, held for the duration of a map operation. Callbacks for waiting renewals
- * run without it.
+ * <p>There is one lock, held for the duration of a map operation or a copy. Lists are sorted
+ * without it, because renewals wait for it. Callbacks for waiting renewals run without it too.
  */
 public final class Lessor {
     private static final long NANOS_PER_SECOND = 1_000_000_000L;
@@ -159,13 +160,14 @@ public final class Lessor {
      * @throws dev.plinth.mvcc.error.MvccException not found
      */
     public void revoke(long id, Consumer<List<byte[]>> deleteKeys) {
-        List<byte[]> keys;
+        ByteKey[] attached;
         lock.lock();
         try {
-            keys = sortedKeys(require(id));
+            attached = copyKeys(require(id));
         } finally {
             lock.unlock();
         }
+        List<byte[]> keys = sorted(attached);
         // These brackets make sure that the lease's record and its keys are in the same flush.
         backend.beginMaintenance();
         try {
@@ -295,6 +297,7 @@ public final class Lessor {
             }
             if (before == null) {
                 count(KEY_BYTES + key.length);
+                lease.keyBytes += key.length;
             }
             if (lease.keys.add(name) && lease.review != null) {
                 lease.review.attached(name, lease.keys.size());
@@ -320,6 +323,7 @@ public final class Lessor {
             if (lease != null && lease.keys.remove(name)) {
                 leaseOfKey.remove(name);
                 count(-KEY_BYTES - key.length);
+                lease.keyBytes -= key.length;
             }
         } finally {
             lock.unlock();
@@ -407,31 +411,67 @@ public final class Lessor {
 
     /** Lifetime and keys; null if the lease does not exist. */
     public @Nullable LeaseTimeToLive timeToLive(long id, boolean withKeys, long nowNanos) {
+        long granted;
+        long remaining;
+        ByteKey[] keys;
         lock.lock();
         try {
             Lease lease = leases.get(id);
             if (lease == null) {
                 return null;
             }
-            long remaining =
+            granted = lease.ttlSeconds;
+            remaining =
                     lease.expiryNanos == Lease.NEVER
-                            ? lease.ttlSeconds
+                            ? granted
                             : lease.remainingNanos(nowNanos) / NANOS_PER_SECOND;
-            List<byte[]> keys = withKeys ? sortedKeys(lease) : List.of();
-            return new LeaseTimeToLive(lease.ttlSeconds, remaining, keys);
+            keys = withKeys ? copyKeys(lease) : null;
+        } finally {
+            lock.unlock();
+        }
+        return new LeaseTimeToLive(granted, remaining, keys == null ? List.of() : sorted(keys));
+    }
+
+    /** All leases, those that expire soonest first. */
+    public List<Long> leases() {
+        record Due(long id, long nanos) {}
+        List<Due> all = new ArrayList<>();
+        lock.lock();
+        try {
+            leases.values().forEach(lease -> all.add(new Due(lease.id, lease.expiryNanos)));
+        } finally {
+            lock.unlock();
+        }
+        all.sort(Comparator.comparingLong(Due::nanos));
+        return all.stream().map(Due::id).toList();
+    }
+
+    /** The number of leases. */
+    public int leaseCount() {
+        lock.lock();
+        try {
+            return leases.size();
         } finally {
             lock.unlock();
         }
     }
 
-    /** All leases, those that expire soonest first. */
-    public List<Long> leases() {
+    /**
+     * The size of a lease's keys.
+     *
+     * @param count how many there are
+     * @param bytes the sum of their lengths
+     */
+    public record KeysSize(int count, long bytes) {}
+
+    /** Takes constant time. A lease that does not exist has no keys. */
+    public KeysSize keysSize(long id) {
         lock.lock();
         try {
-            return leases.values().stream()
-                    .sorted(Comparator.comparingLong(lease -> lease.expiryNanos))
-                    .map(lease -> lease.id)
-                    .toList();
+            Lease lease = leases.get(id);
+            return lease == null
+                    ? new KeysSize(0, 0)
+                    : new KeysSize(lease.keys.size(), lease.keyBytes);
         } finally {
             lock.unlock();
         }
@@ -439,13 +479,18 @@ public final class Lessor {
 
     /** Keys of a lease in ascending order; empty if the lease does not exist. */
     public List<byte[]> keysOf(long id) {
+        ByteKey[] keys;
         lock.lock();
         try {
             Lease lease = leases.get(id);
-            return lease == null ? List.of() : sortedKeys(lease);
+            if (lease == null) {
+                return List.of();
+            }
+            keys = copyKeys(lease);
         } finally {
             lock.unlock();
         }
+        return sorted(keys);
     }
 
     /**
@@ -483,8 +528,13 @@ public final class Lessor {
         }
     }
 
-    private static List<byte[]> sortedKeys(Lease lease) {
-        return lease.keys.stream().sorted().map(ByteKey::bytes).toList();
+    private static ByteKey[] copyKeys(Lease lease) {
+        return lease.keys.toArray(ByteKey[]::new);
+    }
+
+    private static List<byte[]> sorted(ByteKey[] keys) {
+        Arrays.sort(keys);
+        return Arrays.stream(keys).map(ByteKey::bytes).toList();
     }
 
     // --- leadership ---
