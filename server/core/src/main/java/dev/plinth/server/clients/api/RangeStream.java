@@ -33,6 +33,9 @@ import dev.plinth.server.state.result.ResponseBody;
 import java.io.IOException;
 import java.nio.channels.WritableByteChannel;
 import java.util.concurrent.CountDownLatch;
+import java.util.concurrent.ExecutionException;
+import java.util.concurrent.Executor;
+import java.util.concurrent.FutureTask;
 import java.util.concurrent.Semaphore;
 import java.util.concurrent.atomic.AtomicReference;
 import java.util.function.LongConsumer;
@@ -62,12 +65,14 @@ final class RangeStream implements ServerStreamHandler.Method<RangeRequest> {
     private final MemoryBudget memory;
     private final Semaphore turns;
     private final KeyspaceShare share;
+    private final Executor reads;
 
     RangeStream(ServiceContext context) {
         this.auth = context.state().auth();
         this.memory = context.memory();
         this.turns = context.threads().listTurns();
         this.share = context.share();
+        this.reads = context.threads().reads();
         this.member = context.state().member();
         this.store = context.state().store();
         this.validator = new RequestValidator(context.limits().txnOperationsMax());
@@ -124,22 +129,63 @@ final class RangeStream implements ServerStreamHandler.Method<RangeRequest> {
         if (!sender.awaitRoom()) {
             return;
         }
+        Runnable endTurn = awaitTurn(sender);
+        try {
+            onPool(() -> sendSorted(request, caller, sender));
+        } finally {
+            turns.release();
+            endTurn.run();
+        }
+    }
+
+    private void sendSorted(RangeRequest request, Caller caller, StreamSender sender)
+            throws RefusedException {
         // Without an order, a range sorts only one key more than its limit.
         long limit = request.getLimit() > 0 ? request.getLimit() : Long.MAX_VALUE;
         RangeRequest unsorted = request.toBuilder().clearSortTarget().clearKeysOnly().build();
-        Runnable endTurn = awaitTurn(sender);
         try (ReadView view = store.read()) {
             long keys = Math.min(limit, SORTED_KEYS_MAX - 1) + 1;
             RangeResult first = part(unsorted, request.getKey(), keys, request.getRevision(), view);
             if (first.more() && first.size() <= limit) {
                 throw RefusedException.of(EtcdError.RANGE_STREAM_SORT_UNSUPPORTED);
             }
-            RangeResult result = view.range(RangeQueries.of(request));
-            auth.checkUnchanged(caller);
-            sender.send(chunk(result.revision(), RangeBody.of(result)));
+            sendWhole(request, caller, sender, view);
+        }
+    }
+
+    private void sendWhole(RangeRequest request, Caller caller, StreamSender sender, ReadView view)
+            throws RefusedException {
+        RangeResult result = view.range(RangeQueries.of(request));
+        auth.checkUnchanged(caller);
+        sender.sendAtOnce(chunk(result.revision(), RangeBody.of(result)));
+    }
+
+    private interface Work {
+        void run() throws RefusedException;
+    }
+
+    /**
+     * Waits for work that may count keys. At an old revision, that visits all of them, and nothing
+     * preempts the virtual threads, which all stores share.
+     */
+    private void onPool(Work work) throws RefusedException, InterruptedException {
+        FutureTask<Boolean> task =
+                new FutureTask<>(() -> {
+                    work.run();
+                    return true;
+                });
+        reads.execute(task);
+        try {
+            task.get();
+        } catch (ExecutionException e) {
+            switch (e.getCause()) {
+                case RefusedException refused -> throw refused;
+                case RuntimeException fault -> throw fault;
+                case Error fault -> throw fault;
+                case null, default -> throw new IllegalStateException(e);
+            }
         } finally {
-            turns.release();
-            endTurn.run();
+            task.cancel(false);
         }
     }
 
@@ -172,10 +218,12 @@ final class RangeStream implements ServerStreamHandler.Method<RangeRequest> {
             return;
         }
         Runnable endTurn = share.awaitPiece(sender.call(), targetBytes);
-        try (ReadView view = store.read()) {
-            RangeResult result = view.range(RangeQueries.of(request));
-            auth.checkUnchanged(caller);
-            sender.send(chunk(result.revision(), RangeBody.of(result)));
+        try {
+            onPool(() -> {
+                try (ReadView view = store.read()) {
+                    sendWhole(request, caller, sender, view);
+                }
+            });
         } finally {
             endTurn.run();
         }
@@ -184,8 +232,21 @@ final class RangeStream implements ServerStreamHandler.Method<RangeRequest> {
     private void chunks(RangeRequest request, Caller caller, StreamSender sender)
             throws RefusedException, InterruptedException {
         Start start = start(request);
-        try (HeldRevision held = start.held()) {
-            chunks(request, caller, sender, held, start.current());
+        try (var _ = start.held()) {
+            Parts parts = new Parts(request, caller, sender, start);
+            while (!parts.isComplete && sender.awaitRoom()) {
+                Runnable endTurn = awaitTurn(sender);
+                try {
+                    if (parts.mayReachLimit()) {
+                        onPool(parts::sendNext);
+                    } else {
+                        parts.sendNext();
+                    }
+                } finally {
+                    turns.release();
+                    endTurn.run();
+                }
+            }
         }
     }
 
@@ -213,43 +274,50 @@ final class RangeStream implements ServerStreamHandler.Method<RangeRequest> {
         }
     }
 
-    private void chunks(
-            RangeRequest request,
-            Caller caller,
-            StreamSender sender,
-            HeldRevision held,
-            long headerRevision)
-            throws RefusedException, InterruptedException {
-        ByteString key = request.getKey();
-        long pinned = held.revision();
-        long left = request.getLimit() > 0 ? request.getLimit() : Long.MAX_VALUE;
-        long keys = FIRST_CHUNK_KEYS;
-        long delivered = 0;
-        while (sender.awaitRoom()) {
-            keys = Math.min(keys, left);
-            Runnable endTurn = awaitTurn(sender);
-            try (ReadView view = held.read()) {
-                RangeResult result = part(request, key, keys, pinned, view);
+    /** How far a stream has come. One thread at a time. */
+    private final class Parts {
+        private final RangeRequest request;
+        private final Caller caller;
+        private final StreamSender sender;
+        private final Start start;
+        private ByteString key;
+        private long left;
+        private long keys = FIRST_CHUNK_KEYS;
+        private long delivered;
+        boolean isComplete;
+
+        Parts(RangeRequest request, Caller caller, StreamSender sender, Start start) {
+            this.request = request;
+            this.caller = caller;
+            this.sender = sender;
+            this.start = start;
+            this.key = request.getKey();
+            this.left = request.getLimit() > 0 ? request.getLimit() : Long.MAX_VALUE;
+        }
+
+        /** The part that reaches the limit counts the keys after it. */
+        boolean mayReachLimit() {
+            return keys >= left;
+        }
+
+        void sendNext() throws RefusedException {
+            long pinned = start.held().revision();
+            try (ReadView view = start.held().read()) {
+                RangeResult result = part(request, key, Math.min(keys, left), pinned, view);
                 auth.checkUnchanged(caller);
                 int size = result.size();
                 left -= size;
                 if (!result.more() || left == 0) {
-                    sender.send(
-                            chunk(
-                                    headerRevision,
-                                    RangeBody.last(
-                                            result,
-                                            delivered + rest(request, key, pinned, view, result))));
+                    long count = delivered + rest(request, key, pinned, view, result);
+                    sender.sendAtOnce(chunk(start.current(), RangeBody.last(result, count)));
+                    isComplete = true;
                     return;
                 }
                 RangeBody body = RangeBody.pairs(result);
-                sender.send(EncodedResponse.withoutHeader(wrapped(body)));
+                sender.sendAtOnce(EncodedResponse.withoutHeader(wrapped(body)));
                 delivered += size;
                 key = UnsafeByteOperations.unsafeWrap(result.key(size - 1)).concat(KeyBytes.ZERO);
                 keys = nextKeys(size, body.size());
-            } finally {
-                turns.release();
-                endTurn.run();
             }
         }
     }
